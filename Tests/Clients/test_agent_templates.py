@@ -86,6 +86,23 @@ def test_agent_restores_deleted_output_and_rereads_its_template_on_sighup(start,
     wait_for_text(result, "pl41n!")
 
 
+def test_agent_writes_a_suspect_template_and_logs_each_warning_once(start, node: Node, sm, make_secret, tmp_path):
+    name = make_secret("pl41n-a")
+    template, result, copy = (tmp_path / file for file in ("template", "result", "copy"))
+    line = fill_template("KEY = b{{secret:NAME|json}}\n", name)
+    template.write_bytes(line)
+    agent = start(node.client_environment(), "--template", f"{template}={result}", "--template", f"{template}={copy}")
+    wait_for_text(copy, 'KEY = b"pl41n-a"\n')
+    sm.put_secret_value(SecretId=name, SecretString="pl41n-b")
+    wait_for_text(result, 'KEY = b"pl41n-b"\n')
+    template.write_bytes(line * 2)
+    agent.signal(signal.SIGHUP)
+    wait_for_text(result, 'KEY = b"pl41n-b"\n' * 2)
+    assert agent.stop() == 0
+    log = agent.log.read_text()
+    assert (log.count("line 1 of"), log.count("line 2 of")) == (1, 1) and "pl41n" not in log
+
+
 def test_agent_with_refresh_seconds_also_polls_while_watching(start, node: Node, sm, make_secret, tmp_path):
     """The cluster sends no notifications to a caller that has lost its permission, so only polling detects the loss."""
     name = make_secret("pl41n")

@@ -93,6 +93,12 @@ def test_json_filter_round_trips(apply_filters):
     assert json.loads(f"[{','.join(apply_filters('|json', values))}]") == values
 
 
+def test_json_unquoted_filter_round_trips_inside_double_quotes(apply_filters):
+    values = [*TRICKY_VALUES, "a\0b"]
+    text = "[" + ",".join(f'"<{one}>"' for one in apply_filters("|json-unquoted", values)) + "]"
+    assert json.loads(text) == yaml.safe_load(text) == [f"<{value}>" for value in values]
+
+
 @pytest.mark.parametrize(
     "loader", [yaml.SafeLoader, getattr(yaml, "CSafeLoader", yaml.SafeLoader)], ids=["python", "libyaml"]
 )
@@ -152,7 +158,9 @@ def render_each(conclave: Run, make_secret: Callable) -> Callable[[str, str, lis
     def render(text: str, filter: str, values: list[str]) -> bytes:
         name = make_secret({str(place): value for place, value in enumerate(values)})
         copies = (text.replace("VALUE", f"{{{{secret:{name}#{place}|{filter}}}}}") for place in range(len(values)))
-        return conclave("render", "-", input="".join(copies).encode()).stdout
+        done = conclave("render", "-", input="".join(copies).encode())
+        assert not done.stderr
+        return done.stdout
 
     return render
 
@@ -270,6 +278,69 @@ def test_properties_filter_writes_ascii(apply_filters):
     assert apply_filters("|properties", [" a=b:#!\\\nä😀"]) == [r"\ a\=b\:\#\!\\\n\u00e4\ud83d\ude00"]
 
 
+# The template, its filter, and a value for which the result is right.
+OTHER_GRAMMARS = {
+    "erlang": ("{default_pass, <<VALUE>>}", "json", "it s"),
+    "kafka": ("sasl.jaas.config: a.B required username=VALUE password=VALUE;", "json", "it s"),
+    "strongswan": (": PSK VALUE", "json", "it s"),
+    "pgbouncer": ("users: |\n  VALUE VALUE", "json", "it s"),
+    "python": ("KEY = bVALUE", "json", "it s"),
+    "php": ('define("A", "x".VALUE);', "json", "it s"),
+    "lua": ('pw = "x"..VALUE', "json", "it s"),
+    "r": ("pw<-VALUE", "json", "it s"),
+    "triple quotes": ("a = '''{\"a\": VALUE}'''", "json", "it's"),
+    "clojure": ("(def a '{:a VALUE})", "json", "it's"),
+    "toml in yaml": ("file: |\n  password = VALUE", "yaml", "it s"),
+    "command in yaml": ('command: "app VALUE"', "shell", "a$(b)`"),
+    "ssh": ('#!/bin/sh\nssh host "app VALUE"', "shell", "it s;"),
+    "script as a value": ("#!/bin/sh\nsh -c VALUE", "shell", "a; $(b)"),
+    "here-document": ("#!/bin/sh\ncat <<EOF\nA=VALUE\nEOF\n", "shell", "it s"),
+    "quoted here-document": ("#!/bin/sh\nsh <<'EOF'\nA=VALUE\nEOF\n", "shell", "a\n$(b)"),
+    "nomad": ('a = VALUE\n{{ with secret "db" }}{{ end }}', "json", "it s"),
+}
+
+
+@pytest.mark.parametrize("case", OTHER_GRAMMARS)
+def test_right_template_renders_whatever_its_grammar(conclave, make_secret, case):
+    text, filter, value = OTHER_GRAMMARS[case]
+    template = text.replace("VALUE", f"{{{{secret:{make_secret(value)}|{filter}}}}}")
+    quoted = f"'{value}'" if filter == "shell" else json.dumps(value)
+    assert conclave("render", "-", input=template.encode()).stdout.decode() == text.replace("VALUE", quoted)
+
+
+@pytest.mark.parametrize(
+    "text, cause",
+    [
+        ('sh -c "echo {{secret:NAME|shell}}"', 'pass it as "$1"'),
+        ("url: postgres://{{secret:NAME|yaml}}:{{secret:NAME|yaml}}@db", "longer value; use |json-unquoted"),
+        ('{{ with secret "NAME" }}{{ end }} {{secret:NAME}}', "reference of Vault"),
+    ],
+    ids=["shell", "yaml", "vault"],
+)
+def test_possible_mistake_renders_with_one_warning(conclave, make_secret, text, cause):
+    done = conclave("render", "-", input=fill_template(f"first\n{text}", make_secret(MARKER)))
+    (warning,) = done.stderr.decode().splitlines()
+    assert warning.startswith("Warning: line 2 of") and cause in warning and MARKER.encode() in done.stdout
+
+
+@pytest.mark.parametrize(
+    "text, value",
+    [
+        ('echo "a VALUE"', '";b;"'),
+        ("echo 'a VALUE'", "|b"),
+        ("echo `a VALUE`", "`"),
+        ("echo $((VALUE))", "$(b)"),
+        ("cat <<EOF\nVALUE\nEOF", "`b`"),
+        ("cat <<'EOF'\nVALUE\nEOF", "\nEOF\nb"),
+        ("cat <<-'EOF'\nVALUE\nEOF", "\n\tEOF\nb"),
+    ],
+)
+def test_value_that_a_script_would_run_is_refused(conclave, make_secret, text, value):
+    template = "#!/usr/bin/env bash\n" + text.replace("VALUE", "{{secret:NAME|shell}}")
+    done = conclave("render", "-", input=fill_template(template, make_secret(MARKER + value)), status=1)
+    assert b": the value of " in done.stderr
+
+
 # ---------------------------------------------------------------- placeholders
 
 
@@ -317,10 +388,8 @@ MISTAKES = [
     ("'{{secret:NAME|shell}}'", "x", "adds the quotes itself"),
     ("A={{secret:NAME|shell}}\r\n", "x", "CRLF"),
     ('URL="postgres://app:{{secret:NAME|shell}}@db"', "a$(echo RAN)b", "could run the value"),
-    ('sh -c "echo {{secret:NAME|shell}}"', "x", 'pass it as "$1"'),
-    ("url: postgres://app:{{secret:NAME|yaml}}@db", "x", "longer value"),
+    ("export A='a {{secret:NAME|shell}}'", MARKER + ";echo RAN", "has shell syntax"),
     ("{{- secret:NAME -}}", "x", "resembles a placeholder"),
-    ('{{ with secret "NAME" }}{{ end }}', "x", "reference of Vault"),
     ("# A={{secret:NAME|shell}}", MARKER + "\necho RAN", "end the comment"),
     ("""curl -d '{"a": {{secret:NAME|json}}}'""", MARKER + "'", "end the quotes"),
     ("<a>{{secret:NAME|xml}}</a>", MARKER + "\x1b", "XML cannot hold"),
@@ -413,6 +482,14 @@ def test_empty_template_does_not_replace_a_file(conclave, tmp_path, text):
     for words in (["render", "-", "-o", "out"], ["agent", "--once", "--template", "t=out"]):
         assert b"is empty" in conclave(*words, input=text, status=1).stderr
     assert (tmp_path / "out").read_text() == "good"
+
+
+@pytest.mark.parametrize("text", [b"", b"\n"])
+def test_empty_template_that_erases_nothing_renders_with_a_warning(conclave, tmp_path, text):
+    (tmp_path / "t").write_bytes(text)
+    for words in (["render", "t"], ["render", "t", "-o", "out"], ["agent", "--once", "--template", "t=out"]):
+        assert b"is empty" in conclave(*words).stderr
+    assert (tmp_path / "out").read_bytes() == text
 
 
 def test_control_characters_are_escaped_on_a_terminal(conclave, make_secret):

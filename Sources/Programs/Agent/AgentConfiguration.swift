@@ -45,11 +45,20 @@ struct AgentConfiguration: Sendable {
         newConfiguration.agentSettings.listener = agentSettings.listener
         newConfiguration.agentSettings.logLevel = agentSettings.logLevel
         try newConfiguration.checkPaths(logger: logger)
+        newConfiguration.logTemplateWarnings(to: logger, previous: self)
         if needsRestart {
             logger.warning("a change of listen, token-file, token-owner or log-level takes effect at the next start")
         }
         logger.notice("read the configuration again", metadata: path.map { ["file": "\($0)"] })
         return newConfiguration
+    }
+
+    /// Logs each warning once, and none that the configuration before a reload already had.
+    func logTemplateWarnings(to logger: Logger, previous: AgentConfiguration? = nil) {
+        var logged = Set(previous?.agentSettings.files.flatMap(\.templateWarnings) ?? [])
+        for warning in agentSettings.files.flatMap(\.templateWarnings) where logged.insert(warning).inserted {
+            logger.warning("a template may give a wrong result", metadata: ["reason": "\(warning)"])
+        }
     }
 
     /// False for standard input and pipes, which cannot be read a second time.

@@ -21,6 +21,7 @@ struct AgentProcess {
                 "environment variables that are no settings are ignored", metadata: ["variables": .array(unknownNames)])
         }
         try initialConfiguration.checkPaths(logger: logger)
+        initialConfiguration.logTemplateWarnings(to: logger)
         if isSingleRun { return try await SingleRun(configuration: initialConfiguration, logger: logger).run() }
         let process = ProcessEvents()
         let servedCredentials = ServedCredentials()

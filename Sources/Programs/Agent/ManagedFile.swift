@@ -32,11 +32,14 @@ struct ManagedFile: Sendable {
         }
         let template = try Template(path: spec.template)
         file = OutputFile(path: spec.path, mode: spec.mode, owner: spec.owner)
+        try template.checkCanReplace(file)
         references = template.references
         origin = .template(template)
     }
 
     var templatePath: String? { if case .template(let template) = origin { template.path } else { nil } }
+
+    var templateWarnings: [String] { if case .template(let template) = origin { template.warnings } else { [] } }
 
     /// The names and ARNs of its secrets and parameters.
     var secretIDs: Set<String> { Set(references.map(\.source.id)) }

@@ -4,12 +4,12 @@ import Testing
 
 @testable import CommandLine
 
-/// Returns why the template is rejected, with a placeholder for each VALUE, or nil if it is accepted.
-private func failure(_ text: String, filter: String = "url") -> String? {
+/// Returns the template's error or its warnings as `conclave render` prints them, with a placeholder for each VALUE.
+private func diagnostics(_ text: String, filter: String = "url") -> String {
     do throws(CommandFailure) {
-        _ = try Template(text.replacing("VALUE", with: "{{secret:db#p|\(filter)}}"), path: "t")
-        return nil
-    } catch { return error.description }
+        let template = try Template(text.replacing("VALUE", with: "{{secret:db#p|\(filter)}}"), path: "t")
+        return template.warnings.map { "Warning: \($0)\n" }.joined()
+    } catch { return "Error: " + error.description }
 }
 
 /// `test_templates.py` gives the accepted positions to real parsers.
@@ -17,17 +17,28 @@ private func failure(_ text: String, filter: String = "url") -> String? {
 struct TemplateTests {
     private static let wrongPositions: [String: [String]] = [
         "shell": [
+            "A=\\VALUE", "A=\"$(echo \"VALUE\")\"", "A=\"$(case a in a) echo \"VALUE\";; esac)\"", "A=VALUE\r\n",
+            "sh <<'EOF'\nA=\"VALUE\"\nEOF", "# it's\nA='VALUE' # it's", "A=a#\"VALUE\"", "sh -c \"echo \"VALUE\"\"",
+        ],
+        "yaml": ["a: 'VALUE'"],
+        "json": ["{\"a\": \"VALUE\"}"],
+        "json-unquoted": ["\"a\\VALUE\""],
+        "properties": ["a=\\VALUE"],
+    ]
+
+    private static let suspectPositions: [String: [String]] = [
+        "shell": [
             "URL=\"postgres://app:VALUE@db\"", "A='aVALUE'", "A=\"a\nb VALUE\nc\"", "A=\"a\\\"VALUE\"", "A=\"VALUE",
             "A=$'a\\'VALUE'", "A=`echo VALUE`", "A=\"${B:-VALUE}\"", "A=${B:VALUE}", "A=$((VALUE))", "((A = VALUE))",
-            "A[VALUE]=1", "A=\\VALUE", "A=$VALUE", "A=\"$(echo \"VALUE\")\"", "A=\"$(echo case) VALUE\"",
-            "A=\"$(case a in a) echo \"VALUE\";; esac)\"", "cat <<EOF\nA=VALUE\nEOF", "cat <<EOF\n EOF\nVALUE\nEOF",
-            "sh <<'EOF'\nA=\"VALUE\"\nEOF", "# it's\nA='VALUE' # it's", "A=a#\"VALUE\"",
+            "A[VALUE]=1", "A=$VALUE", "A=\"$(echo case) VALUE\"",
+            "cat <<EOF\nA=VALUE\nEOF", "cat <<EOF\n EOF\nVALUE\nEOF",
+            "cat <<VALUE",
             "name: Bob's job\nrun: |\n  cat <<EOF\n  A=VALUE\n  EOF", "name: Bob's\nrun: |\n  echo \"a\n  VALUE\n  b\"",
-            "name: Bob's\nrun: |\n  echo 'a\n  VALUE\n  b'", "sh -c \"echo \"VALUE\"\"",
+            "name: Bob's\nrun: |\n  echo 'a\n  VALUE\n  b'",
             "name: Bob's job\nrun: echo 'a VALUE b'\nnote: it's",
             "sudo /bin/bash -e -lc a\\ VALUE",
             "if eval echo VALUE", "run: eval A=VALUE", "a=([VALUE]=1)", "a+=(b\n[1+VALUE]=1)", "[[ VALUE -eq 1 ]]",
-            "[[ a && ( 1 -lt VALUE ) ]]", "let a=VALUE", "url: postgres://app:VALUE@db", "- host: VALUE.example.org",
+            "[[ a && ( 1 -lt VALUE ) ]]", "let a=VALUE",
         ],
         "yaml": [
             "url: postgres://app:VALUE@db", "a: Bearer VALUE", "a: VALUE.example.org", "a: VALUE b", "a: b,VALUE",
@@ -41,7 +52,6 @@ struct TemplateTests {
             "a = VALUE.example.org", "a=bVALUE", "a: |\n  VALUE", "a = `b VALUE`",
         ],
         "xml": ["<a><![CDATA[VALUE]]></a>", "<a b=VALUE/>", "<?a b=\"VALUE\"?>", "<!ENTITY a \"VALUE\">"],
-        "properties": ["a=\\VALUE"],
     ]
 
     private static let rightPositions: [String: [String]] = [
@@ -56,33 +66,57 @@ struct TemplateTests {
         "json": [
             "password = VALUE # it's", "A=VALUE", "requirepass VALUE", "connect(user='a', password=VALUE);",
             "password: a || VALUE,", "'a' => VALUE,", "key = VALUE.encode()", "a = \"b\" + VALUE", "// it's VALUE",
+            "{default_pass, <<VALUE>>}", "config: a.B required username=VALUE password=VALUE;", ": PSK VALUE",
+            "users: |\n  VALUE VALUE", "define(\"A\", \"x\".VALUE);", "pw = \"x\"..VALUE", "pw<-VALUE",
         ],
+        "json-unquoted": ["a: \"VALUE\""],
         "json|base64": ["a: \"b VALUE\""],
     ]
 
     @Test("a filter that would give a wrong value is rejected with its line", arguments: wrongPositions)
-    func wrongPosition(filter: String, texts: [String]) {
+    func wrongPosition(filter: String, texts: [String]) { expect("Error", filter: filter, texts: texts) }
+
+    @Test("a filter that may give a wrong value gets a warning with its line", arguments: suspectPositions)
+    func suspectPosition(filter: String, texts: [String]) { expect("Warning", filter: filter, texts: texts) }
+
+    @Test(
+        "punctuation around a quoting filter is an error only if it undoes the quoting",
+        arguments: ["json", "yaml", "shell"])
+    func neighbours(filter: String) {
+        let characters = "a \n\"'`$#<>([{.:=-|@"
+        for start in ["", "a: ", "#!/bin/sh\n"] {
+            for before in characters {
+                for after in characters where before != after || !"\"'".contains(before) {
+                    let text = "\(start)\(before)VALUE\(after)"
+                    #expect(!diagnostics(text, filter: filter).hasPrefix("Error"), "\(text)")
+                }
+            }
+        }
+    }
+
+    private func expect(_ severity: String, filter: String, texts: [String]) {
         for text in texts {
             let line = text.split(separator: "VALUE", omittingEmptySubsequences: false)[0].count { $0 == "\n" } + 1
-            #expect(failure(text, filter: filter)?.hasPrefix("line \(line) of 't': |\(filter) ") == true, "\(text)")
+            #expect(
+                diagnostics(text, filter: filter).hasPrefix("\(severity): line \(line) of 't': |\(filter) "), "\(text)")
         }
     }
 
     @Test("filters work in other formats that share their quoting", arguments: rightPositions)
     func rightPosition(filter: String, texts: [String]) {
-        for text in texts { #expect(failure(text, filter: filter) == nil, "\(text)") }
+        for text in texts { #expect(diagnostics(text, filter: filter).isEmpty, "\(text)") }
     }
 
     private static let nearMisses: [String] = [
-        "- secret:db#p -", "secret db#p", " secret db | yaml ", "secretsmanager:db", "secert:db", "secret/db",
+        "secret db#p", " secret db | yaml ", "secretsmanager:db", "secert:db", "secret/db",
         "ssm /a/b", "\nsecret:db", "arn:aws:secretsmanager:r:1:secret:db", " with secret \"db\" ",
         "- $a := secret (print $b) -", " (secret \"db\").Data ", " op://prod/db/password ", "vault:secret/db#p",
     ]
 
-    @Test("a near miss is rejected unless it is escaped", arguments: nearMisses)
+    @Test("a near miss gets a warning unless it is escaped", arguments: nearMisses)
     func nearMiss(content: String) {
-        #expect(failure("a\n{{\(content)}}")?.hasPrefix("line 2 of 't': this ") == true)
-        #expect(failure("{{\\\(content)}}") == nil)
+        #expect(diagnostics("a\n{{\(content)}}").hasPrefix("Warning: line 2 of 't': this "))
+        #expect(diagnostics("{{\\\(content)}}").isEmpty)
     }
 
     private static let otherExpressions: [String] = [
@@ -92,5 +126,5 @@ struct TemplateTests {
     ]
 
     @Test("other template languages pass", arguments: otherExpressions)
-    func otherLanguage(content: String) { #expect(failure("{{\(content)}}") == nil) }
+    func otherLanguage(content: String) { #expect(diagnostics("{{\(content)}}").isEmpty) }
 }

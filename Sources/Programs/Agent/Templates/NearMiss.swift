@@ -1,7 +1,7 @@
 internal import Encodings
 
-/// Text in double braces that was meant to become a secret but is no placeholder. Copied unchanged, it would become a
-/// program's password.
+/// Text in double braces that looks like a reference to a secret but is no placeholder. Copied unchanged, it may become a
+/// program's password. It may also be meant for a tool that reads the result.
 ///
 /// Expressions of other template languages, such as `{{ secret | quote }}` or `{{ secrets.TOKEN }}`, do not match.
 enum NearMiss {

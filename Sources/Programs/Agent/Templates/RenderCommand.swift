@@ -14,7 +14,7 @@ package struct RenderCommand: AsyncParsableCommand {
         commandName: "render", abstract: "Fill the secrets into a template of a configuration file.",
         discussion: """
             A placeholder is {{secret:NAME}}, {{secret:NAME#member}}, or {{ssm:NAME}} for a parameter. A filter keeps any value one value: \
-            {{secret:prod/db#password|json}}, and likewise yaml, xml, properties, url, shell and base64. CloudFormation's {{resolve:secretsmanager:...}}, \
+            {{secret:prod/db#password|json}}, and likewise json-unquoted, yaml, xml, properties, url, shell and base64. CloudFormation's {{resolve:secretsmanager:...}}, \
             {{resolve:ssm:...}} and {{resolve:ssm-secure:...}} work too. Nothing is written unless every placeholder can be filled. To keep \
             the file up to date, use 'conclave agent --template'.
 
@@ -44,12 +44,14 @@ package struct RenderCommand: AsyncParsableCommand {
 
     package func run() async throws {
         let template = try Template(path: template == "-" ? "/dev/stdin" : template)
+        for warning in template.warnings { FileHandles.printToStandardError("Warning: " + warning) }
         let client = try options.client()
         let file = try outputFile()
         if let file {
             _ = try file.locate()
             let readFiles = [(path: template.path, use: "the template")] + client.settings.files
             try FileConflicts(writtenFiles: [(file, "the output")], read: readFiles).check(file)
+            try template.checkCanReplace(file)
         }
         let (text, fetchedVersions) = try await client.readOnce(template.references, template.render)
         if let file { try file.write(text, at: try file.locate()) }

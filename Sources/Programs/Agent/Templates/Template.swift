@@ -2,6 +2,7 @@ internal import AgentConfig
 internal import CommandLine
 internal import Crypto
 internal import Encodings
+internal import Glibc
 internal import HTTPClient
 internal import SecretReader
 
@@ -23,21 +24,38 @@ package struct Template: Sendable {
     package static let byteCountMax = 16 << 20
 
     let path: String
+    /// Possible mistakes, each with its line. They depend only on the template's text, so they hold no secret value.
+    let warnings: [String]
     private let parts: [Part]
+    /// The whole text, if it has only white space and NUL bytes.
+    private let blankText: [UInt8]?
 
     init(path: String) throws(CommandFailure) { try self.init(try TextFile.read(path), path: path) }
 
-    /// - Throws: ``CommandFailure`` with the line of an invalid placeholder, or if the template is empty.
+    /// - Throws: ``CommandFailure`` with the line of an invalid placeholder.
     init(_ text: String, path: String) throws(CommandFailure) {
-        // A failed pipe or an interrupted save leaves an empty template, whose result would replace a good file.
-        guard text.utf8.contains(where: { !$0.isWhitespace && $0 != 0 }) else {
-            throw CommandFailure(description: "the template '\(path)' is empty; check the program that wrote it")
-        }
+        blankText = text.utf8.allSatisfy { $0.isWhitespace || $0 == 0 } ? Array(text.utf8) : nil
         self.path = path
         var parser = TemplateParser(text)
         do throws(InvalidValue) { parts = try parser.parts() } catch {
             throw CommandFailure(description: "line \(parser.line) of '\(path)': \(error.reason)")
         }
+        var seen: Set<String> = []
+        let lineWarnings = parser.warnings.sorted { $0.line < $1.line }.map {
+            "line \($0.line) of '\(path)': \($0.reason)"
+        }
+        warnings =
+            blankText == nil ? lineWarnings.filter { seen.insert($0).inserted } : ["the template '\(path)' is empty"]
+    }
+
+    /// Refuses to erase a file with an empty template, which is what a failed pipe or an interrupted save leaves.
+    func checkCanReplace(_ file: OutputFile) throws(CommandFailure) {
+        guard let blankText, let location = try? file.locate(), let status = location.status, status.st_size > 0 else {
+            return
+        }
+        if location.hasContent(blankText.withUnsafeBytes { SecretBytes(copying: $0) }) { return }
+        throw CommandFailure(
+            description: "the template '\(path)' is empty; check the program that wrote it, or delete '\(file.path)'")
     }
 
     var references: [ValueReference] {
@@ -84,12 +102,19 @@ package struct Template: Sendable {
                     throw InvalidValue("becomes \(Self.tooLargeText); use fewer filters")
                 }
             }
-            if case .forbids(let character, let reason) = placeholder.placement,
-                value.withUnsafeBytes({ $0.contains { $0 == character } })
-            {
-                throw InvalidValue(reason)
+            switch placeholder.placement {
+            case .forbids(let texts, let reason) where value.contains(anyOf: texts): throw InvalidValue(reason)
+            case .suspect(let reason, let forbidden) where value.contains(anyOf: forbidden):
+                throw InvalidValue("has shell syntax that would take effect here: |shell \(reason)")
+            default: break
             }
         } catch { throw ClientFailure("\(location): the value of '\(placeholder.reference)' \(error.reason)") }
         return value
+    }
+}
+
+extension SecretBytes {
+    fileprivate func contains(anyOf texts: [String]) -> Bool {
+        withUnsafeBytes { bytes in texts.contains { bytes.contains($0.utf8) } }
     }
 }

@@ -5,6 +5,9 @@ internal import Encodings
 /// Escapes or encodes a value so that a parser of the target format reads it back unchanged, as a single value.
 enum TemplateFilter: String, CaseIterable, Sendable {
     case json, yaml, url, shell, base64, xml, properties
+    case jsonUnquoted = "json-unquoted"
+
+    var addsQuotes: Bool { self == .json || self == .yaml || self == .shell }
 
     static func read(_ name: String) throws(InvalidValue) -> TemplateFilter {
         guard let filter = TemplateFilter(rawValue: name) else {
@@ -20,6 +23,7 @@ enum TemplateFilter: String, CaseIterable, Sendable {
         return value.withUnsafeBytes { bytes in
             switch self {
             case .json, .yaml: Self.collect { Self.doubleQuote(bytes, $0) }
+            case .jsonUnquoted: Self.collect { Self.write(bytes, escaping: Self.jsonEscape, $0) }
             case .shell: Self.collect { Self.singleQuote(bytes, $0) }
             case .xml: Self.collect { Self.escapeXML(bytes, $0) }
             case .properties: Self.collect { Self.write(bytes, escaping: Self.propertiesEscape, $0) }

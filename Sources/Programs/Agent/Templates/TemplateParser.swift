@@ -10,6 +10,7 @@ struct TemplateParser {
     private var remainingBytes: ArraySlice<UInt8>
     /// The line number of the placeholder being parsed.
     private(set) var line = 1
+    private(set) var warnings: [(line: Int, reason: String)] = []
 
     init(_ text: String) { remainingBytes = Array(text.utf8)[...] }
 
@@ -26,7 +27,13 @@ struct TemplateParser {
                     text = remainingBytes
                     continue
                 }
-                if let nearMiss = NearMiss(afterBraces) { throw InvalidValue(nearMiss.reason) }
+                if let nearMiss = NearMiss(afterBraces) {
+                    // No other template language reads `{{- secret:NAME -}}`.
+                    if Self.beginsPlaceholder(afterBraces.drop { $0.isOne(of: "-~+") }) {
+                        throw InvalidValue(nearMiss.reason)
+                    }
+                    warnings.append((line, nearMiss.reason))
+                }
                 let escaped = afterBraces.dropFirst()
                 if afterBraces.starts(with: "\\"), Self.beginsPlaceholder(escaped) || NearMiss(escaped) != nil {
                     parts.append(.text(text[..<afterBraces.startIndex]))
@@ -39,8 +46,8 @@ struct TemplateParser {
         return parts + [.text(text)]
     }
 
-    /// Rejects a placeholder whose surroundings would change the value that the program reads, and gives the others
-    /// their ``Placement``. Only the last filter counts, since its output is what the program reads.
+    /// Gives each placeholder its ``Placement``, rejects the invalid ones, and warns of the suspect ones. Only the last
+    /// filter counts, since its output is what the program reads.
     private mutating func checkingPlacements(of parts: [Template.Part]) throws(InvalidValue) -> [Template.Part] {
         var outline: [UInt8] = []
         var markers: [(part: Int, offset: Int, placeholder: Template.Placeholder)] = []
@@ -58,9 +65,18 @@ struct TemplateParser {
             guard let filter = placeholder.filters.last else { continue }
             if placements[filter] == nil { placements[filter] = Placement.scan(outline[...], for: filter) }
             placeholder.placement = placements[filter]?[offset]
-            if case .invalid(let reason) = placeholder.placement {
-                line = placeholder.line
-                throw InvalidValue("|\(filter.rawValue) \(reason)")
+            line = placeholder.line
+            switch placeholder.placement {
+            case .invalid(let reason): throw InvalidValue("|\(filter.rawValue) \(reason)")
+            case .suspect(let reason, _):
+                if filter.addsQuotes, let quote = outline[..<offset].last, quote.isOne(of: "\"'"),
+                    outline[(offset + 1)...].first == quote
+                {
+                    throw InvalidValue(
+                        "|\(filter.rawValue) adds the quotes itself; remove those around the placeholder")
+                }
+                warnings.append((line, "|\(filter.rawValue) \(reason)"))
+            case .forbids, nil: break
             }
             parts[index] = .placeholder(placeholder)
         }

@@ -1,4 +1,4 @@
-/// Finds the placeholders where a JSON string would not be a value of its own.
+/// Finds the placeholders where a JSON string seems not to be a value of its own.
 ///
 /// Such strings also suit TOML, HCL, YAML and most programming languages, so this assumes no grammar, and judges each
 /// line by its quotes and by the characters next to the placeholder.
@@ -9,7 +9,9 @@ enum JSONStringScanner {
         for line in outline.lines where !line.allSatisfy(\.isWhitespace) {
             if line.contains(Placement.marker) { scan(line: line, into: &placements) }
             let content = line.drop(while: \.isBlank)
-            if content.first == Placement.marker, YAMLScanner.startsBlockScalar(previousLine) {
+            if content.first == Placement.marker, content.dropFirst().allSatisfy(\.isWhitespace),
+                YAMLScanner.startsBlockScalar(previousLine)
+            {
                 placements[content.startIndex] = .insideLongerValue
             }
             previousLine = line
@@ -18,14 +20,15 @@ enum JSONStringScanner {
     }
 
     private static func scan(line: Placement.Outline, into placements: inout [Int: Placement]) {
-        let valueStart = startOfUnquotedYAMLValue(in: line)
         var rest = line
         var quote: UInt8?
         // Whether the position is in single quotes around a whole JSON text, as in `curl -d '{"a": ...}'`.
         var isInQuotedJSON = false
-        // The unquoted text since the last separator, and the last such text that a blank has ended.
+        // A value's ' ends neither Python's triple quotes nor Lisp's quote, which is never closed.
+        let hasSingleQuotes =
+            !line.contains("'''".utf8) && ["}'", "]'", "} '", "] '"].contains { line.contains($0.utf8) }
+        // The unquoted text since the last separator.
         var word = line.prefix(0)
-        var previousWord = word
         while let byte = rest.popFirst() {
             let index = rest.startIndex - 1
             if let openQuote = quote {
@@ -34,14 +37,10 @@ enum JSONStringScanner {
                 if byte == openQuote { quote = nil }
                 word = rest.prefix(0)
             } else if byte == Placement.marker {
-                let followsText =
-                    valueStart.map { index > $0 } == true
-                    && !(word.isEmpty ? previousWord : word).allSatisfy(isOperator)
-                let touchesQuote = index > line.startIndex && line[index - 1].isOne(of: "\"'`")
-                if followsText || touchesQuote || !isKeyOrOperator(word) || !endsValue(before: rest) {
+                if isInLongerValue(between: line[..<index], and: rest) || word.contains("://".utf8) {
                     placements[index] = .insideLongerValue
-                } else if isInQuotedJSON {
-                    placements[index] = .forbids("'", reason: "has a ', which would end the quotes around the JSON")
+                } else if isInQuotedJSON, hasSingleQuotes {
+                    placements[index] = .forbids(["'"], reason: "has a ', which would end the quotes around the JSON")
                 }
                 word = line[index...index]
             } else if word.isEmpty, byte == "#" || (byte == "/" && rest.starts(with: "/")) {
@@ -50,9 +49,7 @@ enum JSONStringScanner {
                 isInQuotedJSON.toggle()
             } else if byte.isOne(of: "\"`") || (byte == "'" && !isApostrophe(after: word)) {
                 quote = byte
-                previousWord = line.prefix(0)
             } else if byte.isBlank || byte.isOne(of: ",;()[]{}") {
-                if !byte.isBlank { previousWord = line.prefix(0) } else if !word.isEmpty { previousWord = word }
                 word = rest.prefix(0)
             } else {
                 word = line[(word.isEmpty ? index : word.startIndex)...index]
@@ -60,38 +57,23 @@ enum JSONStringScanner {
         }
     }
 
-    /// The index after `key: ` or `- `, unless quotes or brackets follow.
-    private static func startOfUnquotedYAMLValue(in line: Placement.Outline) -> Int? {
-        var start: Int?
-        for word in line.split(whereSeparator: \.isBlank) {
-            guard
-                word.elementsEqual("-".utf8) || word.suffix(1).starts(with: ":")
-                    || (start != nil && word.first?.isOne(of: "!&") == true)
-            else {
-                return start == nil || word.first?.isOne(of: "\"'[{") == true ? nil : word.startIndex
-            }
-            start = word.endIndex
-        }
-        return nil
-    }
-
-    private static func isOperator(_ byte: UInt8) -> Bool { byte.isOne(of: ":=>+?|&") }
-
     /// Tells "it's" from a string with a prefix, like Python's `f'...'`.
     private static func isApostrophe(after word: Placement.Outline) -> Bool {
         word.count > 1 && word.suffix(2).allSatisfy(\.isLetter)
     }
 
-    /// Accepts nothing, `=` and `name=`, but not `name` or `postgres://user:`.
-    private static func isKeyOrOperator(_ word: Placement.Outline) -> Bool {
-        let operators = word.drop { !isOperator($0) }
-        return word.isEmpty || (!operators.isEmpty && operators.allSatisfy(isOperator))
-    }
-
-    private static func endsValue(before rest: Placement.Outline) -> Bool {
-        guard let next = rest.first else { return true }
-        // A method call like `.encode()`, as opposed to `.example.org`.
-        if next == "." { return rest.dropFirst().drop(while: \.isWordCharacter).starts(with: "(") }
-        return next.isWhitespace || next.isOne(of: ",:;)]}+=")
+    private static func isInLongerValue(between before: Placement.Outline, and after: Placement.Outline) -> Bool {
+        func isText(_ byte: UInt8?) -> Bool {
+            byte.map { $0.isWordCharacter || $0.isOne(of: "\"'`@/") || $0 == Placement.marker } ?? false
+        }
+        // A domain like `.example.org`, as opposed to a method call.
+        let isDomain =
+            after.starts(with: ".") && after.dropFirst().first?.isLetter == true
+            && !after.dropFirst().drop(while: \.isWordCharacter).starts(with: "(")
+        if isText(before.last) || isText(after.first) || isDomain { return true }
+        // YAML's `key: Bearer ` and `- --password=`.
+        let words = before.split(maxSplits: 2, whereSeparator: \.isBlank)
+        return words.count == 2 && (words[0].elementsEqual("-".utf8) || words[0].dropFirst().last == UInt8(ascii: ":"))
+            && words[1].contains(where: \.isLetter) && words[1].allSatisfy { $0.isWordCharacter || $0.isOne(of: "-=") }
     }
 }

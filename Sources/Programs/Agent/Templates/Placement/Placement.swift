@@ -2,15 +2,21 @@
 /// starts a new value: inside other quotes, its own quotes would become part of the value, and would protect nothing.
 ///
 /// The scanners in this folder read an ``Outline``, and return a placement for each placeholder that has a problem.
+/// They can only guess the file's grammar, so a placement is ``suspect(reason:forbidden:)`` unless it is surely wrong.
 enum Placement: Sendable {
-    /// The reader would get a wrong value.
+    /// The reader would get a wrong value, whatever the secret is. The template is refused.
     ///
     /// - Parameter reason: Completes a sentence that starts with the filter's name.
     case invalid(reason: String)
-    /// The value must not contain a character that would end the surrounding text.
+    /// The result is wrong in some formats, or for some values. The template is rendered with a warning.
+    ///
+    /// - Parameter reason: Completes a sentence that starts with the filter's name.
+    /// - Parameter forbidden: Shell syntax that would take effect here. A value that contains it is refused.
+    case suspect(reason: String, forbidden: [String] = [])
+    /// The position is right, but the value must not contain one of these texts, which would end its surroundings.
     ///
     /// - Parameter reason: Completes a sentence that starts with the value.
-    case forbids(Unicode.Scalar, reason: String)
+    case forbids([String], reason: String)
 
     /// A template in which each placeholder is replaced by the byte ``marker``.
     typealias Outline = ArraySlice<UInt8>
@@ -18,12 +24,11 @@ enum Placement: Sendable {
     /// Never occurs in UTF-8.
     static let marker: UInt8 = 0xFF
 
-    static let insideQuotes = invalid(
-        reason: "adds the quotes itself, so it cannot stand inside quotes; make the placeholder the whole value, "
-            + "or use |url for a part of a URL")
-    static let insideLongerValue = invalid(
-        reason: "adds quotes, which would become part of this longer value; make the placeholder the whole value, "
-            + "or use |url for a part of a URL")
+    static let insideQuotes = suspect(
+        reason: "adds the quotes itself, but seems to stand inside quotes; " + partAdvice)
+    static let insideLongerValue = suspect(
+        reason: "adds quotes, which may become part of a longer value; " + partAdvice)
+    private static let partAdvice = "use |json-unquoted inside double quotes, or |url for a part of a URL"
     static let afterBackslash = invalid(reason: "cannot follow a backslash, which would change the value; remove it")
 
     /// - Returns: The placements by index in the outline, supposing that every placeholder ends with this filter.
@@ -33,7 +38,7 @@ enum Placement: Sendable {
         case .yaml: YAMLScanner.scan(outline)
         case .json: JSONStringScanner.scan(outline)
         case .xml: XMLScanner.scan(outline)
-        case .properties: escapedMarkers(in: outline)
+        case .properties, .jsonUnquoted: escapedMarkers(in: outline)
         case .url, .base64: [:]
         }
     }

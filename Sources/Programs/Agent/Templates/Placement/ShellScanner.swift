@@ -16,7 +16,7 @@ struct ShellScanner {
     }
 
     private let text: Placement.Outline
-    /// Whether a `'` after a letter is an apostrophe, unless its line has another.
+    /// Whether a `'` after a letter is an apostrophe, unless its line has another. A file without `#!` may have prose.
     private let allowsApostrophes: Bool
     private var rest: Placement.Outline
     private var contexts = [Context.commands(openCases: 0)]
@@ -35,23 +35,32 @@ struct ShellScanner {
     }
 
     static func scan(_ outline: Placement.Outline) -> [Int: Placement] {
-        let scanner = ShellScanner(scanning: outline)
-        if outline.starts(with: "#!".utf8) { return scanner.placements }
-        // The file may be no script, but have commands on some of its lines. Two apostrophes in its other text look
-        // like a quote, and one leaves a quote open. A placeholder must be valid in both readings.
-        let otherReading = scanner.contexts.count == 1 ? scanner.placements : scanEachLine(outline)
-        return ShellScanner(scanning: outline, allowsApostrophes: true).placements
-            .merging(otherReading) { first, _ in first }
-    }
-
-    private static func scanEachLine(_ outline: Placement.Outline) -> [Int: Placement] {
-        outline.lines.filter { $0.contains(Placement.marker) }.reduce(into: [:]) { placements, line in
-            placements.merge(ShellScanner(scanning: line).placements) { $1 }
+        var placements = ShellScanner(scanning: outline).placements
+        guard !hasShellShebang(outline) else { return placements }
+        // The quotes may belong to another format, such as YAML, which passes the value on intact.
+        for line in outline.lines where !isQuotedAssignment(line) {
+            for index in line.indices where line[index] == Placement.marker {
+                if case .suspect(let reason, _) = placements[index] { placements[index] = .suspect(reason: reason) }
+            }
         }
+        return placements
     }
 
-    private init(scanning outline: Placement.Outline, allowsApostrophes: Bool = false) {
-        self.allowsApostrophes = allowsApostrophes
+    private static func hasShellShebang(_ outline: Placement.Outline) -> Bool {
+        let words = outline.prefix { $0 != "\n" }.split { $0.isWhitespace || $0 == "/" }
+        return outline.starts(with: "#!".utf8)
+            && words.contains { ShellWords.shells.contains(String(decoding: $0, as: UTF8.self)) }
+    }
+
+    /// Whether the line starts like `NAME="` or `export NAME='`, with a name in upper case.
+    private static func isQuotedAssignment(_ line: Placement.Outline) -> Bool {
+        let assignment = line.trimmingPrefix("export ".utf8)
+        let afterName = assignment.drop { $0.isWordCharacter && $0 < UInt8(ascii: "a") }
+        return ["=\"", "='"].contains { afterName.starts(with: $0.utf8) }
+    }
+
+    private init(scanning outline: Placement.Outline) {
+        allowsApostrophes = !outline.starts(with: "#!".utf8)
         text = outline
         rest = outline
         while let context = contexts.last, let byte = rest.popFirst() { read(byte, in: context) }
@@ -101,15 +110,19 @@ struct ShellScanner {
                     reason:
                         "ends a line with CRLF, and a shell would add the CR to the value; save the template with LF")
             }
-            let isWholeWord = isAtWordStart && rest.first?.endsShellWord != false
-            return words.placeMarker(at: rest.startIndex - 1, isWholeWord: isWholeWord)
+            return words.placeMarker(at: rest.startIndex - 1)
         case .singleQuotes, .doubleQuotes, .dollarQuotes, .expansion(isQuoted: true, _):
             let advice =
                 words.isInScript
                 ? ShellWords.scriptAdvice : #"assign it to a variable, like A={{secret:NAME|shell}}, and use "$A""#
-            return .invalid(
-                reason: "adds the quotes itself, and inside other quotes a shell could run the value; " + advice)
-        case .backticks: return .invalid(reason: "cannot protect a value inside backticks; use $(...)")
+            // Inside single quotes, the filter's own quotes leave the value unquoted.
+            let terminators =
+                [.singleQuotes, .dollarQuotes].contains(context) ? [";", "&", "|", "<", ">", "\n"] : ["\""]
+            return .suspect(
+                reason: "adds the quotes itself, and inside other quotes a shell could run the value; " + advice,
+                forbidden: ShellWords.substitutions + terminators)
+        case .backticks:
+            return .suspect(reason: "cannot protect a value inside backticks; use $(...)", forbidden: ["`"])
         case .arithmetic, .expansion: return ShellWords.arithmetic
         }
     }
@@ -168,7 +181,7 @@ struct ShellScanner {
                 ? afterName.dropFirst().first?.isOne(of: "-=+?") : afterName.first?.isOne(of: "-=+?#%/")
             contexts.append(.expansion(isQuoted: isQuoted, takesWord: takesWord == true))
         case "$" where !isQuoted && rest.first == Placement.marker:
-            placements[rest.startIndex] = .invalid(reason: "cannot follow a $, which would change the value; write \\$")
+            placements[rest.startIndex] = .suspect(reason: "follows a $, which can change the value; write \\$")
             rest.removeFirst()
         default: break
         }
@@ -200,7 +213,8 @@ struct ShellScanner {
     private mutating func skipComment() {
         let comment = rest.prefix { $0 != "\n" }
         place(
-            .forbids("\n", reason: "has a line break, which would end the comment; remove the placeholder"), in: comment
+            .forbids(["\n"], reason: "has a line break, which would end the comment; remove the placeholder"),
+            in: comment
         )
         rest = rest[comment.endIndex...]
     }
@@ -216,7 +230,7 @@ struct ShellScanner {
             return byte != "\n" && (quote != nil || !byte.isOne(of: " \t;&|()<>"))
         }
         rest = rest[word.endIndex...]
-        place(.invalid(reason: "cannot be the delimiter of a here-document"), in: word)
+        place(.suspect(reason: "seems to be the delimiter of a here-document"), in: word)
         let delimiter = Array(word.filter { !$0.isOne(of: "'\"\\") })
         if !word.isEmpty {
             pendingDocuments.append(
@@ -233,21 +247,24 @@ struct ShellScanner {
                 rest = rest[line.endIndex...].dropFirst()
                 let unindented = line.drop { $0 == " " ? isEmbedded : $0 == "\t" && document.stripsTabs }
                 if unindented.elementsEqual(document.delimiter) { break }
-                readDocumentLine(line, isQuoted: document.isQuoted)
+                readLine(line, of: document, isEmbedded: isEmbedded)
             }
         }
         pendingDocuments = []
     }
 
     /// A quoted here-document is copied unchanged, so it may hold a script for another shell.
-    private mutating func readDocumentLine(_ line: Placement.Outline, isQuoted: Bool) {
-        guard isQuoted else {
+    private mutating func readLine(_ line: Placement.Outline, of document: HereDocument, isEmbedded: Bool) {
+        guard line.contains(Placement.marker) else { return }
+        let endLine = isEmbedded ? "\n" : "\n\(String(decoding: document.delimiter, as: UTF8.self))\n"
+        guard document.isQuoted else {
             let reason =
                 "cannot protect a value in a here-document, where a shell could run it; quote the delimiter, like <<'EOF'"
-            return place(.invalid(reason: reason), in: line)
+            return place(.suspect(reason: reason, forbidden: ShellWords.substitutions + [endLine]), in: line)
         }
-        place(.forbids("\n", reason: "has a line break, which could end the here-document; use |base64"), in: line)
-        placements.merge(Self.scanEachLine(line)) { $1 }
+        let reason = "has a line that would end the here-document, or lose its tabs there; use |base64"
+        place(.forbids([endLine] + (document.stripsTabs ? ["\n\t"] : []), reason: reason), in: line)
+        placements.merge(Self.scan(line)) { $1 }
     }
 
     private mutating func place(_ placement: Placement, in part: Placement.Outline) {

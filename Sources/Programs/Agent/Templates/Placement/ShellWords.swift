@@ -1,5 +1,5 @@
 /// Follows the words of a list of commands, to find those that single quotes do not protect: words that are evaluated
-/// a second time, and values of a file that no shell reads.
+/// a second time.
 struct ShellWords {
     private enum State {
         case commandStart, argument
@@ -10,17 +10,16 @@ struct ShellWords {
         case test, beforeOperand, operand
         /// In `name=(...)`.
         case array
-        /// After a `key:` that holds no command, and in the first word of its value.
-        case beforeData, data
     }
 
-    static let arithmetic = Placement.invalid(reason: "cannot protect a value that a shell evaluates as arithmetic")
+    static let substitutions = ["$(", "`"]
+    static let arithmetic = Placement.suspect(
+        reason: "cannot protect a value that a shell evaluates as arithmetic", forbidden: substitutions)
     static let scriptAdvice = #"assign it to a variable, or pass it as "$1": sh -c 'app "$1"' sh {{secret:NAME|shell}}"#
 
-    private static let shells: Set = ["sh", "ash", "bash", "dash", "ksh", "zsh"]
+    static let shells: Set = ["sh", "ash", "bash", "dash", "ksh", "zsh"]
     private static let keywords: Set = ["if", "then", "elif", "else", "while", "until", "do", "!", "{", "-"]
     private static let arithmeticOperators: Set = ["-eq", "-ne", "-lt", "-le", "-gt", "-ge", "-v"]
-    private static let commandKeys = ["run", "command", "cmd", "script", "exec", "args", "entrypoint", "shell"]
 
     private var state = State.commandStart
     /// The placeholders in the current word, without those in its command substitutions.
@@ -54,13 +53,12 @@ struct ShellWords {
         return []
     }
 
-    mutating func placeMarker(at index: Int, isWholeWord: Bool) -> Placement? {
+    mutating func placeMarker(at index: Int) -> Placement? {
         markers.append(index)
         return switch state {
         case .script, .eval:
-            .invalid(reason: "cannot protect a value that eval or sh -c reads a second time; " + Self.scriptAdvice)
+            .suspect(reason: "cannot protect a value that eval or sh -c reads a second time; " + Self.scriptAdvice)
         case .operand, .letArguments: Self.arithmetic
-        case .data where !isWholeWord: .insideLongerValue
         default: nil
         }
     }
@@ -77,15 +75,9 @@ struct ShellWords {
         }
         if word == "[[" { return .test }
         if Self.shells.contains(String(word.split(separator: "/").last ?? "")) { return .shellOptions }
-        // Any key may hold a command, as in a Procfile, but no command has a secret in its name.
-        if state == .beforeData { return isAssignment || word.hasPrefix("[") ? .argument : .data }
         guard state == .commandStart else { return .argument }
-        if isAssignment || Self.keywords.contains(word) { return .commandStart }
-        if word.hasSuffix(":"), word.utf8.dropLast().allSatisfy({ $0.isWordCharacter || $0.isOne(of: "-.") }) {
-            let key = word.dropLast().lowercased()
-            if key.isEmpty { return .argument }
-            return Self.commandKeys.contains(where: key.hasSuffix) ? .commandStart : .beforeData
-        }
+        // A command may follow a key, as in YAML or a Procfile.
+        if isAssignment || Self.keywords.contains(word) || (word.hasSuffix(":") && word != ":") { return .commandStart }
         return word == "eval" ? .eval : word == "let" ? .letArguments : .argument
     }
 }

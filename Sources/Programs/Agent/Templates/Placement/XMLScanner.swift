@@ -1,7 +1,7 @@
 /// Finds the placeholders where an XML parser does not decode character references exactly once.
 enum XMLScanner {
     static func scan(_ outline: Placement.Outline) -> [Int: Placement] {
-        let invalid = Placement.invalid(
+        let suspect = Placement.suspect(
             reason: "works only in an element's text and in a quoted attribute; move the placeholder there, "
                 + "and remove any CDATA around it")
         var placements: [Int: Placement] = [:]
@@ -15,7 +15,7 @@ enum XMLScanner {
             var quote: UInt8?
             while quote != nil || !rest.starts(with: end), let byte = rest.popFirst() {
                 if byte == Placement.marker, !isComment, !isElement || quote == nil {
-                    placements[rest.startIndex - 1] = invalid
+                    placements[rest.startIndex - 1] = suspect
                 } else if byte == quote {
                     quote = nil
                 } else if section == nil, quote == nil, byte.isOne(of: "\"'") {
