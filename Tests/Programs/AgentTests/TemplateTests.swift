@@ -19,6 +19,7 @@ struct TemplateTests {
         "shell": [
             "A=\\VALUE", "A=\"$(echo \"VALUE\")\"", "A=\"$(case a in a) echo \"VALUE\";; esac)\"", "A=VALUE\r\n",
             "sh <<'EOF'\nA=\"VALUE\"\nEOF", "# it's\nA='VALUE' # it's", "A=a#\"VALUE\"", "sh -c \"echo \"VALUE\"\"",
+            "A=\"a\\\"VALUE\"", "A=$'a\\'VALUE'",
         ],
         "yaml": ["a: 'VALUE'"],
         "json": ["{\"a\": \"VALUE\"}"],
@@ -28,8 +29,8 @@ struct TemplateTests {
 
     private static let suspectPositions: [String: [String]] = [
         "shell": [
-            "URL=\"postgres://app:VALUE@db\"", "A='aVALUE'", "A=\"a\nb VALUE\nc\"", "A=\"a\\\"VALUE\"", "A=\"VALUE",
-            "A=$'a\\'VALUE'", "A=`echo VALUE`", "A=\"${B:-VALUE}\"", "A=${B:VALUE}", "A=$((VALUE))", "((A = VALUE))",
+            "URL=\"postgres://app:VALUE@db\"", "A='aVALUE'", "A=\"a\nb VALUE\nc\"", "A=\"VALUE",
+            "A=`echo VALUE`", "A=\"${B:-VALUE}\"", "A=${B:VALUE}", "A=$((VALUE))", "((A = VALUE))",
             "A[VALUE]=1", "A=$VALUE", "A=\"$(echo case) VALUE\"",
             "cat <<EOF\nA=VALUE\nEOF", "cat <<EOF\n EOF\nVALUE\nEOF",
             "cat <<VALUE",
