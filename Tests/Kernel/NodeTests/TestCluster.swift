@@ -64,6 +64,7 @@ final class TestCluster: Sendable {
             incarnation: Incarnation(id << 32 | life), founding: Membership(voters: founding.map(NodeID.init)))
         settings.raft.electionTimeout = .milliseconds(300)
         settings.raft.heartbeatInterval = .milliseconds(50)
+        settings.raft.diskStallTimeout = .milliseconds(60_000)
         settings.requestMilliseconds = 60_000
         settings.segmentByteCount = 1 << 20
         configure(&settings)
