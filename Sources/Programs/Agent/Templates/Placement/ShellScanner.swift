@@ -52,10 +52,13 @@ struct ShellScanner {
             && words.contains { ShellWords.shells.contains(String(decoding: $0, as: UTF8.self)) }
     }
 
-    /// Whether the line starts like `NAME="` or `export NAME='`, with a name in upper case.
+    /// Whether the line starts like `NAME="`, with a name in upper case, or like `export name='`.
     private static func isQuotedAssignment(_ line: Placement.Outline) -> Bool {
-        let assignment = line.trimmingPrefix("export ".utf8)
-        let afterName = assignment.drop { $0.isWordCharacter && $0 < UInt8(ascii: "a") }
+        let command = line.drop(while: \.isBlank)
+        let keyword = ["export ", "readonly ", "local ", "declare -x "].first { command.starts(with: $0.utf8) }
+        let afterName = command.dropFirst(keyword?.utf8.count ?? 0).drop {
+            $0.isWordCharacter && (keyword != nil || $0 < UInt8(ascii: "a"))
+        }
         return ["=\"", "='"].contains { afterName.starts(with: $0.utf8) }
     }
 
@@ -117,7 +120,7 @@ struct ShellScanner {
                 ? ShellWords.scriptAdvice : #"assign it to a variable, like A={{secret:NAME|shell}}, and use "$A""#
             // Inside single quotes, the filter's own quotes leave the value unquoted.
             let terminators =
-                [.singleQuotes, .dollarQuotes].contains(context) ? [";", "&", "|", "<", ">", "\n"] : ["\""]
+                [.singleQuotes, .dollarQuotes].contains(context) ? " \t\n;&|<>()\\".map { String($0) } : ["\""]
             return .suspect(
                 reason: "adds the quotes itself, and inside other quotes a shell could run the value; " + advice,
                 forbidden: ShellWords.substitutions + terminators)
@@ -181,7 +184,8 @@ struct ShellScanner {
                 ? afterName.dropFirst().first?.isOne(of: "-=+?") : afterName.first?.isOne(of: "-=+?#%/")
             contexts.append(.expansion(isQuoted: isQuoted, takesWord: takesWord == true))
         case "$" where !isQuoted && rest.first == Placement.marker:
-            placements[rest.startIndex] = .suspect(reason: "follows a $, which can change the value; write \\$")
+            placements[rest.startIndex] = .suspect(
+                reason: "follows a $, which can change the value; write \\$", forbidden: ["\\"])
             rest.removeFirst()
         default: break
         }
@@ -257,14 +261,20 @@ struct ShellScanner {
     private mutating func readLine(_ line: Placement.Outline, of document: HereDocument, isEmbedded: Bool) {
         guard line.contains(Placement.marker) else { return }
         let endLine = isEmbedded ? "\n" : "\n\(String(decoding: document.delimiter, as: UTF8.self))\n"
+        let terminators = [endLine] + (document.stripsTabs ? ["\n\t"] : [])
         guard document.isQuoted else {
             let reason =
                 "cannot protect a value in a here-document, where a shell could run it; quote the delimiter, like <<'EOF'"
-            return place(.suspect(reason: reason, forbidden: ShellWords.substitutions + [endLine]), in: line)
+            // A line continuation could join two halves of the delimiter.
+            let forbidden = ShellWords.substitutions + terminators + ["\\\n"]
+            return place(.suspect(reason: reason, forbidden: forbidden), in: line)
         }
         let reason = "has a line that would end the here-document, or lose its tabs there; use |base64"
-        place(.forbids([endLine] + (document.stripsTabs ? ["\n\t"] : []), reason: reason), in: line)
-        placements.merge(Self.scan(line)) { $1 }
+        place(.forbids(terminators, reason: reason), in: line)
+        placements.merge(Self.scan(line)) { _, inner in
+            guard case .suspect(let reason, let forbidden) = inner else { return inner }
+            return .suspect(reason: reason, forbidden: forbidden + terminators)
+        }
     }
 
     private mutating func place(_ placement: Placement, in part: Placement.Outline) {
