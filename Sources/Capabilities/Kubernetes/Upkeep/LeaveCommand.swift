@@ -28,7 +28,9 @@ struct LeaveCommand: AsyncParsableCommand {
             if let statefulSet = try? await kubernetes.statefulSet() {
                 isSurplus = statefulSet.nodeCount.map { ordinal >= $0 } ?? false
                 if isSurplus, ContinuousClock.now >= drainDeadline, let generation = statefulSet.metadata.generation {
-                    try? await drain(ordinal, generation: generation, kubernetes)
+                    do { try await drain(ordinal, generation: generation, kubernetes) } catch {
+                        FileHandles.printToStandardError("Cannot drain the node yet: \(error)")
+                    }
                 }
             }
             try await Task.sleep(for: .seconds(1))

@@ -90,7 +90,9 @@ struct ReleaseReconciler: LeaderTask {
             }
             try await Task.sleep(for: .seconds(1))
         }
-        node.logger.warning("surplus pods have not drained in time; their removal may fail open requests")
+        node.logger.warning(
+            "surplus pods have not drained in time; their removal may fail open requests",
+            metadata: ["ordinals": "\(ordinals)"])
     }
 
     /// Runs a step once for each change to its commands, so an operator's manual changes persist until the next one.
