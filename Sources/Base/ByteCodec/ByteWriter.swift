@@ -20,6 +20,10 @@ extension [UInt8]: ByteWriter {
         reserveCapacity(capacity)
     }
 
+    /// Keeps the loop in this module, which every build optimizes. Unoptimized, it takes a fifth of a node's time.
+    @inlinable
+    public mutating func appendZeros(count: Int) { append(contentsOf: repeatElement(0, count: count)) }
+
     @inlinable
     public mutating func write(raw bytes: RawSpan) {
         bytes.withUnsafeBytes {

@@ -91,7 +91,7 @@ extension Keyring {
         throws(KeyringError)
     {
         plaintext.removeAll(keepingCapacity: true)
-        plaintext.append(contentsOf: repeatElement(0, count: Self.plaintextByteCount(ofRecord: sealed)))
+        plaintext.appendZeros(count: Self.plaintextByteCount(ofRecord: sealed))
         try plaintext.withUnsafeMutableBufferPointer { buffer throws(KeyringError) in
             try openRecord(sealed, table: table, key: key, to: UnsafeMutableRawBufferPointer(buffer))
         }
