@@ -49,6 +49,8 @@ package struct FeatureLevel: RawRepresentable, Comparable, Hashable, Sendable {
     /// of a single source.
     package static let v0_9 = Self(rawValue: 8)
     /// Every node keeps checksums of its state, so a state without them is damaged.
+    ///
+    /// This level is frozen: the first new format starts level 10 (0.11.0).
     package static let v0_10 = Self(rawValue: 9)
 
     /// The highest level that this program supports.
