@@ -28,6 +28,14 @@ EXECUTABLE_TESTS = ("ConclaveTests", "FuzzTests")
 IMPURE = re.compile(
     r"\bimport |\b(Continuous|Suspending)Clock\b|\bTask\b|\basync\b|\.(random|shuffle)\w*\(|SystemRandom"
 )
+# Any mention of the switches for planted mistakes, which the quick build contains.
+FAULT_SWITCH = re.compile(r"\bplantedFault\b|\bPlanted\w*Fault\b|[fF]aultInjector\b")
+# The engine's uses that cannot set a switch: declaring it, reading it, and passing on an injector without a fault.
+HARMLESS_FAULT_USE = re.compile(
+    r"(enum|struct) \w+|(let|var) \w+: \w+\??$|isPlanted\(_ fault: \w+\)|plantedFault == |faultInjector\.isPlanted"
+    r"|init\(_ fault: \w+\? = nil\)|faultInjector: RequestFaultInjector = RequestFaultInjector\(\)"
+    r"|faultInjector(:| =) faultInjector"
+)
 
 # Also matches `@testable import A`, `package import A` and `import struct A.B`.
 IMPORT = re.compile(
@@ -125,6 +133,21 @@ def purity_violations(root: Path) -> Iterator[str]:
                 )
 
 
+def reachable_fault_switches(root: Path, modules: dict[str, Module]) -> Iterator[str]:
+    """Only Sources/Proof may plant a mistake, and no shipped module may import from there."""
+    for name, module in modules.items():
+        if module.folder == "Proof":
+            continue
+        for other, file in module.imports.items():
+            if other in modules and modules[other].folder == "Proof":
+                yield f"{file}: {name} ships, so it must not import {other}"
+        for file in sorted((root / "Sources" / module.folder / name).rglob("*.swift")):
+            for number, line in enumerate(file.read_text().splitlines(), 1):
+                code = HARMLESS_FAULT_USE.sub("", line) if module.folder == "Engine" else line
+                if FAULT_SWITCH.search(code) and not line.lstrip().startswith("//"):
+                    yield f"{file.relative_to(root)}:{number}: only Sources/Proof and tests may plant a mistake"
+
+
 def stray_executable_imports(root: Path) -> Iterator[str]:
     for file in sorted(root.glob("Tests/*/*/**/*.swift")):
         path = file.relative_to(root)
@@ -145,6 +168,7 @@ def problems(root: Path) -> Iterator[str]:
             yield f"{name} must not depend on NIO: {' imports '.join(chain)}"
     yield from stray_value_calls(root)
     yield from purity_violations(root)
+    yield from reachable_fault_switches(root, modules)
     yield from stray_executable_imports(root)
 
 

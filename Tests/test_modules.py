@@ -72,6 +72,19 @@ class ModulesTest(unittest.TestCase):
         ):
             self.assertIn("A.swift:1: the consensus core", check({"Engine/Raft/A.swift": line}))
 
+    def test_no_shipped_code_can_plant_a_mistake(self) -> None:
+        for line in (
+            "core.plantedFault = .init(rawValue: text)",
+            "package var plantedFault: PlantedFault? = .forgetVote",
+            "let fault = PlantedLogFault(rawValue: text)",
+            "PendingReads(faultInjector: .init(.wokenOnce))",
+        ):
+            for module in ("Engine/Raft", "Kernel/State"):
+                self.assertIn("B.swift:1: only Sources/Proof", check({f"{module}/B.swift": line}))
+            self.assertNotIn("plant", check({"Proof/Simulation/B.swift": line}))
+        sources = {"Proof/Simulation/A.swift": "", "Kernel/State/B.swift": "import Simulation"}
+        self.assertIn("State ships, so it must not import Simulation", check(sources))
+
     def test_values_are_decrypted_only_in_allowed_folders(self) -> None:
         self.assertIn(
             "Secrets/API/A.swift:1: only",
