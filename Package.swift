@@ -5,10 +5,16 @@ import PackageDescription
 let isFuzzing = Context.environment["CONCLAVE_FUZZING"] != nil
 let forFuzzer: [SwiftSetting] = isFuzzing ? [.define("CONCLAVE_FUZZING"), .unsafeFlags(["-sanitize=fuzzer"])] : []
 
-/// For the scripts' release build: one call of `swift build` then makes both executables and nothing else.
+/// For the quick build of Cluster/builds.sh, which has the release configuration but neither optimizes nor ships.
+let isQuick = Context.environment["CONCLAVE_QUICK_BUILD"] != nil
+
+/// Limits a setting to the builds that run the Swift tests: the quick build, and SwiftPM's debug build.
+let inTestBuilds: BuildSettingCondition? = isQuick ? nil : .when(configuration: .debug)
+
+/// For the scripts' builds: one call of `swift build` then makes both executables and nothing else.
 let isProductsOnly = Context.environment["CONCLAVE_PRODUCTS_ONLY"] != nil
 
-/// For `build_client` in Cluster/lib.sh. Other builds leave `conclave-client` out, since it needs a static archive of every library.
+/// For `build_client` in Cluster/builds.sh. Other builds leave `conclave-client` out, since it needs a static archive of every library.
 let hasStaticClient = Context.environment["CONCLAVE_STATIC_CLIENT"] != nil
 
 /// No warning is left standing with the compiler that CI uses. A new warning of a later compiler must not stop a user's build.
@@ -29,8 +35,11 @@ let strict: [SwiftSetting] = forFuzzer + warnings + [
 /// Targets that hand out spans over memory they own (`@_lifetime`).
 let spans: [SwiftSetting] = [.enableExperimentalFeature("Lifetimes")]
 
-/// The consensus core's debug build can be told to make a mistake, for tests that must notice; the release build cannot.
-let plantedFaults: [SwiftSetting] = [.define("CONCLAVE_MUTANTS", .when(configuration: .debug))]
+/// Lets tests plant a mistake in the consensus core, which they must then notice. `Tests/modules.py` checks that no shipped code can.
+let plantedFaults: [SwiftSetting] = [.define("CONCLAVE_MUTANTS", inTestBuilds)]
+
+/// Makes the executable of a test build say that it is one.
+let quickNotice: [SwiftSetting] = [.define("CONCLAVE_QUICK_BUILD", inTestBuilds)]
 
 /// Targets that no read or write of a secret runs through, but that work on inputs of any size.
 let small: [SwiftSetting] = [.unsafeFlags(["-Osize"], .when(configuration: .release))]
@@ -38,8 +47,9 @@ let small: [SwiftSetting] = [.unsafeFlags(["-Osize"], .when(configuration: .rele
 /// Targets that only parse commands, wait and print. Without the optimizer they compile in a fraction of the time.
 let unoptimized: [SwiftSetting] = [.unsafeFlags(["-Onone"], .when(configuration: .release))]
 
-/// Targets in which tests and the simulator spend most of their time. Their debug build is optimized, and keeps its assertions.
-let optimizedInDebug: [SwiftSetting] = isFuzzing ? [] : [.unsafeFlags(["-O", "-assert-config", "Debug"], .when(configuration: .debug))]
+/// Targets in which tests and the simulator spend most of their time. Test builds optimize them too, and keep their assertions.
+/// Only `-Xfrontend` overrides the `-Onone` of the quick build's command line.
+let alwaysOptimized: [SwiftSetting] = isFuzzing ? [] : [.unsafeFlags(["-O", "-Xfrontend", "-O", "-assert-config", "Debug"], inTestBuilds)]
 
 /// Links an executable that needs no shared library, and still loads at a random address, which takes lld.
 let staticExecutable: [LinkerSetting] = [
@@ -111,30 +121,30 @@ let package = Package(
             .systemLibrary(name: "CMalloc"),
             .systemLibrary(name: "CPostgreSQL", pkgConfig: "libpq", providers: [.apt(["libpq-dev"])]),
             .systemLibrary(name: "CMariaDB", pkgConfig: "libmariadb", providers: [.apt(["libmariadb-dev"])]),
-            // No `pkgConfig`, whose search path could hide the archives that Cluster/lib.sh prefers. Every C module names its package in an `#error`, too.
+            // No `pkgConfig`, whose search path could hide the archives that Cluster/builds.sh prefers. Every C module names its package in an `#error`, too.
             .systemLibrary(name: "CYAML", providers: [.apt(["libyaml-dev"])]),
             .systemLibrary(name: "CZlib", providers: [.apt(["zlib1g-dev"])]),
             .systemLibrary(name: "CZstd", providers: [.apt(["libzstd-dev"])]),
             module("Threads", on: ["CLinux"]),
             module("Files"),
-            module("ByteCodec", spans + optimizedInDebug),
+            module("ByteCodec", spans + alwaysOptimized),
             module("Telemetry"),
             module("LMDB", on: ["CLMDB", "Threads"], spans),
-            module("Encodings", on: ["ByteCodec"], spans + optimizedInDebug),
-            module("Crypto", on: ["COpenSSL", "Encodings"], spans + optimizedInDebug),
+            module("Encodings", on: ["ByteCodec"], spans + alwaysOptimized),
+            module("Crypto", on: ["COpenSSL", "Encodings"], spans + alwaysOptimized),
             module("TLS", on: ["Crypto", nioTLS], spans),
-            module("JSON", on: ["Crypto", nioCore], optimizedInDebug),
+            module("JSON", on: ["Crypto", nioCore], alwaysOptimized),
             module("HTTPServer", on: ["TLS", logging]),
             module("LoopbackServer", on: [nioHTTP1, nioPosix], small),
-            module("CommandLine", on: ["CYAML", "Crypto", "Files", "Telemetry", argumentParser, logging, nioCore], small),
+            module("CommandLine", on: ["CYAML", "Crypto", "Files", "Telemetry", argumentParser, logging, nioCore], small + quickNotice),
             module("Processes", on: ["CLinux", "CommandLine", "JSON"], small),
         ]),
 
         // How nodes agree.
         folder("Sources/Engine", [
-            module("Raft", plantedFaults + optimizedInDebug),
-            module("WriteAheadLog", on: ["ByteCodec", "CChecksum", "Raft", "Telemetry", "Threads"], plantedFaults + optimizedInDebug),
-            module("Requests", on: ["Raft"], plantedFaults + optimizedInDebug),
+            module("Raft", plantedFaults + alwaysOptimized),
+            module("WriteAheadLog", on: ["ByteCodec", "CChecksum", "Raft", "Telemetry", "Threads"], plantedFaults + alwaysOptimized),
+            module("Requests", on: ["Raft"], plantedFaults + alwaysOptimized),
         ]),
 
         // Keys, and the audit trail's records and files.
@@ -221,10 +231,10 @@ let package = Package(
             module("SeededRandom"),
             module("MemoryLog", on: ["State"]),
             module("IdentityProvider", on: ["Access"]),
-            module("SimulatedDisk", on: ["WriteAheadLog"], optimizedInDebug),
-            module("Linearizability", optimizedInDebug),
-            module("Exploration", on: ["Raft"], plantedFaults + optimizedInDebug),
-            module("Simulation", on: ["Linearizability", "Requests", "SeededRandom", "SimulatedDisk"], plantedFaults + optimizedInDebug),
+            module("SimulatedDisk", on: ["WriteAheadLog"], alwaysOptimized),
+            module("Linearizability", alwaysOptimized),
+            module("Exploration", on: ["Raft"], plantedFaults + alwaysOptimized),
+            module("Simulation", on: ["Linearizability", "Requests", "SeededRandom", "SimulatedDisk"], plantedFaults + alwaysOptimized),
             program("conclave-sim", on: ["Simulation", argumentParser], plantedFaults),
             program("conclave-check", on: ["Linearizability", argumentParser]),
             program("conclave-bench", on: ["Replicas"], path: "Benchmarks/Consensus"),

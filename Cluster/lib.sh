@@ -15,6 +15,9 @@ requirements="$root/Tests/Clients/requirements.txt"
 # How long a node may take to finish its last request.
 stop_deadline_seconds=40
 
+# shellcheck source=Cluster/builds.sh
+source "$root/Cluster/builds.sh"
+
 # ---------------------------------------------------------------- words and times
 
 fail() {
@@ -153,56 +156,6 @@ ensure_venv() {
     [[ "$venv" != *[[:space:]]* ]] || repair_aws_script
     touch "$stamp"
     venv_result="installed $*"
-}
-
-# With Swift's runtime inside: the executable runs on machines without Swift, and calls the runtime without a detour. C code that says in which
-# file it gave up does not name the folder of the checkout, so the executable is the same wherever it is made. It keeps the names of its functions, but
-# no line numbers, which take long to compile and which no package has.
-# shellcheck disable=SC2034 # read by the scripts that source this
-release_build=(swift build -c release --static-swift-stdlib -debug-info-format none -Xcc "-ffile-prefix-map=$root=.")
-archives="$root/.build/archives"
-release_build+=(-Xlinker -L -Xlinker "$archives")
-
-# prefer_archives: makes the linker take these libraries' static archives where the system has them, as Debian does.
-# The executable then runs where the shared libraries are missing, or have another name, as LMDB's has on RHEL.
-prefer_archives() {
-    local name path
-    mkdir -p "$archives"
-    for name in lmdb pcre2-8 yaml z zstd; do
-        path="$(clang -print-file-name="lib$name.a")"
-        if [[ "$path" == /* ]]; then ln -sf "$path" "$archives"; else rm -f "$archives/lib$name.a"; fi
-    done
-}
-
-# show_build_progress: reduces SwiftPM's output to one line, which a terminal redraws for each module. Prints nothing into a file or pipe.
-show_build_progress() {
-    local line started=$SECONDS
-    while read -r line; do
-        [[ -t 1 && "$line" =~ (Fetching|Compiling|Linking)\ ([^ ]+) ]] || continue
-        printf '\r\033[K      %d:%02d  %s %.40s' $(((SECONDS - started) / 60)) $(((SECONDS - started) % 60)) "${BASH_REMATCH[1]}" "${BASH_REMATCH[2]##*/}"
-    done
-    [[ ! -t 1 ]] || printf '\r\033[K'
-}
-
-# build_release [OPTION...]: builds `conclave` and `conclave-database`, unless CONCLAVE_BINARY names one. All scripts build through this, so none repeats another's work.
-# SwiftPM builds one product or everything, so Package.swift is told to leave out what does not ship.
-# shellcheck disable=SC2120 # the options are optional
-build_release() {
-    local log="$root/.build/release.log"
-    [[ -z "${CONCLAVE_BINARY:-}" ]] || return 0
-    need_swift
-    prefer_archives
-    [[ -x "$binary" ]] || echo "      The first build takes 10 to 18 minutes on two cores. The compiler writes to $log"
-    (cd "$root" && CONCLAVE_PRODUCTS_ONLY=1 exec "${release_build[@]}" "$@") 2>&1 | tee "$log" | show_build_progress && return
-    grep -m 20 'error:' "$log" >&2 || tail -n 20 "$log" >&2
-    echo "The build failed. Its whole output is in $log" >&2
-    return 1
-}
-
-# build_client: builds the static `conclave-client` beside them, from the same object files. glibc crashes at the start of a
-# static executable that has a search path for libraries, which SwiftPM adds by default.
-build_client() {
-    CONCLAVE_STATIC_CLIENT=1 build_release --product conclave-client --disable-local-rpath
 }
 
 # check_registry VARIABLE: it names a place in a registry.

@@ -111,7 +111,9 @@ def licences(program: str) -> str:
     """Returns Conclave's licence, followed by the licences and notices of the packages."""
     texts = [f"Conclave\n\n{(ROOT / 'LICENSE').read_text()}"]
     for name in read_licences():
-        checkout = ROOT / ".build" / "checkouts" / name.split("/")[1]
+        checkout = ROOT / ".build/optimized/checkouts" / name.split("/")[1]
+        if not checkout.is_dir():
+            sys.exit(f"{checkout} is missing, and with it a licence: remove .build/optimized, and build again.")
         texts += [
             f"{name}: {file.name}\n\n{file.read_text()}"
             for kind in ("LICENSE*", "NOTICE*")

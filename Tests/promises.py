@@ -1,5 +1,5 @@
-"""Checks the table of promises in docs/develop/testing.md: each emergency and capability has a row, and each listed
-test is in the default run.
+"""Checks the table of promises in docs/develop/testing.md: each emergency and capability has a row, each listed test
+is in the default run, and that run stays within its limits.
 """
 
 from __future__ import annotations
@@ -14,6 +14,9 @@ from pathlib import Path
 from pages import anchors
 
 PAGE = "docs/develop/testing.md"
+# The default run's live tests, and their cases. These keep it short: replace or extend a test instead of raising them.
+LIVE_TESTS_MAX = 81
+LIVE_CASES_MAX = 185
 # Matches a test reference: a file's path below Tests/, and a function in that file.
 TEST = re.compile(r"`([\w/]+\.(?:py|swift))::([\w ]+)`")
 
@@ -37,7 +40,7 @@ def required_rows(root: Path) -> Iterator[str]:
 
 
 def default_python_tests(root: Path, files: set[str]) -> Iterator[tuple[str, str]]:
-    """Asks pytest which tests of these files the default run selects."""
+    """Asks pytest for the quick tests of these files, and yields each once for each of its cases."""
     environment = {name: value for name, value in os.environ.items() if name != "CONCLAVE_LONG"}
     # Collecting tests does not run the executable, and lint may run before the first build.
     environment["CONCLAVE_BINARY"] = "conclave"
@@ -70,7 +73,12 @@ def problems(root: Path) -> Iterator[str]:
     )
     files = {file for tests in promises.values() for file, _ in tests if (root / "Tests" / file).exists()}
     python = {file for file in files if file.endswith(".py")}
-    default = {*default_python_tests(root, python), *default_swift_tests(root, files - python)}
+    listed = {test for tests in promises.values() for test in tests}
+    cases = [test for test in default_python_tests(root, python) if test in listed]
+    for count, limit, unit in ((len(set(cases)), LIVE_TESTS_MAX, "tests"), (len(cases), LIVE_CASES_MAX, "cases")):
+        if count > limit:
+            yield f"the default run has {count} live {unit}, and the limit is {limit}: replace or extend an old one"
+    default = {*cases, *default_swift_tests(root, files - python)}
     for promise, tests in promises.items():
         if not tests:
             yield f"'{promise}' names no test"

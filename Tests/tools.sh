@@ -8,7 +8,7 @@ has_file() { compgen -G "$1" >/dev/null; }
 
 # Prints the Debian packages that the chosen parts need and that are not installed.
 missing_tools() {
-    if is_chosen clients; then
+    if is_chosen clients compatibility; then
         has_file '/usr/lib/*/faketime/libfaketime.so.1' || echo faketime
         has_program swtpm || echo swtpm
         has_file '/usr/lib/*/ossl-modules/tpm2.so' || echo tpm2-openssl
@@ -19,7 +19,7 @@ missing_tools() {
         has_program kubectl || echo kubernetes-client
         has_program javac || echo default-jdk-headless
     fi
-    if is_chosen clients console real deploy; then
+    if is_chosen clients compatibility console real deploy; then
         # These packages contain the server binaries, but start no service.
         has_program mariadbd || echo mariadb-server-core mariadb-client-core
         has_program redis-check-rdb || echo redis-tools
@@ -38,7 +38,7 @@ missing_tools() {
     ! is_chosen deploy || has_program debootstrap || echo debootstrap
     ! is_chosen deploy || has_program systemd-nspawn || echo systemd-container
     ! is_chosen real kubernetes || has_program iptables || echo iptables
-    ! is_chosen clients real kubernetes chaos || fault_packages
+    ! is_chosen clients compatibility real kubernetes chaos || fault_packages
 }
 
 # Installs PostgreSQL with automatic cluster creation temporarily disabled, so that no server starts.
@@ -58,7 +58,7 @@ install_tools() {
         ! as_root true 2>/dev/null || for package in $missing; do (install_packages "$package") || true; done
         echo "$without"
     fi
-    if is_chosen clients console real deploy && ! has_file '/usr/lib/postgresql/*/bin/initdb' && ! has_program initdb; then
+    if is_chosen clients compatibility console real deploy && ! has_file '/usr/lib/postgresql/*/bin/initdb' && ! has_program initdb; then
         install_postgresql || echo "$without"
     fi
     ensure_venv tests --requirement "$requirements"

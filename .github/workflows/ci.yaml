@@ -1,4 +1,4 @@
-# Runs the default tests for every change, and all tests each night. A tag such as v0.10.0 runs both and publishes a release: see docs/develop/release.md.
+# Runs the quick tests for every change, and all tests each night. A tag such as v0.10.0 runs both and publishes a release: see docs/develop/release.md.
 name: CI
 
 on:
@@ -58,12 +58,12 @@ jobs:
           if-no-files-found: error
       # These come after the upload, so that no third party's action and no dependency of an earlier release runs before the packages are made.
       - name: Build the earlier releases, for the tests of upgrades
-        run: ./Cluster/previous --build && ./Cluster/previous --0.8 --build && ./Cluster/previous --last --build
+        run: ./Cluster/previous --build && ./Cluster/previous --0.8 --build && ./Cluster/previous --0.9 --build && ./Cluster/previous --last --build
       - uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none
       - name: Test
-        run: ./Tests/run
+        run: .ci/run
 
   all:
     if: github.ref_type == 'tag' || github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
@@ -75,12 +75,13 @@ jobs:
           - --clients -- --shard 1/2
           - --clients -- --shard 2/2
           - --cluster --console --chaos
+          - --compatibility
           - --real
           - --deploy
           - --kubernetes
           - --fuzz
     runs-on: ubuntu-24.04
-    timeout-minutes: 90
+    timeout-minutes: 150
     container:
       image: swift:6.3.1-bookworm
       # containerd cannot put its overlay file systems on the container's own.

@@ -8,8 +8,12 @@ from __future__ import annotations
 
 import argparse
 import os
+import tempfile
 from collections.abc import Sequence
+from pathlib import Path
 from typing import Any
+
+from harness.program import is_quick_build, unpacked
 
 from .rows import DEFAULT_GROUPS, GROUPS, ROWS, Row
 
@@ -32,6 +36,9 @@ def sizes(text: str) -> list[int]:
 def executable(path: str) -> str:
     if not (os.path.isfile(path) and (path.endswith(".xz") or os.access(path, os.X_OK))):
         raise argparse.ArgumentTypeError(f"'{path}' is neither an executable nor one packed with xz")
+    with tempfile.TemporaryDirectory() as folder:
+        if is_quick_build(unpacked(Path(path).absolute(), Path(folder))):
+            raise argparse.ArgumentTypeError(f"'{path}' is a quick build: make it with './Cluster/up --release'")
     return os.path.abspath(path)
 
 

@@ -211,7 +211,7 @@ class ChaosRun:
         return 1 if told.has_failed else 0
 
     def _check(self, histories: list[Path]) -> dict[str, Any]:
-        checker = os.environ.get("CONCLAVE_CHECK") or str(REPOSITORY / ".build" / "release" / "conclave-check")
+        checker = os.environ.get("CONCLAVE_CHECK") or str(REPOSITORY / ".build" / "optimized" / "release" / "conclave-check")
         done = subprocess.run(
             [checker, "--format", "json", *map(str, histories)], stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=CHECK_SECONDS)
         if done.returncode not in (0, 1, 3):

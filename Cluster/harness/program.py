@@ -192,12 +192,16 @@ def unpacked(file: Path, folder: Path) -> Path:
     return unpacked
 
 
+def is_quick_build(program: str | Path) -> bool:
+    return b"quick build" in subprocess.run([program, "--version"], capture_output=True, timeout=60).stderr
+
+
 def executable() -> str:
-    """CONCLAVE_BINARY, else the release build, else the debug build."""
+    """CONCLAVE_BINARY, else the build of ./Cluster/up, else the debug build."""
     if "CONCLAVE_BINARY" in os.environ:
         return os.environ["CONCLAVE_BINARY"]
     for kind in ("release", "debug"):
         candidate = REPOSITORY / ".build" / kind / "conclave"
         if candidate.exists():
             return str(candidate)
-    raise FileNotFoundError("no conclave executable: swift build -c release --product conclave")
+    raise FileNotFoundError("no conclave executable: run ./Cluster/up")

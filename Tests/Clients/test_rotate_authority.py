@@ -32,7 +32,7 @@ from support.release import FIXTURES, previous_executable, state_hashes_match, u
 from support.waiting import wait_for
 from support.wire import tls_context
 
-pytestmark = [pytest.mark.about("kernel"), pytest.mark.timeout(400)]
+pytestmark = pytest.mark.about("kernel")
 PEER_ALPN = "conclave-peer/1"
 REGION_ALPN = "conclave-region/1"
 

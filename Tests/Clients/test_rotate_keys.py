@@ -24,7 +24,7 @@ from support.regions import AWAY, HOME, Regions
 from support.release import FIXTURES, state_hashes_match, unpack
 from support.waiting import wait_for
 
-pytestmark = [pytest.mark.about("kernel"), pytest.mark.timeout(400)]
+pytestmark = pytest.mark.about("kernel")
 
 
 @pytest.fixture

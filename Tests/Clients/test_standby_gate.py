@@ -121,7 +121,6 @@ def test_a_promoted_region_waits_for_the_former_primary_only_once_it_has_rejoine
     assert rotation(away, "prod/db")["AwaitedStandby"] == HOME
 
 
-@LONG
 def test_a_primary_that_returns_after_a_promotion_hands_out_no_step(regions: Regions) -> None:
     home, away = regions.home, regions.away
     function = register(home, FunctionName="f")

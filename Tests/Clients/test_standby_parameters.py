@@ -91,7 +91,6 @@ def create_key(node: Node) -> str:
     return key
 
 
-@LONG
 def test_parameters_follow_as_read_only_replicas(regions: Regions) -> None:
     home, away = regions.home, regions.away
     for name in ("/prod/old", "/prod/taken", "/test/old"):

@@ -393,9 +393,9 @@ class Writer:
         self.acknowledged_version = version
 
 
-@LONG
 @pytest.mark.timeout(600)
-def test_ten_switch_overs_under_writes_and_faults_lose_nothing(standby: Regions) -> None:  # noqa: F811
+@pytest.mark.parametrize("rounds", [3, pytest.param(10, marks=LONG)])
+def test_switch_overs_under_writes_and_faults_lose_nothing(standby: Regions, rounds: int) -> None:  # noqa: F811
     writers = [Writer(standby, f"prod/{number}") for number in range(2)]
     for writer in writers:
         writer.write_parameter(standby.home)
@@ -406,7 +406,7 @@ def test_ten_switch_overs_under_writes_and_faults_lose_nothing(standby: Regions)
     with ThreadPoolExecutor() as pool:
         writing = [pool.submit(writer.write_until, stop) for writer in writers]
         try:
-            for round_number in range(10):
+            for round_number in range(rounds):
                 phase = generator.choice(["No new rotation", "Writes are stopped", "Handing over"])
                 command = [
                     source.binary,

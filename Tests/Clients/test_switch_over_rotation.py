@@ -32,7 +32,6 @@ def enable_rotation(node: Node, name: str, function: str) -> None:
     node.client().rotate_secret(SecretId=name, RotationLambdaARN=function, RotationRules=rules, RotateImmediately=False)
 
 
-@LONG
 def test_a_running_rotation_finishes_and_the_next_runs_in_the_target(standby: Regions) -> None:  # noqa: F811
     add_rule(standby, "prod/db", "prod/idle")
     function = register(standby.home, FunctionName="f")

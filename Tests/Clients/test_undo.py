@@ -130,7 +130,6 @@ def test_undo_restores_labels_and_deletions_and_lists_the_rest(backed_up: Node) 
     admin_output(backed_up, "cluster", "verify")
 
 
-@LONG
 def test_undo_of_a_principal_keeps_the_changes_of_others(backed_up: Node) -> None:  # noqa: F811
     sm = backed_up.client()
     script = user_clients(backed_up, "secretsmanager:*")

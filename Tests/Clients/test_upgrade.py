@@ -120,7 +120,6 @@ def test_rolling_upgrade_under_load_can_be_rolled_back_while_held(cluster: Clust
 
 
 @LONG
-@pytest.mark.timeout(300)
 @pytest.mark.parametrize("old_executable", [case for case in RELEASES if case.id != "same level"], indirect=True)
 def test_upgrade_activates_automatically_and_old_releases_cannot_join(cluster: Cluster, old_executable: str) -> None:
     for node in cluster.nodes:

@@ -31,7 +31,7 @@ def debian(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 
 @pytest.fixture(scope="module")
-def builder(debian: Path) -> Machine:
+def builder(debian: Path, files: Path) -> Machine:
     """A machine with a checkout and the executables under test. Nothing is compiled, so a stub that prints Swift's
     version is enough.
     """
@@ -39,6 +39,9 @@ def builder(debian: Path) -> Machine:
     run("cp", "--archive", "--reflink=auto", debian, root)
     (root / "checkout").mkdir()
     run("cp", "--recursive", "Deploy", "Cluster", "LICENSE", "Package.resolved", root / "checkout", cwd=REPOSITORY)
+    # Building `files` has fetched the packages.
+    licences = [path.relative_to(REPOSITORY) for path in REPOSITORY.glob(".build/optimized/checkouts/*/LICENSE*")]
+    run("cp", "--parents", *licences, root / "checkout", cwd=REPOSITORY)
     for name in ("conclave", "conclave-client", "conclave-database"):
         shutil.copy(Path(executable()).with_name(name), root / "opt")
     # Swift's own copy, since Debian's needs a library of this machine.

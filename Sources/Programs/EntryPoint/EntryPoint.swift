@@ -36,6 +36,9 @@ package enum EntryPoint {
             if !text.isEmpty {
                 _ = FileHandles.write(text + "\n", to: status.isSuccess ? STDOUT_FILENO : STDERR_FILENO)
             }
+            if message == root.configuration.version, let notice = Release.quickBuildNotice {
+                FileHandles.printToStandardError(notice)
+            }
             Glibc.exit(status.rawValue)
         }
     }

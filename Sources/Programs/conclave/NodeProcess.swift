@@ -42,6 +42,7 @@ struct NodeProcess {
     /// Opens the data directory, serves until asked to stop, and shuts down.
     func run() async throws {
         ProcessRestart.preallocateArguments()
+        if let notice = Release.quickBuildNotice { logger.warning("\(notice)") }
         warnOfUnknownVariables()
         // Validate the certificate before the node joins or opens anything.
         if let files = settings.certificateFiles {

@@ -55,7 +55,7 @@ struct ConclaveSim: AsyncParsableCommand {
         guard only == nil || seeds == nil else { throw ValidationError("--only goes with --mutants or --seed.") }
         #if !CONCLAVE_MUTANTS
         guard !mutants && only == nil else {
-            throw ValidationError("This build has no mutants in it: build with `swift build -c release -Xswiftc -DCONCLAVE_MUTANTS`.")
+            throw ValidationError("This build has no mutants in it: `./Tests/run --mutants` builds one that has, in .build/quick/release.")
         }
         #endif
     }

@@ -1,4 +1,4 @@
-"""Test marks, and sampling for the default run.
+"""Test marks, and sampling for the quick tests.
 
 These are in a separate module because the benchmarks import other support modules and do not have pytest.
 """
@@ -15,7 +15,7 @@ LISTS_OPEN_FILES = pytest.mark.skipif(os.geteuid() != 0, reason="only root may l
 
 
 def sample(cases, traits):
-    """Samples a matrix of `pytest.param`s with a fixed seed. The default run keeps enough cases to have every trait
+    """Samples a matrix of `pytest.param`s with a fixed seed. The quick tests keep enough cases to have every trait
     once; the rest are LONG.
 
     `traits` takes the values of a case, and returns a set.
@@ -33,5 +33,5 @@ def sample(cases, traits):
 
 
 def long_cases(*values):
-    """Wraps the values as test parameters that the default run skips."""
+    """Wraps the values as test parameters that are LONG."""
     return [pytest.param(value, marks=LONG) for value in values]
