@@ -12,6 +12,7 @@ import argparse
 import os
 import shutil
 import signal
+import ssl
 import subprocess
 import sys
 import tempfile
@@ -46,7 +47,19 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     parser.addoption("--differences", type=Path, help="the list of the tests that must fail")
 
 
+def replace_unknown_curve() -> None:
+    """The tests of 0.10.0 choose X25519 for its speed, which Debian 12's Python cannot select."""
+    set_curve = ssl.SSLContext.set_ecdh_curve
+    try:
+        set_curve(ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT), "X25519")
+    except ssl.SSLError:
+        pytest.MonkeyPatch().setattr(
+            ssl.SSLContext, "set_ecdh_curve", lambda self, name: set_curve(self, name.replace("X25519", "prime256v1"))
+        )
+
+
 def pytest_configure(config: pytest.Config) -> None:
+    replace_unknown_curve()
     config.stash[DIFFERENCES] = read_differences(config.option.differences)
     for test in config.stash[DIFFERENCES]:
         file, _, name = test.partition("::")

@@ -166,8 +166,8 @@ def open_idle_connections(fleet: Fleet, stack: ExitStack) -> float:
         address, _, port = fleet.hosts[number % NODES].partition(":")
         assert stack.enter_context(Connection((address, int(port)), context)).exchange(read).status == 200
 
-    # The machine's openssl.cnf may prefer slow elliptic curves.
-    context.set_ecdh_curve("X25519")
+    # The machine's openssl.cnf may prefer slow elliptic curves, and Debian 12's Python cannot select X25519.
+    context.set_ecdh_curve("prime256v1")
     before = sum(map(resident_bytes, fleet.pids))
     with ThreadPoolExecutor(8) as pool:
         list(pool.map(connect, range(IDLE_CONNECTIONS)))

@@ -232,7 +232,8 @@ class Node(NodeProcess):
         context = tls_context(self.ca_file, **versions)
         if not versions:
             # The machine's openssl.cnf may prefer P-384, whose handshakes are so slow that thousands outlast a node's idle timeout.
-            context.set_ecdh_curve("X25519")
+            # Debian 12's Python cannot select X25519.
+            context.set_ecdh_curve("prime256v1")
         if self.skew:
             # The node's certificate is of the node's day, not of ours.
             context.verify_flags |= X509_V_FLAG_NO_CHECK_TIME
