@@ -92,7 +92,11 @@ def affected_test_files(root: Path, paths: list[Path]) -> Iterator[str]:
 
 
 def additions(root: Path, paths: list[Path]) -> set[str]:
-    found = {*subjects_of_sources(root, paths), *affected_test_files(root, paths)}
+    files = set(affected_test_files(root, paths))
+    found = {*subjects_of_sources(root, paths), *files}
+    # Tests that measure a node's costs need the optimized executable, which "kernel" selects.
+    if any("support.costs" in imported_names((root / "Tests" / file).read_text()) for file in files):
+        found.add("kernel")
     for path in paths:
         is_test_code = path.parts[0] == "Tests" and len(path.parts) > 2 and path.suffix in (".py", ".swift")
         if path.suffix == ".md":

@@ -134,6 +134,7 @@ def test_changes_select_their_tests(changed, tmp_path: Path) -> None:
         "Tests/Clients/support/low.py": ("", "Console/test_a.py"),
         "Tests/Clients/support/high.py": ("from .low import thing", "Console/test_a.py"),
         "Tests/Console/test_a.py": ("from support import high", "Console/test_a.py"),
+        "Tests/Clients/test_c.py": ("from support.costs import Meter", "Clients/test_c.py kernel"),
         "Tests/Chaos/conftest.py": ("", "Chaos/test_b.py"),
         "Tests/Chaos/test_b.py": ("page = 'docs/a b.md'", "Chaos/test_b.py"),
         "docs/a b.md": ("", "Chaos/test_b.py Clients/test_readme.py"),
