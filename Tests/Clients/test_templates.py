@@ -395,6 +395,7 @@ MISTAKES = [
     ('URL="postgres://app:{{secret:NAME|shell}}@db"', "a$(echo RAN)b", "could run the value"),
     ("export A='a {{secret:NAME|shell}}'", MARKER + ";echo RAN", "has shell syntax"),
     ('  readonly url="a {{secret:NAME|shell}}"', MARKER + "$(echo RAN)", "would take effect"),
+    ('A="a {{secret:NAME|json-unquoted}}"', MARKER + "$(echo RAN)", "would expand or run"),
     ("{{- secret:NAME -}}", "x", "resembles a placeholder"),
     ("# A={{secret:NAME|shell}}", MARKER + "\necho RAN", "end the comment"),
     ("""curl -d '{"a": {{secret:NAME|json}}}'""", MARKER + "'", "end the quotes"),

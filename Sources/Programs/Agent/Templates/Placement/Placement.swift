@@ -28,7 +28,8 @@ enum Placement: Sendable {
         reason: "adds the quotes itself, but seems to stand inside quotes; " + partAdvice)
     static let insideLongerValue = suspect(
         reason: "adds quotes, which may become part of a longer value; " + partAdvice)
-    private static let partAdvice = "use |json-unquoted inside double quotes, or |url for a part of a URL"
+    private static let partAdvice =
+        "use |json-unquoted inside the double quotes of JSON, YAML or TOML, or |url for a part of a URL"
     static let afterBackslash = invalid(reason: "cannot follow a backslash, which would change the value; remove it")
 
     /// - Returns: The placements by index in the outline, supposing that every placeholder ends with this filter.
@@ -38,7 +39,8 @@ enum Placement: Sendable {
         case .yaml: YAMLScanner.scan(outline)
         case .json: JSONStringScanner.scan(outline)
         case .xml: XMLScanner.scan(outline)
-        case .properties, .jsonUnquoted: escapedMarkers(in: outline)
+        case .properties: escapedMarkers(in: outline)
+        case .jsonUnquoted: ShellScanner.forbidExpansions(in: outline).merging(escapedMarkers(in: outline)) { $1 }
         case .url, .base64: [:]
         }
     }

@@ -46,6 +46,19 @@ struct ShellScanner {
         return placements
     }
 
+    /// For a filter that escapes nothing for a shell: in lines that a shell reads, the value must not expand.
+    static func forbidExpansions(in outline: Placement.Outline) -> [Int: Placement] {
+        let reason = "has a $ or `, which a shell would expand or run; use |shell, outside of quotes"
+        let isScript = hasShellShebang(outline)
+        var placements: [Int: Placement] = [:]
+        for line in outline.lines where isScript || isQuotedAssignment(line) {
+            for index in line.indices where line[index] == Placement.marker {
+                placements[index] = .forbids(["$", "`"], reason: reason)
+            }
+        }
+        return placements
+    }
+
     private static func hasShellShebang(_ outline: Placement.Outline) -> Bool {
         let words = outline.prefix { $0 != "\n" }.split { $0.isWhitespace || $0 == "/" }
         return outline.starts(with: "#!".utf8)
