@@ -97,7 +97,7 @@ show_build_progress() {
 # SwiftPM builds one product or everything, so Package.swift is told to leave out what does not ship.
 # shellcheck disable=SC2120 # the options are optional
 build_executables() {
-    local log="$root/.build/release.log" minutes="10 to 18"
+    local log="$root/.build/release.log" minutes="10 to 20"
     [[ -z "${CONCLAVE_BINARY:-}" ]] || return 0
     need_swift
     mkdir -p "$root/.build"

@@ -49,7 +49,7 @@ def changed_files(root: Path, commit: str) -> list[Path]:
             root, "diff", "--name-only", "--no-renames", "-z", "--end-of-options", commit or default_base(root), "--"
         )
     except subprocess.CalledProcessError:
-        sys.exit(f"git knows no commit '{commit}': name one, as in '--changed main' or '--changed HEAD'.")
+        sys.exit(f"git knows no commit '{commit}': try '--changed main', or leave out --changed for a capability.")
     names += git(root, "ls-files", "--others", "--exclude-standard", "-z")
     return [Path(name) for name in names.split("\0") if name]
 
