@@ -41,6 +41,9 @@ package struct Mutation: Equatable, Sendable {
     /// and before release 0.5.
     package var origin: MutationOrigin?
     package var command: Command
+    /// The earliest time at which the request may have reached this node, as `MonotonicClock.nanosecondsSinceBoot`. The
+    /// proposal's timeout starts then, or if nil, when it is proposed. Not encoded, so `apply` never sees it.
+    package var receivedAt: UInt64?
 
     package init(
         id: ProposalID? = nil, account: AccountID, at: Timestamp, keyTerm: UInt32, basis: UInt64 = 0,
