@@ -13,8 +13,8 @@ from support.programs import skip
 
 FIXTURES = Path(__file__).parents[1] / "releases"
 # The feature level and version of this build.
-LEVEL = 9
-VERSION = "0.10.0"
+LEVEL = 10
+VERSION = "0.11.0"
 # The feature level of `./Cluster/previous --last`.
 RELEASED_LEVEL = 9
 # The number of log entries that the state hash covers: two of the intervals at which nodes compare their states.

@@ -23,7 +23,7 @@ package struct FeatureLevel: RawRepresentable, Comparable, Hashable, Sendable {
 
     /// The release that introduced each level, indexed by raw value.
     private static let releases = [
-        "0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0", "0.8.0", "0.9.0", "0.10.0",
+        "0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0", "0.8.0", "0.9.0", "0.10.0", "0.11.0",
     ]
 
     /// The level of the first release.
@@ -49,12 +49,14 @@ package struct FeatureLevel: RawRepresentable, Comparable, Hashable, Sendable {
     /// of a single source.
     package static let v0_9 = Self(rawValue: 8)
     /// Every node keeps checksums of its state, so a state without them is damaged.
-    ///
-    /// This level is frozen: the first new format starts level 10 (0.11.0).
     package static let v0_10 = Self(rawValue: 9)
+    /// Every leader refuses a forwarded write that arrives late.
+    ///
+    /// This level is not released, so its formats may change. All earlier levels are frozen.
+    package static let v0_11 = Self(rawValue: 10)
 
     /// The highest level that this program supports.
-    package static let newest = v0_10
+    package static let newest = v0_11
 
     // MARK: Releases
 
