@@ -4,25 +4,25 @@ internal import Raft
 ///
 /// The more a node has to do, the longer a batch takes and the larger the next one is, so the work that each batch costs (a record and a
 /// sync of the log on every node, a message each way) is shared by more proposals. A node with little to do never waits.
-struct GatheringProposals: Sendable {
+struct GatheringProposals<Element: Sendable>: Sendable {
     /// One that is being synced while the next is sent.
-    private static let batchesMax = 2
+    private static var batchesMax: Int { 2 }
 
-    private var waiting: [ProposalID] = []
+    private var waiting: [Element] = []
     /// The last ticket of each batch without a result.
     private var batches: [Ticket] = []
 
-    mutating func add(_ id: ProposalID) { waiting.append(id) }
+    mutating func add(_ proposal: Element) { waiting.append(proposal) }
 
     /// What is to be proposed now.
-    mutating func take() -> [ProposalID] {
+    mutating func take() -> [Element] {
         guard !waiting.isEmpty, batches.count < Self.batchesMax else { return [] }
         defer { waiting = [] }
         return waiting
     }
 
     /// Those that the batch had no room for; nothing came in between.
-    mutating func putBack(_ ids: ArraySlice<ProposalID>) { waiting = ids + waiting }
+    mutating func putBack(_ ids: ArraySlice<Element>) { waiting = ids + waiting }
 
     /// A batch is on its way whose last proposal has this ticket.
     mutating func began(through last: Ticket) { batches.append(last) }

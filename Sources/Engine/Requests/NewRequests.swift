@@ -17,7 +17,7 @@ extension ClientRead: Sendable where Client: Sendable {}
 /// them all.
 package struct NewRequests<Client> {
     package struct Batch {
-        package var proposals: [(id: ProposalID, deadline: Instant)] = []
+        package var proposals: [TimedProposal] = []
         package var reads: [ClientRead<Client>] = []
 
         @usableFromInline init() {}

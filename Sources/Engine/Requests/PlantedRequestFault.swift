@@ -34,6 +34,8 @@ package enum PlantedRequestFault: String, CaseIterable, Sendable {
     case lostBatchesNotReleased
     /// A proposal keeps waiting after its deadline.
     case deadlineIgnored
+    /// An attempt does not carry its deadline to the leader.
+    case attemptWithoutDeadline
 
     // Reads
     /// A read is served before its read index is applied.

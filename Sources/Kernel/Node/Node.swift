@@ -112,7 +112,7 @@ package final class Node: ReplicatedLog {
         }
         let driver = RaftDriver(
             core: core, log: log, applier: applier, book: book, intake: intake, board: board, snapshots: snapshots, eventLoop: eventLoop,
-            logger: logger)
+            settings: settings, logger: logger)
         self.book = book
         self.intake = intake
         self.board = board
@@ -152,12 +152,12 @@ package final class Node: ReplicatedLog {
 
     package func propose(together mutations: [Mutation], completion: @escaping @Sendable (Int, Result<Outcome, ProposalFailure>) -> Void) {
         let anchor = openAnchor()
-        let ids = mutations.indices.compactMap { place in open(mutations[place], onlyIn: nil) { completion(place, $0) } }
-        submit(anchor.map { [$0] + ids } ?? ids)
+        let proposals = mutations.indices.compactMap { place in open(mutations[place], onlyIn: nil) { completion(place, $0) } }
+        submit(anchor.map { [$0] + proposals } ?? proposals)
     }
 
     /// An anchor for the ``Receipts`` that have gathered. It goes with other writes: alone it would cost a round through the cluster.
-    private func openAnchor() -> ProposalID? {
+    private func openAnchor() -> TimedProposal? {
         guard let trail = settings.trail, board.featureLevel >= .v0_8, let (requests, former) = trail.receipts.takeBatch() else { return nil }
         let head = trail.head
         let anchor = AnchorTrailCommand(of: id, from: former, to: head, missingRange: nil, clearedKeys: requests.map { PendingAuditRecords.Key(node: id, requestID: $0) })
@@ -167,12 +167,12 @@ package final class Node: ReplicatedLog {
 
     /// - Parameter term: The log takes the mutation from the leader of that term alone.
     func propose(_ mutation: Mutation, onlyIn term: Term?, completion: @escaping @Sendable (Result<Outcome, ProposalFailure>) -> Void) {
-        if let id = open(mutation, onlyIn: term, completion: completion) { submit([id]) }
+        if let proposal = open(mutation, onlyIn: term, completion: completion) { submit([proposal]) }
     }
 
     /// Seals a mutation, and notes who waits for it. Returns nil if it is refused, and `completion` has heard why, or if it is held back.
-    private func open(_ mutation: Mutation, onlyIn term: Term?, completion: @escaping ProposalTracker.Completion) -> ProposalID? {
-        func refuse(_ failure: ProposalFailure) -> ProposalID? {
+    private func open(_ mutation: Mutation, onlyIn term: Term?, completion: @escaping ProposalTracker.Completion) -> TimedProposal? {
+        func refuse(_ failure: ProposalFailure) -> TimedProposal? {
             completion(.failure(failure))
             return nil
         }
@@ -192,23 +192,24 @@ package final class Node: ReplicatedLog {
         if needsReserve, !takeFromReserve(sealed.count, for: mutation) { return refuse(.diskFull) }
         let command = Raft.Command(sealed, onlyIfTerm: term, featureLevel: mutation.level.rawValue)
         guard book.add(mutation.id, command, completion: completion) else { return refuse(.overloaded) }
-        if clock.verdict(on: mutation.timeToConfirm) == .confirmed { return mutation.id }
-        hold(mutation.id, untilConfirmed: mutation.timeToConfirm)
+        let receivedAt = mutation.receivedAt.map(Instant.init(nanoseconds:)) ?? BootClock.now
+        let proposal = (id: mutation.id, deadline: receivedAt + .milliseconds(settings.requestMilliseconds))
+        if clock.verdict(on: mutation.timeToConfirm) == .confirmed { return proposal }
+        hold(proposal, untilConfirmed: mutation.timeToConfirm)
         return nil
     }
 
     /// `apply` purges, prunes and sets deadlines by a mutation's time, so none enters the log with a time that the majority has not confirmed.
-    private func hold(_ id: ProposalID, untilConfirmed time: Timestamp?) {
-        let deadline = BootClock.now + .milliseconds(settings.requestMilliseconds)
-        clock.whenDecided(on: time, until: deadline) { [self] verdict in
-            guard verdict == .confirmed else { return book.fail(id, verdict.isContradicted ? .clocksDiffer : .unavailable) }
-            submit([id], until: deadline)
+    private func hold(_ proposal: TimedProposal, untilConfirmed time: Timestamp?) {
+        clock.whenDecided(on: time, until: proposal.deadline) { [self] verdict in
+            guard verdict == .confirmed else { return book.fail(proposal.id, verdict.isContradicted ? .clocksDiffer : .unavailable) }
+            submit([proposal])
         }
     }
 
     /// Hands open proposals to the driver, which takes them in one step.
-    private func submit(_ ids: [ProposalID], until deadline: Instant? = nil) {
-        for (id, added) in zip(ids, intake.add(ids, deadline: deadline ?? BootClock.now + .milliseconds(settings.requestMilliseconds))) {
+    private func submit(_ proposals: [TimedProposal]) {
+        for ((id, _), added) in zip(proposals, intake.add(proposals)) {
             switch added {
             case .needsWakeUp: wake()
             case .wakeUpPending: break

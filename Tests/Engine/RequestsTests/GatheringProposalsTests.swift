@@ -5,7 +5,7 @@ import Testing
 
 @Suite("Proposals that gather while others are on their way")
 struct GatheringProposalsTests {
-    private var gathering = GatheringProposals()
+    private var gathering = GatheringProposals<ProposalID>()
 
     private func id(_ number: UInt64) -> ProposalID { ProposalID(high: 0, low: number) }
 

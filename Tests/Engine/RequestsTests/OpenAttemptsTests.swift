@@ -49,6 +49,26 @@ struct OpenAttemptsTests {
         #expect(next() == [])
     }
 
+    @Test("proposals expire in the order of their deadlines, not of their arrival")
+    mutating func expiryOrder() {
+        attempts.add(ids(3...4) + ids(1...2))
+        let overdue = attempts.takeExpired(at: Instant(nanoseconds: 3_000))
+        #expect(overdue.map(\.id) == [id(1), id(2), id(3)])
+    }
+
+    @Test("a dropped proposal gets no further attempt, even if it is added afterwards")
+    mutating func dropped() {
+        attempts.add(ids(1...1))
+        #expect(next() == [1])
+        _ = conclude(1, .unknown)
+        attempts.drop(through: Instant(nanoseconds: 2_000))
+        attempts.add(ids(2...3))
+        attempts.requeueRetries()
+        #expect(next() == [3])
+        let overdue = attempts.takeExpired(at: .zero)
+        #expect(overdue.map(\.id) == [id(1), id(2)])
+    }
+
     @Test("proposals waiting for a leader are dropped at their deadline")
     mutating func droppedAtDeadline() {
         attempts.add(ids(1...2))

@@ -73,6 +73,7 @@ extension RaftCore {
 
     mutating func receiveHeartbeat(_ heartbeat: Heartbeat, from node: NodeID) {
         guard follow(node) else { return }
+        lastHeartbeat = (term, heartbeat.sentAt)
         adopt(commit: heartbeat.commit)
         aimRecovery(at: heartbeat.last)
         send(heartbeatReply(epoch: heartbeat.epoch, sentAt: heartbeat.sentAt), to: node)

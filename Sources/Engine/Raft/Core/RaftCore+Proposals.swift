@@ -10,7 +10,7 @@ extension RaftCore {
                 continue
             }
             do throws(Refusal) {
-                let id = try appendCommand(proposal.command)
+                let id = try appendCommand(proposal.command, before: proposal.deadline)
                 proposals.insert(.init(ticket: proposal.ticket, id: id, deadline: nil))
             } catch {
                 conclude(proposal.ticket, .refused(error))
@@ -19,8 +19,9 @@ extension RaftCore {
     }
 
     /// Puts a command at the end of the leader's log, or says why not. A refused one is in no log.
-    private mutating func appendCommand(_ command: Command) throws(Refusal) -> EntryID {
+    private mutating func appendCommand(_ command: Command, before deadline: Instant?) throws(Refusal) -> EntryID {
         let limits = settings.limits
+        if let deadline, clock >= deadline { throw .expired }
         if leadership.transfer != nil, !isPlanted(.proposalsTakenDuringTransfer) { throw .transferring }
         if isDiskStalled { throw .diskStalled }
         if command.payload.count > limits.commandBytesMax { throw .tooLarge }
@@ -53,7 +54,7 @@ extension RaftCore {
         }
         var group: [Proposal] = []
         var groupBytes = 0
-        for proposal in batch {
+        for var proposal in batch {
             let byteCount = proposal.command.payload.count
             guard byteCount <= settings.limits.commandBytesMax else {
                 conclude(proposal.ticket, .refused(.tooLarge))
@@ -61,6 +62,12 @@ extension RaftCore {
             }
             guard proposals.count < settings.limits.proposalsMax else {
                 conclude(proposal.ticket, .refused(.overloaded))
+                continue
+            }
+            do throws(Refusal) {
+                if let deadline = proposal.deadline { proposal.deadline = try onLeadersClock(deadline) }
+            } catch {
+                conclude(proposal.ticket, .refused(error))
                 continue
             }
             proposals.forwarded.append(
@@ -74,6 +81,13 @@ extension RaftCore {
             }
         }
         if !group.isEmpty { sendForward(group, to: leader) }
+    }
+
+    /// Converts a deadline to the leader's clock. The result is early by the age of the last heartbeat, and never late (`spec/raft.md` C14).
+    private func onLeadersClock(_ deadline: Instant) throws(Refusal) -> Instant {
+        guard clock < deadline else { throw .expired }
+        guard let lastHeartbeat, lastHeartbeat.term == term else { throw .notLeader(hint: leader) }
+        return lastHeartbeat.sentAt + deadline.elapsed(since: clock)
     }
 
     private mutating func sendForward(_ group: [Proposal], to leader: NodeID) {
@@ -95,7 +109,7 @@ extension RaftCore {
         var items: [ForwardReply.Item] = []
         for proposal in forward.proposals {
             do throws(Refusal) {
-                let id = try appendCommand(proposal.command)
+                let id = try appendCommand(proposal.command, before: proposal.deadline)
                 if let position = leadership.position(of: node) { leadership.progress[position].forwarded = id.index }
                 items.append(.init(ticket: proposal.ticket, result: .appended(id)))
             } catch {

@@ -43,6 +43,8 @@ package struct RaftCore: Sendable {
     package internal(set) var leader: NodeID?
     var lastLeader: NodeID?
     var lastLeaderContact: Instant?
+    /// When the last heartbeat was sent, by the clock of that term's leader.
+    var lastHeartbeat: (term: Term, sentAt: Instant)?
     /// Set only while this node knows no leader and has not campaigned for real.
     var failover: Failover?
     var recovery: Recovery?

@@ -110,6 +110,7 @@ extension Refusal: CustomStringConvertible {
         case .featureLevel: "featureLevel"
         case .wrongTerm: "wrongTerm"
         case .superseded: "superseded"
+        case .expired: "expired"
         }
     }
 }

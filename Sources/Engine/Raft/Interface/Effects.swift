@@ -127,6 +127,8 @@ package enum Refusal: Error, Hashable, Sendable {
     case wrongTerm
     /// A later leader's entry was committed at its index or before it.
     case superseded
+    /// ``Proposal/deadline`` has passed.
+    case expired
 }
 
 /// The end of a batch of reads. Each ticket gets exactly one.

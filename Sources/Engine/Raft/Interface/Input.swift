@@ -46,10 +46,13 @@ package enum Input: Sendable {
 package struct Proposal: Hashable, Sendable {
     package let ticket: Ticket
     package let command: Command
+    /// No leader appends the command from this time on. In a ``Forward`` it is a reading of the leader's clock.
+    package var deadline: Instant?
 
-    package init(ticket: Ticket, command: Command) {
+    package init(ticket: Ticket, command: Command, deadline: Instant? = nil) {
         self.ticket = ticket
         self.command = command
+        self.deadline = deadline
     }
 }
 

@@ -47,6 +47,10 @@ final class RaftDriver {
 
     var reads = PendingReads<RequestInbox.ReadCompletion>()
     var attempts = OpenAttempts()
+    let requestTimeout: Interval
+    let stallMin: Interval
+    /// See ``readClock()``.
+    var lastRanAt = BootClock.now
     var commands: [Ticket: EventLoopPromise<CommandResult.Outcome>] = [:]
     private var lastTicket: UInt64 = 0
     private(set) var isStopped = false
@@ -60,8 +64,10 @@ final class RaftDriver {
 
     init(
         core: RaftCore, log: LogThread<PosixLogDirectory>, applier: Applier, book: ProposalTracker, intake: RequestInbox, board: NodeBoard,
-        snapshots: SnapshotDepot, eventLoop: any EventLoop, logger: Logger
+        snapshots: SnapshotDepot, eventLoop: any EventLoop, settings: NodeSettings, logger: Logger
     ) {
+        requestTimeout = .milliseconds(settings.requestMilliseconds)
+        stallMin = settings.stallMin
         id = core.id
         self.core = core
         self.log = log
@@ -108,7 +114,7 @@ final class RaftDriver {
 
     func step(_ input: Input) {
         guard !isStopped else { return }
-        core.step(input, now: BootClock.now, log: log.tail, rng: &rng, into: &effects)
+        core.step(input, now: readClock(), log: log.tail, rng: &rng, into: &effects)
         perform()
         proposeQueued()
         planTimer()

@@ -12,8 +12,8 @@ final class RequestInbox: Sendable {
 
     init(readCountMax: Int) { requests = Mutex(NewRequests(readCountMax: readCountMax)) }
 
-    func add(_ ids: [ProposalID], deadline: Instant) -> [NewRequests<ReadCompletion>.AddResult] {
-        requests.withLock { requests in ids.map { requests.add($0, deadline: deadline) } }
+    func add(_ proposals: [TimedProposal]) -> [NewRequests<ReadCompletion>.AddResult] {
+        requests.withLock { requests in proposals.map { requests.add($0.id, deadline: $0.deadline) } }
     }
 
     func add(_ read: ClientRead<ReadCompletion>) -> NewRequests<ReadCompletion>.AddResult {

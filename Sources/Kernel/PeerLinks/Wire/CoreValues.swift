@@ -63,6 +63,7 @@ extension ByteBuffer {
         case .featureLevel: write(RefusalTag.featureLevel)
         case .wrongTerm: write(RefusalTag.wrongTerm)
         case .superseded: write(RefusalTag.superseded)
+        case .expired: write(RefusalTag.expired)
         }
     }
 }
@@ -128,6 +129,7 @@ extension ByteReader {
         case RefusalTag.featureLevel: return .featureLevel
         case RefusalTag.wrongTerm: return .wrongTerm
         case RefusalTag.superseded: return .superseded
+        case RefusalTag.expired: return .expired
         default: throw .unknownValue
         }
     }

@@ -4,7 +4,7 @@ import Raft
 extension ByteReader {
     /// Decodes the Raft message in the body of a frame of the given kind.
     ///
-    /// - Parameter version: The negotiated protocol version. No field depends on it yet.
+    /// - Parameter version: The negotiated protocol version.
     mutating func payload(_ kind: FrameKind, version: UInt16) throws(DecodingFailure) -> Message.Payload {
         switch kind {
         case .preVote: return .preVote(try voteRequest())
@@ -20,7 +20,7 @@ extension ByteReader {
         case .readIndexReply:
             return .readIndexReply(
                 try readRequestID(), at: try optional { reader throws(DecodingFailure) in try reader.entryID() })
-        case .forward: return .forward(try forward())
+        case .forward: return .forward(try forward(version: version))
         case .forwardReply: return .forwardReply(try forwardReply())
         case .timeoutNow: return .timeoutNow(expecting: try entryID())
         case .snapshotOffer: return .snapshotOffer(try snapshotMeta())
@@ -70,12 +70,14 @@ extension ByteReader {
             featureLevelMax: try number())
     }
 
-    private mutating func forward() throws(DecodingFailure) -> Forward {
+    private mutating func forward(version: UInt16) throws(DecodingFailure) -> Forward {
         Forward(
             incarnation: try incarnation(), number: try counter(),
             proposals: try list(length: .uint32, elementBytesMin: ProposalTag.proposalBytesMin) {
                 reader throws(DecodingFailure) in
-                Proposal(ticket: try reader.ticket(), command: try reader.command())
+                var proposal = Proposal(ticket: try reader.ticket(), command: try reader.command())
+                if version >= 2, try reader.flag() { proposal.deadline = try reader.instant() }
+                return proposal
             })
     }
 

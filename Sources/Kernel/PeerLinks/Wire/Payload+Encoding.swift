@@ -47,10 +47,10 @@ extension Message.Payload {
 
     /// Room for the fields of any message that have a fixed width; the widest is the snapshot offer with 74 bytes.
     private static let fixedBytesMax = 96
-    /// Room for a proposal without its payload (23 bytes), and for an item of a reply (25).
+    /// Room for a proposal without its payload (32 bytes), and for an item of a reply (25).
     private static let elementBytesMax = 32
 
-    /// - Parameter version: The one that both ends agreed on. No message differs by it yet.
+    /// - Parameter version: The one that both ends agreed on.
     func encode(into buffer: inout ByteBuffer, version: UInt16) {
         switch self {
         case .preVote(let request), .vote(let request):
@@ -91,6 +91,7 @@ extension Message.Payload {
             buffer.write(list: forward.proposals, length: .uint32) {
                 $0.write($1.ticket)
                 $0.write($1.command)
+                if version >= 2 { $0.write(optional: $1.deadline) { $0.write($1) } }
             }
         case .forwardReply(let reply):
             buffer.write(reply.incarnation)

@@ -17,6 +17,7 @@ enum RefusalTag {
     static let featureLevel: UInt8 = 6
     static let wrongTerm: UInt8 = 7
     static let superseded: UInt8 = 8
+    static let expired: UInt8 = 9
 }
 
 enum AppendResultTag {

@@ -6,7 +6,7 @@ package import WriteAheadLog
 ///
 /// Which rule is kept where: V1 and V9 ``ElectionLedger``; V3 and V21 ``LogLedger``; V4, V5, V18, V19, V26 and V29 ``CommitLedger``; V7, V10, V18 and V21
 /// ``DiskLedger``; V11 to V14 and V27 ``ClientHistoryTracker`` and ``AnswerTracker``; V15 ``MembershipLedger``; V14 ``ReadLedger``; V16 and V28 ``CampaignLedger``; V17
-/// ``IdentityLedger``; V22 ``SpaceRules``; V26 and V27 ``ProposalLedger``; V23 ``ProposalRetryTracker`` and ``TicketLedger``; V2, V6, V8, V16, V17 and V28 here. The world itself notices V20
+/// ``IdentityLedger``; V22 ``SpaceRules``; V26 and V27 ``ProposalLedger``; V23 ``ProposalRetryTracker`` and ``TicketLedger``; V31 ``DeadlineTracker``; V2, V6, V8, V16, V17 and V28 here. The world itself notices V20
 /// and, when nothing goes on, V23. Each event costs a few look-ups; nothing is scanned again but at elections and restarts.
 ///
 /// V24, the search for canaries, is for where secrets are encrypted: a register's value is none, and belongs in every entry, message and image. What can
@@ -19,6 +19,7 @@ package final class SafetyChecker: WorldObserver {
     private var logs = LogLedger()
     private var commits = CommitLedger()
     private var clients = ClientHistoryTracker()
+    private var deadlines = DeadlineTracker()
     private var memberships = MembershipLedger(.none)
     /// By position of the node.
     private var disks: [DiskLedger] = []
@@ -72,6 +73,7 @@ package final class SafetyChecker: WorldObserver {
         try check(world, node) { () throws(BrokenRule) in
             if let write = effects.write {
                 try disks[node.position].issues(write)
+                if core.role == .leader { try deadlines.check(write.entries, at: world.now) }
                 if let meta = write.reset, core.membership != meta.membership {
                     throw BrokenRule(rule: "V18 snapshots", text: "the image of \(meta.last) brings {\(meta.membership)}, and in force is {\(core.membership)}")
                 }
@@ -215,7 +217,10 @@ package final class SafetyChecker: WorldObserver {
 
     package func invoked(_ operation: ClientOperation, in world: World) { clients.recordInvocation(operation) }
 
-    package func proposed(_ id: ProposalID, at node: SimulatedNode, in world: World) { cores[node.position].requests.recordProposal(id) }
+    package func proposed(_ id: ProposalID, at node: SimulatedNode, in world: World) {
+        cores[node.position].requests.recordProposal(id)
+        deadlines.recordProposal(id, in: world)
+    }
 
     package func answered(_ id: ProposalID, _ answer: Result<CommandReply, ProposalFailure>, by node: SimulatedNode, in world: World) throws(Finding) {
         cores[node.position].requests.recordAnswer(id)

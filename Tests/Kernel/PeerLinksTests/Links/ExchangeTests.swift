@@ -92,7 +92,7 @@ struct ExchangeTests {
             try await nodes[0].send(Self.payloads, to: 2)
             await eventually("a pong has come") { (try? await nodes[0].statistics(2)?.roundTrip) != nil }
             let statistics = try #require(await nodes[0].statistics(2))
-            #expect(statistics.version == 1)
+            #expect(statistics.version == WireFormat.versions.upperBound)
             #expect(statistics.counters.connectionsMade == 2)
             #expect(statistics.counters.framesSent >= UInt64(Self.payloads.count) + 2)
             #expect(statistics.counters.bytesSent > statistics.counters.framesSent * 5)
