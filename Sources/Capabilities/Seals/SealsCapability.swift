@@ -39,6 +39,7 @@ package struct SealsCapability: Capability {
         let (keyProvider, closer) = early
         let task = SealTask(node, keyProvider: keyProvider)
         handler = SealHandler(task: task, closer: closer)
+        node.member.fileVerifier.add([task.sealKeyFile, closer.closeMarker.startupFile])
         backgroundTasks = [
             Task { await task.run() },
             Task { await closer.pollForMissedClose(as: node.member.node.id, by: node.member.node.clock) },

@@ -23,14 +23,16 @@ package final class Node: ReplicatedLog {
     package let eventLoop: any EventLoop
     /// See ``IdentityClaims/Reach/found``.
     let foundIndex: UInt64
+    /// Whether this start has repaired a damaged log.
+    package let wasLogRewritten: Bool
 
-    private let settings: NodeSettings
+    let settings: NodeSettings
     private let store: StateStore
     private let keyring: Keyring
     private let space: DiskSpace
     private let book: ProposalTracker
     private let intake: RequestInbox
-    private let log: LogThread<PosixLogDirectory>
+    let log: LogThread<PosixLogDirectory>
     private let snapshots: SnapshotDepot
     private let driver: NIOLoopBound<RaftDriver>
     private let leaderTasks: NIOLoopBound<LeaderTasks>
@@ -80,6 +82,7 @@ package final class Node: ReplicatedLog {
         id = settings.id
         clock = ClusterClock(of: settings.id)
         foundIndex = opened.state.isDamaged ? .max : opened.state.lastIndex.raw
+        wasLogRewritten = opened.wasRewritten
         self.store = store
         keyring = store.keyring
         self.eventLoop = eventLoop
@@ -123,6 +126,7 @@ package final class Node: ReplicatedLog {
         leaderTasks = NIOLoopBound(LeaderTasks(), eventLoop: eventLoop)
         post.deliver(to: driver)
         driver.onHalt = listener.halted
+        driver.onLogDamage = { store.suspectDamage() }
         driver.onStanding = { [weak self, tasks = leaderTasks.value] in
             if let self { tasks.reconcile(self) }
         }

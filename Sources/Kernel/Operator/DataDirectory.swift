@@ -61,6 +61,8 @@ package struct DataDirectory: Sendable {
     package var crashMarkerFile: String { path + "/state-crash" }
     /// Exists while a majority of the nodes agrees on a state that differs from this node's.
     package var divergenceMarkerFile: String { path + "/state-differs" }
+    /// Lists the other files that the node has repaired, one path per line, until the operator deletes it.
+    var repairedFilesList: String { path + "/files-repaired" }
     /// The log of mutations.
     var logDirectory: String { path + "/log" }
     /// The audit trail, on a node that keeps one.

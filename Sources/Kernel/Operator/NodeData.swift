@@ -52,10 +52,17 @@ extension DataDirectory {
         configuration.durability = .noMetaSync
         Compaction.removeLeftovers(in: configuration.path)
         try StateStore.verifyFile(in: configuration.path, schema: schema)
-        return try StateDamage.translating {
-            try StateStore(
-                environment: try Environment(configuration), keyring: keyring, scope: ARNScope(region: region),
-                schema: schema)
+        do {
+            return try StateDamage.translating {
+                try StateStore(
+                    environment: try Environment(configuration), keyring: keyring, scope: ARNScope(region: region),
+                    schema: schema)
+            }
+        } catch StoreError.foreign(what: "region", let found, expected: _) {
+            throw CommandFailure(
+                description:
+                    "the data directory belongs to region '\(found)', not '\(region)'; correct '\(regionFile)', "
+                    + "for example: echo \(found.shellQuoted) > \(regionFile.shellQuoted)")
         }
     }
 }

@@ -96,8 +96,11 @@ struct RecoveryPlan {
     /// Why this node must not be made the only member; nil if recovery is allowed.
     var blockedReason: String? {
         let membership = survey.membership
-        if membership.allVoters == [node] { return "node \(node) is the only member already; start it" }
-        let liveNodes = reachableNodes + [node]
+        // A node whose log is damaged has no vote.
+        let liveNodes = reachableNodes + (survey.isDamaged ? [] : [node])
+        if membership.allVoters == [node], !survey.isDamaged {
+            return "node \(node) is the only member already; start it"
+        }
         func hasMajority(_ voters: [NodeID]) -> Bool {
             voters.isEmpty || voters.filter(liveNodes.contains).count * 2 > voters.count
         }

@@ -18,6 +18,7 @@ extension NodeProcess {
     /// Returns once the node is asked to stop, and its listeners are closed.
     func serve(_ node: NodeContext, _ identity: NodeIdentity, _ taskCounter: EventLoopTaskCounter) async throws {
         let capabilities = node.capabilities
+        try await node.startVerifyingFiles(including: settings.startupFiles)
         let handler = AdminHandler(node, capabilities: capabilities)
         let admin = try await AdminServer.start(
             at: directory.adminSocket, group: MultiThreadedEventLoopGroup.singleton, shortcut: node.answerWhileDiskHangs

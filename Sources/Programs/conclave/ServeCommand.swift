@@ -1,4 +1,5 @@
 internal import ArgumentParser
+internal import Node
 
 /// `conclave serve`: runs a node until SIGTERM or SIGINT.
 struct ServeCommand: AsyncParsableCommand {
@@ -15,5 +16,11 @@ struct ServeCommand: AsyncParsableCommand {
 
     @OptionGroup var flags: ServeFlags
 
-    func run() async throws { try await NodeProcess(try ServeSettings(try flags.source())).run() }
+    func run() async throws {
+        var settings = try ServeSettings(try flags.source())
+        settings.configurationFile = flags.configurationPath.map { [flags] path in
+            .readOnly(path) { _ = try ServeSettings(try flags.source()) }
+        }
+        try await NodeProcess(settings).run()
+    }
 }

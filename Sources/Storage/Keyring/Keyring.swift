@@ -129,6 +129,15 @@ package final class Keyring: Sendable {
         }
     }
 
+    /// Rewrites the keyring's file unless it has exactly these keys and seals. Returns whether it did.
+    package func repairFile(at path: String) throws(KeyringError) -> Bool {
+        try changeLock.withLock { _ throws(KeyringError) in
+            if (try? PrivateFile.read(path).withUnsafeBytes { [UInt8]($0) }) == encoded { return false }
+            try write(to: path)
+            return true
+        }
+    }
+
     /// Takes the keys and seals of another keyring of this cluster, in memory only.
     package func replaceKeys(with other: Keyring) { changeLock.withLock { _ in publish(other.keys) } }
 

@@ -187,6 +187,7 @@ struct CrashTests {
                 var lives = try LogLives(seed: seed) { $0.plantedFault = fault }
                 try lives.run(lives: 25)
                 if fault == .corruptionTreatedAsTornTail { try DamageTests.damage(&lives) }
+                if [.repairDropsLaterEntries, .incompleteRepairVotes].contains(fault) { try RepairTests.damageSectorsAndOpen(&lives) }
             } catch {
                 return
             }

@@ -15,11 +15,23 @@ package struct SealKeyProvider: Sendable {
 
     func key(of label: SealLabel) async throws -> SealKey {
         switch label.source {
+        case .file, .credential: return try SealKey(keyFile: try keyFile(of: label))
+        case .kms(let key, let ciphertext): return try await KMSSeal(key: key, clusterID: clusterID).decrypt(ciphertext)
+        case .tpm(let key, let peer): return try await TPMSeal.deriveKey(key, peer: peer)
+        case .shares(let set):
+            throw CommandFailure(
+                description: "it takes \(set.threshold) of its \(set.count) shares; enter them with --shares")
+        }
+    }
+
+    /// Returns the path of a file-based seal's key.
+    func keyFile(of label: SealLabel) throws(CommandFailure) -> String {
+        switch label.source {
         case .file(let path?) where !PrivateFile.exists(path):
             throw CommandFailure(
                 description:
                     "'\(path)' is missing or out of reach; put it back, or add another seal and remove this one")
-        case .file(let path): return try SealKey(keyFile: path ?? keyFile)
+        case .file(let path): return path ?? keyFile
         case .credential(let name):
             guard let directory = EnvironmentVariables.text("CREDENTIALS_DIRECTORY"),
                 PrivateFile.exists("\(directory)/\(name)")
@@ -29,12 +41,8 @@ package struct SealKeyProvider: Sendable {
                         "systemd has given this process no credential '\(name)'; put LoadCredentialEncrypted=\(name):FILE into its unit, and restart it"
                 )
             }
-            return try SealKey(keyFile: "\(directory)/\(name)")
-        case .kms(let key, let ciphertext): return try await KMSSeal(key: key, clusterID: clusterID).decrypt(ciphertext)
-        case .tpm(let key, let peer): return try await TPMSeal.deriveKey(key, peer: peer)
-        case .shares(let set):
-            throw CommandFailure(
-                description: "it takes \(set.threshold) of its \(set.count) shares; enter them with --shares")
+            return "\(directory)/\(name)"
+        case .kms, .tpm, .shares: throw CommandFailure(description: "it has no key file")
         }
     }
 

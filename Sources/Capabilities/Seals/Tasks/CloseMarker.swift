@@ -23,11 +23,28 @@ package struct CloseMarker: Sendable {
     static var currentCloseNumber: UInt64 { UInt64(clamping: WallClock.milliseconds) }
 
     /// The stored status and number. An unreadable file keeps the node closed.
-    package var state: (isClosed: Bool, number: UInt64) {
+    package var state: (isClosed: Bool, number: UInt64) { readableState ?? (true, 0) }
+
+    private var readableState: (isClosed: Bool, number: UInt64)? {
         guard PrivateFile.exists(path) else { return (false, 0) }
         let words = ((try? TextFile.read(path)) ?? "").split(whereSeparator: \.isWhitespace)
-        guard words.count == 3, words[0] == Self.magic, let number = UInt64(words[2]) else { return (true, 0) }
+        guard words.count == 3, words[0] == Self.magic, ["open", "closed"].contains(words[1]),
+            let number = UInt64(words[2])
+        else { return nil }
         return (words[1] != "open", number)
+    }
+
+    /// Rewrites an unreadable file as the node found it at its start. A node that was closed since then is stopping, so
+    /// the file is left alone at shutdown.
+    var startupFile: StartupFile {
+        let atStart = state
+        return StartupFile(path, isVerifiedAtStartAndStop: false) {
+            try Self.lock.withLock { _ in
+                guard readableState == nil, !atStart.isClosed else { return false }
+                try TextFile.write("\(Self.magic) open \(atStart.number)\n", to: path)
+                return true
+            }
+        }
     }
 
     package func markClosed(_ number: UInt64) throws(CommandFailure) { try write("closed", number) }

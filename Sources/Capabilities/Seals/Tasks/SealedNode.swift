@@ -25,6 +25,7 @@ package final class SealedNode: Unsealer {
         var auditRecords: [AuditRecord] = []
     }
 
+    private let keyringFile: String
     private let sealedKeyring: SealedKeyring
     private let keyProvider: SealKeyProvider
     private let closeMarker: CloseMarker
@@ -35,6 +36,7 @@ package final class SealedNode: Unsealer {
     private let state: Mutex<State>
 
     package init(in directory: DataDirectory, sealKeyFile: String, findings: FindingRegistry, logger: Logger) throws {
+        keyringFile = directory.keyringFile
         sealedKeyring = try SealedKeyring(path: directory.keyringFile)
         keyProvider = SealKeyProvider(keyFile: sealKeyFile, clusterID: sealedKeyring.clusterID)
         closeMarker = CloseMarker(of: directory)
@@ -49,7 +51,16 @@ package final class SealedNode: Unsealer {
     }
 
     package func openWithoutWaiting() async throws -> Keyring? {
-        closeMarker.state.isClosed ? nil : try await keyProvider.openWithFileSeals(sealedKeyring)
+        guard !closeMarker.state.isClosed else { return nil }
+        do { return try await keyProvider.openWithFileSeals(sealedKeyring) } catch {
+            let keyFiles = sealedKeyring.labels.compactMap { try? keyProvider.keyFile(of: $0) }
+            guard let readableKeyFile = keyFiles.first(where: { (try? SealKey(keyFile: $0)) != nil }) else {
+                throw error
+            }
+            throw CommandFailure(
+                description: "\(error). If '\(readableKeyFile)' is the right file, it or '\(keyringFile)' is damaged: "
+                    + "restore that, or remove the node and join again")
+        }
     }
 
     package func waitUntilOpened(_ process: ProcessEvents) async throws -> (keyring: Keyring, records: [AuditRecord])? {

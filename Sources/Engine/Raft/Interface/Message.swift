@@ -228,6 +228,11 @@ package struct SnapshotMeta: Hashable, Sendable {
         self.byteCount = byteCount
         self.contentHash = contentHash
     }
+
+    /// Describes a node's own state, of which no image exists.
+    package init(ofStateAt last: EntryID, membership record: MembershipRecord) {
+        self.init(image: SnapshotImage(last: last, fingerprint: 0), membership: record.membership, membershipIndex: record.index, byteCount: 0)
+    }
 }
 
 package struct SnapshotChunk: Hashable, Sendable {

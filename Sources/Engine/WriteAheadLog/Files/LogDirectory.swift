@@ -42,9 +42,14 @@ package protocol LogFile: AnyObject {
 
     /// Everything written before is on disk when this returns: `fdatasync`.
     func sync() throws(FileFault)
+
+    /// Asks that the next reads come from the disk instead of a cache.
+    func dropCache()
 }
 
 extension LogFile {
+    package func dropCache() {}
+
     package func write(_ bytes: [UInt8], at offset: Int) throws(FileFault) {
         try bytes.span.bytes.withUnsafeBytes { (bytes) throws(FileFault) in try write(bytes, at: offset) }
     }

@@ -129,6 +129,8 @@ package final class PosixLogFile: LogFile {
     package func sync() throws(FileFault) {
         guard fdatasync(descriptor) == 0 else { throw .last }
     }
+
+    package func dropCache() { posix_fadvise(descriptor, 0, 0, POSIX_FADV_DONTNEED) }
 }
 
 extension FileFault {

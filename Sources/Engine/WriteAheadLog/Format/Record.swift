@@ -71,6 +71,13 @@ struct Record {
         return record
     }
 
+    /// The header at `offset`, whether or not its payload is whole.
+    static func header(at offset: Int, in bytes: UnsafeRawBufferPointer) -> Record? {
+        guard offset + headerByteCount <= bytes.count else { return nil }
+        let header = UnsafeRawBufferPointer(rebasing: bytes[offset..<offset + headerByteCount])
+        return try? ByteReader.decode(header.bytes, fields).0
+    }
+
     /// What a header says, and the checksum of the payload.
     private static func fields(_ header: inout ByteReader) throws(DecodingFailure) -> (Record, payloadChecksum: UInt32) {
         let length: UInt32 = try header.littleEndian()

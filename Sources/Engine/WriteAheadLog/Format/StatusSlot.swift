@@ -34,7 +34,11 @@ struct StatusSlot: Equatable {
 
     /// The newer of the two slots of a segment.
     static func newest(in segment: UnsafeRawBufferPointer, nonce: UInt64) -> StatusSlot? {
-        let slots = offsets.compactMap { offset -> StatusSlot? in
+        readable(in: segment, nonce: nonce).max { $0.counter < $1.counter }
+    }
+
+    static func readable(in segment: UnsafeRawBufferPointer, nonce: UInt64) -> [StatusSlot] {
+        offsets.compactMap { offset -> StatusSlot? in
             let bytes = UnsafeRawBufferPointer(rebasing: segment[offset..<offset + checkedByteCount])
             let checksum = UInt32(littleEndian: segment.loadUnaligned(fromByteOffset: offset + checkedByteCount, as: UInt32.self))
             guard Self.checksum(bytes, nonce) == checksum else { return nil }
@@ -43,7 +47,6 @@ struct StatusSlot: Equatable {
                     counter: try reader.littleEndian(), syncedEnd: try reader.littleEndian(), oldest: try reader.littleEndian(), hardState: try EntryCoding.hardState(&reader))
             }
         }
-        return slots.max { $0.counter < $1.counter }
     }
 
     private static func checksum(_ bytes: UnsafeRawBufferPointer, _ nonce: UInt64) -> UInt32 {

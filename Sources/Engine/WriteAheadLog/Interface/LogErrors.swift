@@ -23,6 +23,8 @@ package enum LogFault: Error, Hashable, Sendable, CustomStringConvertible {
 package struct LogProblem: Error, Hashable, Sendable, CustomStringConvertible {
     package enum Kind: Hashable, Sendable {
         case foreign, missingSegment, unreadableBeginning, unknownFormat, settings
+        /// Only within an opening, which then repairs the log.
+        case damaged
         case io(FileFault)
     }
 

@@ -67,4 +67,8 @@ package enum PlantedLogFault: String, CaseIterable, Sendable {
     case hardStateNotCarriedOver
     /// The boundary of an installed snapshot is not written.
     case resetNotWritten
+    /// A repair keeps nothing after the state's last entry.
+    case repairDropsLaterEntries
+    /// A repaired log is not marked as damaged, although entries may be missing.
+    case incompleteRepairVotes
 }

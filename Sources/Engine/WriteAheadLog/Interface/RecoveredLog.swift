@@ -17,6 +17,8 @@ package struct RecoveredLog: Hashable, Sendable {
     package var isDamaged = false
     /// What this opening found to be damaged, and where what lay behind it is kept: one sentence for the operator.
     package var damage: String?
+    /// Whether this opening found damage, and rewrote the log to begin after the state.
+    package var wasRewritten = false
     /// Whether a write that was not synced, or only in part on the disk, was cut off.
     package var wasTorn = false
 

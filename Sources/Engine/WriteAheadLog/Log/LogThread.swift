@@ -9,6 +9,8 @@ package enum LogEvent: Hashable, Sendable {
     case durable(WriteSequence)
     /// Entries that were asked for are in memory.
     case fetched
+    /// The entry that was asked for is damaged. The log is still alive.
+    case unreadable(LogIndex)
     /// The log is dead: nothing after the last durable write is known to be there.
     case failed(LogFault)
 }
@@ -26,15 +28,19 @@ package final class LogThread<Directory: LogDirectory>: @unchecked Sendable {
         let completion: @Sendable ([Entry]) -> Void
     }
 
+    /// Gets nil if the thread has ended.
+    package typealias Job = @Sendable (WriteAheadLog<Directory>?) -> Void
+
     private struct Work {
         var writes: [LogWrite] = []
         var byteCount = 0
         var compactBefore: LogIndex?
         var prefetchFrom: LogIndex?
         var backupReads: [BackupRead] = []
+        var jobs: [Job] = []
         var isClosed = false
 
-        var isEmpty: Bool { writes.isEmpty && compactBefore == nil && prefetchFrom == nil && backupReads.isEmpty }
+        var isEmpty: Bool { writes.isEmpty && compactBefore == nil && prefetchFrom == nil && backupReads.isEmpty && jobs.isEmpty }
     }
 
     /// The newest entries, for the core.
@@ -112,6 +118,15 @@ package final class LogThread<Directory: LogDirectory>: @unchecked Sendable {
         if !isQueued { completion([]) }
     }
 
+    /// Runs a verification step or a repair between two groups of writes.
+    package func schedule(_ job: @escaping Job) {
+        let isQueued = change { work in
+            if !work.isClosed { work.jobs.append(job) }
+            return !work.isClosed
+        }
+        if !isQueued { job(nil) }
+    }
+
     /// Makes everything queued durable, ends the thread and waits for that. Call it once, from another thread.
     package func close() {
         close(discarding: false)
@@ -122,6 +137,7 @@ package final class LogThread<Directory: LogDirectory>: @unchecked Sendable {
         _ = change { work in
             if discarding {
                 for read in work.backupReads { read.completion([]) }
+                for job in work.jobs { job(nil) }
                 work = Work()
             }
             work.isClosed = true
@@ -163,6 +179,7 @@ package final class LogThread<Directory: LogDirectory>: @unchecked Sendable {
                 }
                 if work.isEmpty { return }
                 try perform(work, on: log)
+                if let fault = log.fault { throw fault }
                 if !work.writes.isEmpty { isMarkDue = true }
             }
         } catch {
@@ -196,6 +213,7 @@ package final class LogThread<Directory: LogDirectory>: @unchecked Sendable {
             for read in work.backupReads {
                 read.completion(log.readForBackup(from: read.range.lowerBound, through: read.range.upperBound, byteCountMax: read.byteCountMax))
             }
+            for job in work.jobs { job(log) }
         }
         try log.append(work.writes)
         let began = MonotonicClock.nanoseconds
@@ -204,8 +222,7 @@ package final class LogThread<Directory: LogDirectory>: @unchecked Sendable {
             report(.durable(sequence))
         }
         if let index = work.prefetchFrom {
-            try log.prefetch(from: index)
-            report(.fetched)
+            report((try? log.prefetch(from: index)) == nil ? .unreadable(index) : .fetched)
         }
         if let index = work.compactBefore { try log.compact(before: index, keeping: extraSegmentCount.load(ordering: .relaxed)) }
         // Behind everything that somebody waits for, and in good time: half a segment before it is needed.

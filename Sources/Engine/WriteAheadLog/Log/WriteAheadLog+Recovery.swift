@@ -9,7 +9,8 @@ extension WriteAheadLog {
         var chain: UInt32
     }
 
-    func recover() throws(LogProblem) -> RecoveredLog {
+    /// - Parameter applied: If given, a log that is damaged or lacks this entry is left as it is, and throws ``LogProblem/Kind/damaged``.
+    func recover(requiring applied: EntryID? = nil) throws(LogProblem) -> RecoveredLog {
         let names = try files { () throws(FileFault) in try directory.names() }
         try takeSpare(names)
         let all = try readSegments(names)
@@ -24,6 +25,9 @@ extension WriteAheadLog {
         state = oldest.header.state
         var cut = Cut(chain: firstChain(of: oldest))
         let end = try walk(chained, &cut)
+        if let applied, end == .damage || lacks(applied) {
+            throw LogProblem(.damaged, "the log is damaged behind byte \(cut.offset) of '\(chained[cut.segment].name)'")
+        }
         state.moveBase(to: state.base)
         let slots = all.compactMap(\.slot)
         slotCounter = slots.map(\.counter).max() ?? 0
@@ -69,6 +73,10 @@ extension WriteAheadLog {
         // An earlier life was about to drop them, and what says so is on disk by now.
         try remove(all[..<start].map(\.name))
         return recovered(wasTorn: end == .tail(isTorn: true), damage: damage)
+    }
+
+    private func lacks(_ id: EntryID) -> Bool {
+        id.index > state.lastID.index || (id.index > state.base.index && entryID(before: id.index.next) != id)
     }
 
     private static var missingAdvice: String {
@@ -117,7 +125,7 @@ extension WriteAheadLog {
         for name in names.filter({ SegmentHeader.sequence(inName: $0) != nil }).sorted() {
             let (file, bytes) = try files { () throws(FileFault) in
                 let file = try directory.open(name)
-                return (file, try file.read(at: 0, byteCount: SegmentHeader.byteCount))
+                return (file, try file.read(at: 0, byteCount: min(file.byteCount, SegmentHeader.byteCount)))
             }
             switch bytes.withUnsafeBytes({ SegmentHeader.read($0) }) {
             case .header(let header):
@@ -205,15 +213,17 @@ extension WriteAheadLog {
     /// - Returns: The new names of those that stay, oldest first.
     @discardableResult
     private func setAside(_ names: [String]) throws(LogProblem) -> [String] {
+        try files { () throws(FileFault) in try renameAside(names) }
+    }
+
+    func renameAside(_ names: [String]) throws(FileFault) -> [String] {
         guard !names.isEmpty else { return [] }
         let suffix = SegmentHeader.setAsideSuffix
-        let kept = try files { () throws(FileFault) in
-            for name in names { try directory.rename(name, to: name + suffix) }
-            try directory.sync()
-            let all = try directory.names().filter { $0.hasSuffix(suffix) }.sorted()
-            for name in all.dropLast(settings.setAsideMax) { try directory.remove(name) }
-            return all.suffix(settings.setAsideMax)
-        }
+        for name in names { try directory.rename(name, to: name + suffix) }
+        try directory.sync()
+        let all = try directory.names().filter { $0.hasSuffix(suffix) }.sorted()
+        for name in all.dropLast(settings.setAsideMax) { try directory.remove(name) }
+        let kept = all.suffix(settings.setAsideMax)
         return kept.filter { names.contains(String($0.dropLast(suffix.count))) }
     }
 
@@ -225,7 +235,7 @@ extension WriteAheadLog {
         }
     }
 
-    private func writing(_ body: () throws(LogFault) -> Void) throws(LogProblem) {
+    func writing(_ body: () throws(LogFault) -> Void) throws(LogProblem) {
         do throws(LogFault) {
             try body()
         } catch {

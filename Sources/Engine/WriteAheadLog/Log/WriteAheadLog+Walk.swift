@@ -1,4 +1,3 @@
-import ByteCodec
 import Raft
 
 /// Reading the records of a log that is being opened, in order, write by write.
@@ -13,20 +12,9 @@ extension WriteAheadLog {
         case missing
     }
 
-    /// One record, understood.
-    private enum Operation {
-        case entry(Entry, EntryPlace)
-        case hardState(HardState)
-        case commit(LogIndex)
-        case reset(SnapshotMeta)
-        case truncate(LogIndex, previous: EntryID)
-        case recoveryEnded
-        case seal
-    }
-
     /// What is read and not yet a whole write, and where the log would end with it.
     private struct Pending {
-        var operations: [Operation] = []
+        var operations: [LogOperation] = []
         var last: LogIndex
     }
 
@@ -113,27 +101,19 @@ extension WriteAheadLog {
     /// What a record says; nil if it says nothing that can follow what came before it.
     private func operation(
         _ record: Record, at offset: Int, in bytes: UnsafeRawBufferPointer, _ sequence: UInt64, _ pending: inout Pending
-    ) -> Operation? {
-        let payload = record.payload(at: offset, in: bytes)
-        let index = LogIndex(record.index)
-        switch record.kind {
-        case .noop, .command, .membership:
-            guard index == pending.last.next, let entry = EntryCoding.entry(record, payload) else { return nil }
-            pending.last = index
-            return .entry(entry, EntryPlace(term: entry.term, segment: sequence, offset: offset, byteCount: record.byteCount))
-        case .hardState: return (try? ByteReader.decode(payload.bytes, EntryCoding.hardState)).map { .hardState($0) }
-        case .commit: return .commit(index)
-        case .reset:
-            guard let meta = try? ByteReader.decode(payload.bytes, EntryCoding.snapshot) else { return nil }
-            pending.last = meta.last.index
-            return .reset(meta)
-        case .truncate:
-            guard index > .zero, index <= pending.last.next else { return nil }
+    ) -> LogOperation? {
+        let operation = LogOperation(record, at: offset, in: bytes, segment: sequence)
+        switch operation {
+        case .entry(let entry, _):
+            guard entry.index == pending.last.next else { return nil }
+            pending.last = entry.index
+        case .reset(let meta): pending.last = meta.last.index
+        case .truncate(let index, _):
+            guard index <= pending.last.next else { return nil }
             pending.last = index.previous
-            return .truncate(index, previous: EntryID(term: Term(record.term), index: index.previous))
-        case .recoveryEnded: return .recoveryEnded
-        case .seal: return .seal
+        default: break
         }
+        return operation
     }
 
     private func apply(_ pending: inout Pending) {

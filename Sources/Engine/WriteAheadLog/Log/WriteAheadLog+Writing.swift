@@ -179,6 +179,11 @@ extension WriteAheadLog {
             try directory.rename(Self.spareName, to: header.name)
             if !settings.isPlanted(.directoryNotSynced) { try directory.sync() }
         }
+        continueIn(file, header)
+    }
+
+    /// Sends further records to a segment that has only its header.
+    func continueIn(_ file: Directory.File, _ header: SegmentHeader) {
         segments.append(Segment(sequence: header.sequence, name: header.name, nonce: header.nonce, file: file, lastBefore: state.lastID.index))
         chain = settings.isPlanted(.staleRecordAccepted) ? 0 : header.chain
         bufferStart = SegmentHeader.byteCount

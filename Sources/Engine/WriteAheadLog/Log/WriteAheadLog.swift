@@ -59,16 +59,27 @@ package final class WriteAheadLog<Directory: LogDirectory>: LogView {
 
     /// Opens the log of a directory, or begins one in an empty directory.
     ///
+    /// - Parameter appliedState: The last entry and the membership of a verified, durable state, which may replace damaged entries.
     /// - Parameter nonces: Random numbers: each makes one segment's records unlike those of every other.
     /// - Throws: ``LogProblem`` when a person has to decide. Nothing that could be of use is changed then.
     package static func open(
-        _ directory: Directory, identity: LogIdentity, settings: LogSettings, nonces: @escaping () -> UInt64
+        _ directory: Directory, identity: LogIdentity, settings: LogSettings, appliedState: SnapshotMeta? = nil, nonces: @escaping () -> UInt64
     ) throws(LogProblem) -> (log: WriteAheadLog, recovered: RecoveredLog) {
         guard settings.segmentByteCount % 4_096 == 0, settings.payloadByteCountMax > 0 else {
             throw LogProblem(.settings, "the segment size must be a multiple of 4096 bytes and at least 16 KiB")
         }
-        let log = WriteAheadLog(directory, identity: identity, settings: settings, nonces: nonces)
-        return (log, try log.recover())
+        func makeLog() -> WriteAheadLog { WriteAheadLog(directory, identity: identity, settings: settings, nonces: nonces) }
+        do throws(LogProblem) {
+            let log = makeLog()
+            return (log, try log.recover(requiring: appliedState?.last))
+        } catch {
+            guard let appliedState, [.damaged, .missingSegment, .unreadableBeginning].contains(error.kind) else { throw error }
+            let wasRewritten = try makeLog().salvage(after: appliedState)
+            let log = makeLog()
+            var recovered = try log.recover()
+            recovered.wasRewritten = wasRewritten
+            return (log, recovered)
+        }
     }
 
     // MARK: Writing
@@ -135,22 +146,15 @@ package final class WriteAheadLog<Directory: LogDirectory>: LogView {
         tail.entries(from: first, through: last, byteCountMax: byteCountMax)
     }
 
-    /// Reads entries from `index` on back into memory, in place of those that were read back before.
+    /// Reads entries from `index` on back into memory, in place of those that were read back before. Stops before an entry that is unreadable.
+    ///
+    /// - Throws: ``LogFault/unreadable(index:)`` if that is the first. The log stays alive, since the state may replace the entry.
     package func prefetch(from index: LogIndex) throws(LogFault) {
         if let fault { throw fault }
         guard index > state.base.index, index <= state.lastID.index else { return }
-        try living { () throws(LogFault) in
-            var entries: [Entry] = []
-            var byteCount = 0
-            var index = index
-            while index <= state.lastID.index, byteCount < settings.prefetchByteCount {
-                let entry = try read(index)
-                byteCount += entry.byteCount
-                entries.append(entry)
-                index = index.next
-            }
-            tail.change { $0.keepFetched(entries) }
-        }
+        let entries = readForBackup(from: index, through: state.lastID.index, byteCountMax: settings.prefetchByteCount)
+        guard !entries.isEmpty else { throw .unreadable(index: index.raw) }
+        tail.change { $0.keepFetched(entries) }
     }
 
     /// Reads entries from the disk for a backup. Returns none if `first` is no longer kept, or is unreadable; that is no fault of the log.
@@ -166,7 +170,7 @@ package final class WriteAheadLog<Directory: LogDirectory>: LogView {
         return entries
     }
 
-    private func read(_ index: LogIndex) throws(LogFault) -> Entry {
+    func read(_ index: LogIndex) throws(LogFault) -> Entry {
         let place = places[Int(index.distance(from: state.base.index)) - 1]
         guard let segment = segments.first(where: { $0.sequence == place.segment }) else {
             preconditionFailure("a segment stays as long as an entry of it is kept")

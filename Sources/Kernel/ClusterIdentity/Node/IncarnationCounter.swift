@@ -19,6 +19,13 @@ package enum IncarnationCounter {
         return Incarnation(number)
     }
 
+    /// Rewrites the file of a running node, unless it has the node's number or a higher one. Returns whether it did.
+    package static func repair(path: String, current: Incarnation) throws -> Bool {
+        if let stored = try? read(path), stored >= current.raw { return false }
+        try PrivateFile.write(encode(current.raw).span.bytes, to: path)
+        return true
+    }
+
     /// Encodes the magic and the number, followed by a checksum.
     private static func encode(_ number: UInt64) -> [UInt8] {
         var bytes: [UInt8] = []

@@ -13,6 +13,7 @@ package struct NodeIdentity: Sendable {
     private static let magic = "conclave-identity-1"
     private static let sealTable = "identity"
     private static let textBytesMax = 16_384
+    private static let remedy = "if it is damaged, restore it, or remove the node and join again"
 
     package var clusterID: String
     package var node: NodeID
@@ -67,7 +68,7 @@ package struct NodeIdentity: Sendable {
 
     /// Reads the file of a node, and checks that it is of this cluster and that its parts belong together.
     ///
-    /// - Throws: ``KeyringError/file(_:)`` with a sentence; ``KeyringError/notAuthentic`` for a key that another keyring sealed.
+    /// - Throws: ``KeyringError/file(_:)`` with a sentence.
     package static func read(from path: String, keyring: Keyring) throws(KeyringError) -> NodeIdentity {
         let file = try PrivateFile.read(path)
         let parts = try? ByteReader.decode(file.bytes) { reader throws(DecodingFailure) in
@@ -75,9 +76,11 @@ package struct NodeIdentity: Sendable {
             guard try text() == magic else { throw .unknownValue }
             return (try text(), NodeID(try reader.number()), try text(), try text(), try reader.field(length: .uint32, max: textBytesMax))
         }
-        guard let (clusterID, node, certificatePEM, authorityPEM, sealed) = parts else { throw .file("'\(path)' is not an identity of this version of conclave") }
-        guard clusterID == keyring.clusterID else { throw .file("'\(path)' is of cluster '\(clusterID)', and the keyring beside it of '\(keyring.clusterID)'") }
-        var opened = try keyring.openRecord(sealed.span.bytes, table: sealTable, key: sealKey(node).span.bytes)
+        guard let (clusterID, node, certificatePEM, authorityPEM, sealed) = parts else { throw .file("'\(path)' is not an identity of this version of conclave; \(remedy)") }
+        guard clusterID == keyring.clusterID else { throw .file("'\(path)' is of cluster '\(clusterID)', and the keyring beside it of '\(keyring.clusterID)'; \(remedy)") }
+        guard var opened = try? keyring.openRecord(sealed.span.bytes, table: sealTable, key: sealKey(node).span.bytes) else {
+            throw .file("'\(path)' holds a key that the keyring beside it does not open; \(remedy)")
+        }
         let key = SecretBytes(copying: opened.span.bytes)
         opened.withUnsafeMutableBytes { wipe($0) }
         let identity = NodeIdentity(
@@ -86,10 +89,17 @@ package struct NodeIdentity: Sendable {
         return identity
     }
 
+    /// Whether the certificate and its authority have valid signatures. The file has no checksum over them.
+    package var isSignedByItsAuthority: Bool {
+        guard let certificate = try? Certificate(pem: certificatePEM), let authorities = try? Certificate.bundle(pem: authorityPEM) else { return false }
+        return authorities.contains { certificate.isIssued(by: $0) && $0.isIssued(by: $0) }
+    }
+
     /// Whether the certificate is for this node of this cluster and for this key.
     private var isConsistent: Bool {
         do throws(CertificateError) {
             let certificate = try Certificate(pem: certificatePEM)
+            guard try !Certificate.bundle(pem: authorityPEM).isEmpty else { return false }
             let publicKey = try PrivateKey(pem: privateKeyPEM).publicKeySHA256()
             guard let named = PeerIdentity(certificate: certificate), certificate.publicKeySHA256 == publicKey else { return false }
             return named == PeerIdentity(cluster: clusterID, node: node)

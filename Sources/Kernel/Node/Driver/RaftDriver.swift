@@ -30,6 +30,8 @@ final class RaftDriver {
     var onHalt: (HaltReason) -> Void = { _ in }
     /// Told when this node's role, term or leader has changed.
     var onStanding: () -> Void = {}
+    /// Asks for a verification, which repairs the log.
+    var onLogDamage: () -> Void = {}
 
     /// Messages that promise a write, in the order of the writes.
     private var heldMessages: [OutgoingMessage] = []
@@ -190,6 +192,12 @@ final class RaftDriver {
             isFetchingForApply = false
             feedApplier()
             step(.logFetched)
+        case .unreadable(let index):
+            // If the state has the entry, a follower that needs it gets a snapshot instead.
+            step(.cutLog(through: index))
+            guard core.firstIndex > index else { return logSays(.failed(.unreadable(index: index.raw))) }
+            onLogDamage()
+            logSays(.fetched)
         case .failed(let fault):
             logger.critical("the log failed: the node stops", metadata: ["error": "\(fault)"])
             step(.logFailed(.zero, fault == .noSpace ? .noSpace : .io(errno: 0)))

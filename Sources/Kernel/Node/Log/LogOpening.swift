@@ -36,21 +36,27 @@ func recoveredState(_ log: RecoveredLog, applied: LogIndex, founding: Membership
 /// Sendable: made by one thread, and taken by the one that starts the log thread.
 final class OpenedLog: @unchecked Sendable {
     let state: RecoveredState
+    let wasRewritten: Bool
     private var log: WriteAheadLog<PosixLogDirectory>?
 
     /// - Throws: ``NodeProblem``, `LogProblem`, `FileFault`, ``StateDamage``, ``StoreError``, `LMDBError`.
     init(_ settings: NodeSettings, store: StateStore, logger: Logger) throws {
-        let (log, recovered) = try Self.open(settings)
         // What this process reads now must survive the machine before the log below it may go.
         try store.environment.synchronize()
         let position = try store.committedPosition()
         var applied = EntryID(term: Term(position.term), index: LogIndex(position.index))
+        let appliedState = applied == .zero ? nil : SnapshotMeta(ofStateAt: applied, membership: try Self.membership(in: store, settings))
+        let (log, recovered) = try Self.open(settings, appliedState: appliedState)
+        wasRewritten = recovered.wasRewritten
+        if wasRewritten { logger.error("the log was damaged, and now begins after the state; check the disk", metadata: ["last": "\(applied)"]) }
         if let boundary = recovered.boundary, applied.index < boundary.last.index,
             case let path = SnapshotDepot.stagedPath(of: boundary.image, in: settings.snapshotDirectory), access(path, F_OK) == 0
         {
             // The log was already replaced by this image when the process ended.
             logger.notice("finishing the installation of a snapshot", metadata: ["last": "\(boundary.last)"])
-            try store.installFromPeer(snapshot: path)
+            do { try store.installFromPeer(snapshot: path) } catch let error as SnapshotError {
+                throw StateDamage(cause: "'\(path)', which was to replace it, cannot be installed (\(error))")
+            }
             applied = boundary.last
         }
         guard recovered.reaches(stateAt: applied.index, keyring: store.keyring) else {
@@ -75,13 +81,19 @@ final class OpenedLog: @unchecked Sendable {
     static let newerLevel =
         "the cluster was upgraded to a newer release than this program, and cannot be rolled back; start the release that the other nodes run"
 
-    /// The log as it is, whatever the state holds.
-    static func open(_ settings: NodeSettings) throws -> (log: WriteAheadLog<PosixLogDirectory>, recovered: RecoveredLog) {
+    private static func membership(in store: StateStore, _ settings: NodeSettings) throws -> MembershipRecord {
+        guard let row = try store.committedMembership() else { return MembershipRecord(index: .zero, membership: settings.founding) }
+        guard let membership = Membership(encoded: row.encoded) else { throw StateDamage(cause: "its membership cannot be read") }
+        return MembershipRecord(index: LogIndex(row.index), membership: membership)
+    }
+
+    /// - Parameter appliedState: May replace damaged entries. Without it, the log ends at the first damage.
+    static func open(_ settings: NodeSettings, appliedState: SnapshotMeta? = nil) throws -> (log: WriteAheadLog<PosixLogDirectory>, recovered: RecoveredLog) {
         var logSettings = LogSettings()
         logSettings.segmentByteCount = settings.segmentByteCount
         return try WriteAheadLog.open(
             try directory(settings.logDirectory), identity: LogIdentity(cluster: settings.clusterTag, node: settings.id.raw),
-            settings: logSettings, nonces: { UInt64.random(in: .min ... .max) })
+            settings: logSettings, appliedState: appliedState, nonces: { UInt64.random(in: .min ... .max) })
     }
 
     private static func directory(_ path: String) throws(NodeProblem) -> PosixLogDirectory {

@@ -8,7 +8,7 @@ extension ClusterMember {
     ///
     /// - Returns: The result for each node. If this node's state is damaged, only its result is returned, since the
     ///   node is about to restart.
-    package func verifyStates() async throws -> [NodeID: VerificationResult] {
+    package func verifyStates() async throws -> [NodeID: VerificationAnswer] {
         let answers = try await node.eventLoop.submit { [peerService, transport] in
             peerService.value.linked.keys.map {
                 (
@@ -19,16 +19,16 @@ extension ClusterMember {
             }
         }.get()
         var results = [node.id: await verifier.verify()]
-        if case .damaged? = results[node.id] { return results }
+        if case .damaged = verifier.lastResult { return results }
         for (peer, answer) in answers {
             do {
                 results[peer] =
-                    try await answer.get().body.decoded(as: VerificationResult.self)
-                    ?? .failed(reason: "its answer cannot be read")
+                    try await answer.get().body.decoded(as: VerificationAnswer.self)
+                    ?? VerificationAnswer(result: .failed(reason: "its answer cannot be read"))
             } catch {
                 let isOlderRelease = error as? PeerRequestError == .notAnswered
-                results[peer] = .failed(
-                    reason: isOlderRelease ? "it runs a release before 0.10.0" : "it does not answer")
+                let reason = isOlderRelease ? "it runs a release before 0.10.0" : "it does not answer"
+                results[peer] = VerificationAnswer(result: .failed(reason: reason))
             }
         }
         return results

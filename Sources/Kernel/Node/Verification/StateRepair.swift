@@ -132,9 +132,8 @@ package final class StateRepair {
         guard let row = try store.committedMembership(), let membership = Membership(encoded: row.encoded) else {
             throw FetchError(reason: "has a state without members", needsBackoff: true)
         }
-        let snapshot = SnapshotImage(last: lastApplied, fingerprint: 0)
         let reset = SnapshotMeta(
-            image: snapshot, membership: membership, membershipIndex: LogIndex(row.index), byteCount: 0)
+            ofStateAt: lastApplied, membership: MembershipRecord(index: LogIndex(row.index), membership: membership))
         let hardState =
             lastApplied.term > recoveredLog.hardState.term ? HardState(term: lastApplied.term, vote: nil) : nil
         try log.append([

@@ -14,8 +14,8 @@ package enum VerificationResult: Codable, Equatable, Sendable {
     case failed(reason: String)
 }
 
-/// Verifies a running node's state on a dedicated thread: periodically, when a read suspects damage, and on request.
-/// Thread-safe.
+/// Verifies a running node's state, and then its other files, on a dedicated thread: periodically, when a read suspects
+/// damage, and on request. Thread-safe.
 final class StateVerifier: Sendable {
     /// The read rate of a scheduled verification.
     private static let bytesPerSecond = 32 << 20
@@ -27,11 +27,13 @@ final class StateVerifier: Sendable {
     /// fail to read repeatedly.
     private static let minVerifyInterval = Duration.seconds(5)
     private static let retryDelay = Duration.seconds(60)
+    private static let fileRetryDelay = Duration.seconds(10)
 
+    let files: FileVerifier
     private let store: StateStore
     private let logger: Logger
     private let onDamage: @Sendable (StateDamage) -> Void
-    private let requests = WorkQueue<@Sendable (VerificationResult) -> Void>(countMax: 64, byteCountMax: .max)
+    private let requests = WorkQueue<@Sendable (VerificationAnswer) -> Void>(countMax: 64, byteCountMax: .max)
     private let isDamageSuspected = Atomic(false)
     private let hasWaiter = Atomic(false)
     private let isClosed = Atomic(false)
@@ -44,6 +46,7 @@ final class StateVerifier: Sendable {
         self.store = store
         self.logger = logger
         self.onDamage = onDamage
+        files = FileVerifier(logger: logger)
         store.onSuspectedDamage { [self] in
             if !isDamageSuspected.exchange(true, ordering: .relaxed) || store.environment.hasSeenDamage {
                 requests.nudge()
@@ -58,12 +61,12 @@ final class StateVerifier: Sendable {
     var lastResult: VerificationResult { state.withLock { $0.result } }
 
     /// Returns the result of a verification that began after this call.
-    func verify() async -> VerificationResult {
+    func verify() async -> VerificationAnswer {
         await withCheckedContinuation { continuation in
             hasWaiter.store(true, ordering: .relaxed)
             if (try? requests.add({ continuation.resume(returning: $0) })) == nil {
-                continuation.resume(
-                    returning: .failed(reason: "the node is stopping, or too many verifications are waiting"))
+                let reason = "the node is stopping, or too many verifications are waiting"
+                continuation.resume(returning: VerificationAnswer(result: .failed(reason: reason)))
             }
         }
     }
@@ -89,26 +92,42 @@ final class StateVerifier: Sendable {
         var nextScheduledAt = ContinuousClock.now + interval
         var nextSuspicionCheckAt = ContinuousClock.now
         while true {
-            let wakeAt =
+            var wakeAt =
                 isDamageSuspected.load(ordering: .relaxed)
                 ? min(nextScheduledAt, nextSuspicionCheckAt) : nextScheduledAt
+            if !files.problems.isEmpty { wakeAt = min(wakeAt, .now + Self.fileRetryDelay) }
             let (completions, isEnded) = requests.takeAll(waiting: max(0, Int((wakeAt - .now) / .milliseconds(1)) + 1))
             let start = ContinuousClock.now
             let isUrgent =
                 !completions.isEmpty || store.environment.hasSeenDamage
                 || isDamageSuspected.load(ordering: .relaxed) && start >= nextSuspicionCheckAt
+            var repairedFiles: [String] = []
             if isUrgent || start >= nextScheduledAt {
                 let decodesRows = isDamageSuspected.exchange(false, ordering: .relaxed) || lastResult != .passed
                 hasWaiter.store(false, ordering: .relaxed)
                 verifyOnce(isThrottled: !isUrgent, decodesRows: decodesRows)
+                if mayRepairFiles, !isEnded { repairedFiles = files.verify() }
                 nextSuspicionCheckAt = .now + max(Self.minVerifyInterval, (.now - start) * 10)
                 nextScheduledAt =
                     lastResult == .passed
                     ? .now + interval : max(nextSuspicionCheckAt, .now + min(interval, Self.retryDelay))
+            } else if mayRepairFiles, !isEnded {
+                files.retry()
             }
-            for completion in completions { completion(lastResult) }
-            if isEnded { return }
+            let answer = VerificationAnswer(result: combinedResult, repairedFiles: repairedFiles)
+            for completion in completions { completion(answer) }
+            if isEnded { return files.close(repairs: mayRepairFiles) }
         }
+    }
+
+    /// Only a sound state may replace log entries. A directory that was emptied or replaced gets no files back.
+    private var mayRepairFiles: Bool { store.isTrusted && (try? store.environment.isFileDeleted()) == false }
+
+    /// The result for the state and the other files together.
+    private var combinedResult: VerificationResult {
+        let problems = files.problems.map(\.description)
+        return lastResult == .passed && !problems.isEmpty
+            ? .damaged(cause: problems.joined(separator: ". ")) : lastResult
     }
 
     /// - Parameter decodesRows: Also checks for rows that were already invalid when written, which checksums cannot

@@ -7,7 +7,7 @@ package struct ClusterVerify: ParsableCommand {
     package static let configuration = CommandConfiguration(
         commandName: "verify", abstract: "Verify the stored data of every node now, and compare the nodes.",
         discussion: """
-            Nodes also do this at each start and once a day, and a damaged node repairs itself. The cluster serves meanwhile.
+            Covers the state, the log and the other files that a start reads. Nodes also do this at each start and once a day, and a damaged node repairs itself. The cluster serves meanwhile.
 
             Exit status 0: every node has passed, and their data is equal. 1: a node is damaged, differs, or was not verified or compared.
 
@@ -73,6 +73,8 @@ extension ClusterVerify {
             var reason: String?
             var comparison = NodeVerification.Comparison.notCompared
             var differsFrom: [UInt64]?
+            /// The damaged files that this verification has rewritten.
+            var repairedFiles: [String]?
         }
 
         let nodes: [Node]
@@ -92,7 +94,10 @@ extension ClusterVerify {
                     "Node \(node.id): \(node.result.rawValue): \(node.reason?.asOneLine ?? "")."
                 }
             }
-            return (lines + (isHealthy ? [] : ["Run 'conclave status' to see what happens next."])).joined(
+            let repairs = nodes.flatMap { node in
+                (node.repairedFiles ?? []).map { "Node \(node.id) has rewritten the damaged '\($0)'. Check its disk." }
+            }
+            return (lines + repairs + (isHealthy ? [] : ["Run 'conclave status' to see what happens next."])).joined(
                 separator: "\n") + "\n"
         }
     }
@@ -125,15 +130,16 @@ extension ClusterVerify.Report.Node {
     /// - Parameter passedNodes: The nodes that passed verification, all of which this node must equal.
     /// - Parameter index: Comparisons made at earlier log entries are ignored.
     init(
-        _ id: UInt64, _ result: VerificationResult, _ integrity: NodeStatus.Integrity?, among passedNodes: [UInt64],
+        _ id: UInt64, _ answer: VerificationAnswer, _ integrity: NodeStatus.Integrity?, among passedNodes: [UInt64],
         comparedFrom index: UInt64
     ) {
-        switch result {
+        switch answer.result {
         case .damaged(let cause): self.init(id: id, result: .damaged, reason: cause)
         case .failed(let reason): self.init(id: id, result: .notVerified, reason: reason)
-        case .passed:
-            self.init(id: id, result: .passed)
-            guard let integrity else { return }
+        case .passed: self.init(id: id, result: .passed)
+        }
+        repairedFiles = answer.repairedFiles.isEmpty ? nil : answer.repairedFiles
+        if result == .passed, let integrity {
             if !integrity.differsFrom.isEmpty {
                 comparison = .differs
                 differsFrom = integrity.differsFrom

@@ -44,7 +44,7 @@ extension NodeContext {
         let now = member.node.clock.now
         return try await runBlocking { [self] in
             [repairFinding(of: node, at: now), try deletionFinding(of: node), try compactionAdvice(for: node)]
-                .compactMap { $0 }
+                .compactMap { $0 } + fileFindings(of: node, at: now)
         }
     }
 
@@ -117,7 +117,7 @@ extension ClusterFindings {
                     advice: "Upgrade the leader, so that it repairs itself, or let another node lead: "
                         + "conclave cluster transfer-leader --data-dir DIRECTORY"))
         }
-        return findings + [divergenceFinding(rows)].compactMap { $0 }
+        return findings + logFindings(rows) + [divergenceFinding(rows)].compactMap { $0 }
     }
 
     private static func divergenceFinding(_ rows: [ClusterStatus.NodeRow]) -> Finding? {

@@ -1,10 +1,13 @@
-/// The codes of the findings about a node's state file.
+/// The codes of the findings about a node's stored data.
 package enum StateFindingCode: String, FindingCode {
     case stateDamaged = "state-damaged"
     case stateDiffers = "state-differs"
     case stateRepaired = "state-repaired"
     case stateDeleted = "state-deleted"
     case stateUnverified = "state-unverified"
+    case logDamaged = "log-damaged"
+    case fileDamaged = "file-damaged"
+    case fileRepaired = "file-repaired"
     case snapshotRejected = "snapshot-rejected"
     case stateMostlyFree = "state-mostly-free"
 
@@ -41,6 +44,24 @@ package enum StateFindingCode: String, FindingCode {
                     A verification could not be finished, or a row does not decrypt although its checksum matches.
                     """,
                 fix: "Fix the cause, then run `conclave cluster verify`.")
+        case .logDamaged:
+            FindingEntry(
+                .critical,
+                meaning: """
+                    A node's log was damaged and may lack writes, so the node does not vote. Only a warning while \
+                    there is a leader.
+                    """,
+                fix: "It [catches up by itself](docs/run/damage.md#a-damaged-log) if the others can elect a leader.")
+        case .fileDamaged:
+            FindingEntry(
+                .critical,
+                meaning: "A file would stop a running node's next start, and the node cannot rewrite it.",
+                fix: "Do not restart the node. [Fix the file](docs/run/damage.md#other-files), or replace the node.")
+        case .fileRepaired:
+            FindingEntry(
+                .warning,
+                meaning: "A node has rewritten its log or a small file. After a day, the finding is only advice.",
+                fix: "Check its disk and memory, then delete `files-repaired`.")
         case .snapshotRejected:
             FindingEntry(
                 .critical,

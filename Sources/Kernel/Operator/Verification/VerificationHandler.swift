@@ -16,7 +16,7 @@ struct VerificationHandler: Sendable {
     func verify() async throws -> ClusterVerify.Report {
         let startIndex = node.member.node.applier.visibleIndex
         let results = try await node.member.verifyStates()
-        let passedNodes = results.filter { $0.value == .passed }.keys.map(\.raw)
+        let passedNodes = results.filter { $0.value.result == .passed }.keys.map(\.raw)
         let deadline = ContinuousClock.now + Self.comparisonTimeout
         while true {
             let view = try await node.member.refreshView()

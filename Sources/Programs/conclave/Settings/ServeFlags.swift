@@ -126,12 +126,13 @@ struct ServeFlags: ParsableArguments {
 
     /// Combines flags, environment variables and the configuration file, in that order of precedence.
     func source() throws(CommandFailure) -> SettingsSource {
-        let file = config ?? EnvironmentVariables.text(EnvironmentVariables.name(of: "config"))
-        return SettingsSource(
+        SettingsSource(
             flags: settingValues, environmentValue: EnvironmentVariables.text,
-            file: try file.map { path throws(CommandFailure) in
+            file: try configurationPath.map { path throws(CommandFailure) in
                 try SettingsFile(path: path, names: ServeSettings.names, listNames: ServeSettings.listSettings)
             }
         )
     }
+
+    var configurationPath: String? { config ?? EnvironmentVariables.text(EnvironmentVariables.name(of: "config")) }
 }

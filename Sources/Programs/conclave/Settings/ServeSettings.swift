@@ -2,6 +2,7 @@ internal import CommandLine
 internal import Encodings
 internal import Glibc
 internal import Logging
+internal import Node
 internal import Operator
 
 /// The settings of `conclave serve`.
@@ -61,6 +62,8 @@ struct ServeSettings: Sendable {
     var reserveFreeByteCount = NodeData.reserveFreeByteCountDefault
     /// `shutdown-grace-seconds`: how long requests in flight may take after SIGTERM, 0 to 3,600. Default 30.
     var shutdownGraceSeconds = 30
+    /// Verifies the file that `--config` names. Set only in a node that runs.
+    var configurationFile: StartupFile?
     /// The capabilities, each with its own settings.
     let capabilities: [ConfiguredCapability]
     /// The settings that the kernel and the capabilities both use.

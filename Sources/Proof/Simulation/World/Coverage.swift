@@ -36,6 +36,7 @@ package enum CoverageMark: Int, CaseIterable, Sendable {
     case diskFull
     case diskHung
     case logDamaged
+    case logRepairedFromState
     case recoveringBegan
     case recoveringEnded
     case nodeLost

@@ -33,12 +33,14 @@ extension World {
     private static let cluster: UInt64 = 0xc0c1a7e
 
     /// A new process opens the log that it finds on the disk.
-    func openLog(disk: SimulatedDisk, id: NodeID) throws(LogProblem) -> (log: NodeLog, recovered: RecoveredLog) {
-        try openLog(disk: disk, id: id, chance: &rng)
+    func openLog(disk: SimulatedDisk, id: NodeID, state: RegisterMachine? = nil) throws(LogProblem) -> (log: NodeLog, recovered: RecoveredLog) {
+        try openLog(disk: disk, id: id, state: state, chance: &rng)
     }
 
     /// - Parameter chance: Gives the segments' nonces.
-    func openLog(disk: SimulatedDisk, id: NodeID, chance: inout SplitMix) throws(LogProblem) -> (log: NodeLog, recovered: RecoveredLog) {
+    func openLog(
+        disk: SimulatedDisk, id: NodeID, state: RegisterMachine? = nil, chance: inout SplitMix
+    ) throws(LogProblem) -> (log: NodeLog, recovered: RecoveredLog) {
         var settings = LogSettings()
         settings.segmentByteCount = mix.segmentByteCount
         settings.cacheByteCount = mix.logCacheByteCount
@@ -48,7 +50,8 @@ extension World {
         #endif
         let nonces = Nonces(chance.next())
         let (log, recovered) = try WriteAheadLog.open(
-            disk.open(), identity: LogIdentity(cluster: Self.cluster, node: id.raw), settings: settings, nonces: { nonces.next() })
+            disk.open(), identity: LogIdentity(cluster: Self.cluster, node: id.raw), settings: settings,
+            appliedState: state.map { SnapshotMeta(ofStateAt: $0.applied, membership: $0.membership) }, nonces: { nonces.next() })
         return (NodeLog(log), recovered)
     }
 

@@ -35,7 +35,7 @@ extension World {
         // Mostly where something is written, which is at the beginning.
         let written = (file.bytes.lastIndex { $0 != 0 } ?? 0) + 1
         let end = rng.chance(perMille: 900) ? written : file.bytes.count
-        // A damaged header loses the node, and so does damage to what its state has already; behind that it may be repaired.
+        // A destroyed header may lose the node. The state replaces the entries that it has applied, and the leader the others.
         let begin = rng.one(of: [0, Self.recordsBegin, max(Self.recordsBegin, end - 600)])
         let offset = begin < end ? begin + rng.below(end - begin) : rng.below(end)
         if rng.below(3) == 0 {

@@ -144,7 +144,10 @@ extension World {
         node.machine = node.checkpoints.last
         let recovered: RecoveredState
         do {
-            let (log, recoveredLog) = try openLog(disk: node.disk, id: node.id)
+            // A node syncs its state before that may replace entries.
+            if node.isDamaged { node.checkpoints.keepLast() }
+            let (log, recoveredLog) = try openLog(disk: node.disk, id: node.id, state: node.isDamaged ? node.machine : nil)
+            if recoveredLog.wasRewritten, !recoveredLog.isDamaged { coverage.mark(.logRepairedFromState) }
             node.log = log
             try rehearseRecovery(node, expecting: recoveredLog)
             try rollForward(node, boundary: recoveredLog.boundary)

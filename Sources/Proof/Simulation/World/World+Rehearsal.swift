@@ -40,7 +40,7 @@ extension World {
         copy.crash(.powerLosingAll, rng: &chance)
         var again = try open(copy, node, &chance)
         // What was torn is cut off by now, and what was damaged is marked.
-        (again.wasTorn, again.damage) = (first.wasTorn, first.damage)
+        (again.wasTorn, again.damage, again.wasRewritten) = (first.wasTorn, first.damage, first.wasRewritten)
         guard again != first else { return }
         throw finding("V20 recovery", node, "a second recovery finds another log: last \(again.lastIndex) instead of \(first.lastIndex), \(again.hardState) instead of \(first.hardState)")
     }

@@ -13,7 +13,9 @@ package struct SealedKeyring: Sendable {
 
     /// Parses the bytes of a keyring file. `path` is used in error messages.
     package init(_ bytes: [UInt8], from path: String) throws(KeyringError) {
-        let unknownFormatError = KeyringError.file("'\(path)' is not a keyring of this version of conclave")
+        let unknownFormatError = KeyringError.file(
+            "'\(path)' is not a keyring of this version of conclave; if it is damaged, use another copy or another node"
+        )
         guard let file = KeyringFile(decoding: bytes) else { throw unknownFormatError }
         var slots: SealSlots?
         if file.sealKind == SealSlots.kind {
