@@ -189,6 +189,7 @@ class ChaosRun:
             lag = str(seen)
         findings = [*schedule.findings, *(end for cluster in clusters for end in cluster.unexpected_ends), *finale.findings]
         findings += [finding for scheduled in deletions for finding in scheduled.check()]
+        findings += [finding for fault in schedule.faults for finding in fault.check()]
         unrecorded, trails = trail.check(clusters[0], workers.call_files) if options.audit else ([], "")
         findings += unrecorded
         if measures.first_write_after is None:

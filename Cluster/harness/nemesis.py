@@ -55,6 +55,10 @@ class Fault:
     def end(self) -> None:
         """Nothing lasts, unless a fault says otherwise."""
 
+    def check(self) -> list[str]:
+        """Returns the promises that the cluster has broken under this fault. Called at the end of the run."""
+        return []
+
     # -- whom it hits
 
     def running(self) -> list[Node]:

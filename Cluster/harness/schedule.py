@@ -6,7 +6,7 @@ import time
 from dataclasses import dataclass
 from typing import Callable, Optional, Sequence, Type
 
-from . import nemesis, operators, partitions, regions, state_faults, takeover
+from . import late_writes, nemesis, operators, partitions, regions, state_faults, takeover
 from .cluster import Cluster
 from .nemesis import Abilities, Fault
 from .partitions import NetworkFault
@@ -17,7 +17,7 @@ EVERY: tuple[Type[Fault], ...] = (
     nemesis.Kill, nemesis.Pause, nemesis.FullDisk, nemesis.SlowDisk, nemesis.ClockJump, nemesis.ClockLeap,
     partitions.Partition, partitions.IsolatedLeader, partitions.OneWay, partitions.Bridge, partitions.Ring, partitions.Loss, partitions.CutClients,
     operators.Transfer, operators.RollingRestart, operators.ChangeRelease, operators.CatchUpKill, operators.Membership, operators.RotateKeys,
-    operators.Destroy, state_faults.DamageState, state_faults.HangState,
+    operators.Destroy, state_faults.DamageState, state_faults.HangState, late_writes.LongPause,
 )
 # Those of two regions, and the usual ones of their nodes. Addresses stay: a pair learns new ones from its operators only.
 OF_REGIONS: tuple[Type[Fault], ...] = (
@@ -68,6 +68,7 @@ class Schedule:
         self, clusters: Sequence[Cluster], kinds: Sequence[Type[Fault]], seed: int, say: Callable[[str], None], watch: Callable[[], None]
     ) -> None:
         self.events: list[Event] = []
+        self.faults: list[Fault] = []
         # What the cluster failed to do in time.
         self.findings: list[str] = []
         self._clusters = clusters
@@ -123,6 +124,7 @@ class Schedule:
             self.findings.append(f"{kind.name}: {late}")
         event.end = time.monotonic_ns()
         self.events.append(event)
+        self.faults.append(fault)
         self._say(f"{kind.name}: {event.what}")
         low, high = kind.hold
         if high > 0 and not event.is_refused:

@@ -36,6 +36,12 @@ def test_the_history_is_linearizable_under_faults(seed: int) -> None:
 
 
 @LONG
+@pytest.mark.about("kernel")
+def test_no_write_overtakes_one_that_began_after_its_deadline() -> None:
+    chaos("--seed", 1, "--rate", 60, "--nemeses", "long-pause")
+
+
+@LONG
 @pytest.mark.about("replicas")
 def test_guarantees_hold_across_two_regions() -> None:
     chaos("--regions", 2, "--seconds", 25)
