@@ -58,6 +58,10 @@ package final class FindingMonitor: Sendable {
             Check(name: "Throttling") {
                 try node.services().admission.throttledCallers.persistentlyThrottled().map(Finding.throttled)
             },
+            Check(name: "Tasks") {
+                TaskFindings(node: probe.id, registry: node.findings)
+                    .findings(for: node.store.taskFailures.persistentFailures())
+            },
             Check(name: "Certificate") { certificate.findings(of: probe.id, at: probe.now()) },
         ]
         let capabilityChecks = capabilities.map { capability in

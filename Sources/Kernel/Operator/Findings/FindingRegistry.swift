@@ -35,6 +35,9 @@ package final class FindingRegistry: Sendable {
     /// The findings of all checks whose grace period is over.
     var activeFindings: [Finding] { trackersByCheck.withLock { $0.values.map(\.activeFindings) }.flatMap { $0 } }
 
+    /// The identities of all findings, including those still in their grace period.
+    var observedIdentities: [Finding.Identity] { trackersByCheck.withLock { $0.values.flatMap(\.observedIdentities) } }
+
     func firstSeenTime(of finding: Finding) -> Timestamp? {
         trackersByCheck.withLock { $0.values.compactMap { $0.firstSeenTime(of: finding) }.min() }
     }

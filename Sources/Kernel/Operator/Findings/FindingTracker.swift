@@ -51,6 +51,8 @@ struct FindingTracker: Sendable {
         return Self.changes(from: Self.groupedForLog(previousFindings), to: Self.groupedForLog(activeFindings))
     }
 
+    var observedIdentities: [Finding.Identity] { Array(firstSeen.keys) }
+
     /// When the finding was first seen, even if its grace period is not over yet.
     func firstSeenTime(of finding: Finding) -> Timestamp? { firstSeen[finding.identity]?.time }
 

@@ -7,6 +7,7 @@ package enum NodeFindingCode: String, FindingCode {
     case nodeLeaving = "node-leaving"
     case logConflict = "log-conflict"
     case checkFailed = "check-failed"
+    case taskFailing = "task-failing"
     case diskLow = "disk-low"
     case diskHangs = "disk-hangs"
     case diskSlow = "disk-slow"
@@ -59,6 +60,15 @@ package enum NodeFindingCode: String, FindingCode {
                 .warning,
                 meaning: "A check has failed or hung for 10 seconds. Its earlier findings stay until it works again.",
                 fix: "Read the node's log and check its disk; else restart the node.")
+        case .taskFailing:
+            FindingEntry(
+                .warning,
+                meaning: """
+                    A background task, such as starting rotations or deleting secrets, has failed three times in a \
+                    row, and has not succeeded in the 10 seconds since. It does not begin while another finding \
+                    explains the failure, such as `no-majority` or `disk-low`.
+                    """,
+                fix: "Fix the cause that it names. The node retries by itself.")
         case .diskLow:
             FindingEntry(
                 .critical,

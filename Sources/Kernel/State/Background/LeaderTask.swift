@@ -1,6 +1,6 @@
 /// Background work that only the leader runs, such as migrating the state to a new layout.
 ///
-/// A capability lists its tasks in its `Capability`; `Node` runs them.
+/// A capability lists its tasks in its `Capability`; `Node` runs them. Most run a ``PeriodicTask``.
 package protocol LeaderTask: Sendable {
     /// Starts when this node becomes leader. The task is cancelled when leadership ends, and should then return
     /// promptly; the next leader starts over from the replicated state alone.

@@ -17,6 +17,8 @@ package final class StateStore: Sendable {
     package let schema: Schema
     package let journal = AccountJournal()
     package let changeFeed = ChangeFeed()
+    /// The failures of the background tasks that work on this copy of the state. Not replicated.
+    package let taskFailures = TaskFailures()
     package let tables: StateTables
     let migrations: [Migration]
     /// Buffers that are reused from one applied entry to the next.
