@@ -45,7 +45,7 @@ struct ReadLedger {
         default: break
         }
         noteEpochs(effects, now)
-        try check(effects, core, before, now)
+        try check(input, effects, core, before, now)
         if core.role != .leader { self = ReadLedger() }
     }
 
@@ -86,7 +86,7 @@ struct ReadLedger {
         if epochs[epoch] == nil { epochs[epoch] = now }
     }
 
-    private mutating func check(_ effects: Effects, _ core: RaftCore, _ before: CoreGlance, _ now: Instant) throws(BrokenRule) {
+    private mutating func check(_ input: Input, _ effects: Effects, _ core: RaftCore, _ before: CoreGlance, _ now: Instant) throws(BrokenRule) {
         for case .ready(let tickets, _) in effects.reads {
             for ticket in tickets {
                 guard let came = own.removeValue(forKey: ticket) else { continue }
@@ -97,8 +97,9 @@ struct ReadLedger {
             guard case .readIndexReply(let request, let id) = outgoing.message.payload else { continue }
             let question = Question(node: outgoing.message.to, request: request)
             guard var copies = remote[question], !copies.isEmpty else { continue }
-            // A refusal is for the copy that just came.
-            let copy = id == nil ? copies.removeLast() : copies.removeFirst()
+            // A refusal is for the copy that just came, and so is an immediate answer: an earlier copy may still wait for its round.
+            let isImmediate = if case .message(let message) = input, case .readIndex(request, _) = message.payload { true } else { false }
+            let copy = id == nil || isImmediate ? copies.removeLast() : copies.removeFirst()
             remote[question] = copies
             if id != nil { try confirm(copy.came, "\(request)", asker: copy.isCounted ? question.node : nil, core, before, now) }
         }

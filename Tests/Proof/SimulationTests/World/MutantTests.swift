@@ -38,6 +38,8 @@ import WriteAheadLog
         (.requests(.unknownCalledUndone), "V27 refused is not done"),
         (.requests(.parkedProposalForgotten), "V23 progress"),
         (.log(.segmentNotSyncedBeforeRename), "V20 recovery"),
+        (.log(.repairDropsLaterEntries), "V21 only torn tails are cut"),
+        (.log(.incompleteRepairVotes), "V21 only torn tails are cut"),
         (.log(.partOfWriteAccepted), "V20 recovery"),
     ])
     func isNamed(mutant: Mutant, rule: String) throws {
