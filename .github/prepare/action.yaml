@@ -17,7 +17,7 @@ runs:
       shell: bash
       run: apt-get update -q
     - name: Cache the executables of earlier releases
-      uses: actions/cache@v4
+      uses: actions/cache@v5
       with:
         path: .conclave/previous
         key: releases-${{ runner.arch }}-${{ hashFiles('Cluster/previous') }}

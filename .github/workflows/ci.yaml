@@ -50,7 +50,7 @@ jobs:
         run: |
           ./Deploy/build
           test -e "dist/conclave-${GITHUB_REF_NAME#v}.tgz" || { echo "the tag $GITHUB_REF_NAME is not the program's version" >&2; exit 1; }
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v6
         if: github.ref_type == 'tag'
         with:
           name: ${{ matrix.architecture }}
@@ -59,7 +59,7 @@ jobs:
       # These come after the upload, so that no third party's action and no dependency of an earlier release runs before the packages are made.
       - name: Build the earlier releases, for the tests of upgrades
         run: ./Cluster/previous --build && ./Cluster/previous --0.8 --build && ./Cluster/previous --0.9 --build && ./Cluster/previous --last --build
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@v3
         with:
           init-shell: none
       - name: Test
@@ -92,7 +92,7 @@ jobs:
           fetch-depth: 0
           persist-credentials: false
       - uses: ./.github/prepare
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@v3
         with:
           init-shell: none
       - name: Test
@@ -113,7 +113,7 @@ jobs:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
-      - uses: actions/download-artifact@v5
+      - uses: actions/download-artifact@v7
         with:
           path: dist
       - name: Log in
