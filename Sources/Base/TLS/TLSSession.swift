@@ -216,7 +216,9 @@ package final class TLSSession {
             SSL_set_hostflags(ssl, UInt32(X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS | X509_CHECK_FLAG_NEVER_CHECK_SUBJECT))
             // An address is compared with the IP names of the certificate and never sent as server name (RFC 6066 section 3).
             if X509_VERIFY_PARAM_set1_ip_asc(SSL_get0_param(ssl), host) == 1 { return }
-            guard !host.isEmpty, SSL_set1_host(ssl, host) == 1, shim_set_server_name(ssl, host) == 1 else { throw .last(.configuration) }
+            guard !host.isEmpty, X509_VERIFY_PARAM_set1_host(SSL_get0_param(ssl), host, 0) == 1,
+                shim_set_server_name(ssl, host) == 1
+            else { throw .last(.configuration) }
         }
     }
 

@@ -31,13 +31,16 @@ struct CertificateBuilder: ~Copyable {
     /// - Throws: `invalidField` for an empty name or one of more than 64 bytes (`ub-common-name`, RFC 5280 appendix A.1).
     func setSubject(commonName: String) throws(CertificateError) {
         var commonName = commonName
+        guard let subject = X509_NAME_new() else { throw .last(.failed, "subject name") }
+        defer { X509_NAME_free(subject) }
         let status = commonName.withUTF8 { bytes in
             bytes.isEmpty
                 ? 0
                 : X509_NAME_add_entry_by_NID(
-                    X509_get_subject_name(pointer), NID_commonName, MBSTRING_UTF8, bytes.baseAddress, CInt(clamping: bytes.count), -1, 0)
+                    subject, NID_commonName, MBSTRING_UTF8, bytes.baseAddress, CInt(clamping: bytes.count), -1, 0)
         }
         guard status == 1 else { throw .last(.invalidField, "common name") }
+        guard X509_set_subject_name(pointer, subject) == 1 else { throw .last(.failed, "subject name") }
     }
 
     func setIssuer(nameOf issuer: OpaquePointer) throws(CertificateError) {

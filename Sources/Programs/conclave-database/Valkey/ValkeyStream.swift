@@ -83,7 +83,8 @@ final class ValkeyStream {
         // An IP address is never sent as the SNI name (RFC 6066 section 3).
         guard
             X509_VERIFY_PARAM_set1_ip_asc(SSL_get0_param(tls), host) == 1
-                || SSL_set1_host(tls, host) == 1 && shim_set_server_name(tls, host) == 1
+                || X509_VERIFY_PARAM_set1_host(SSL_get0_param(tls), host, 0) == 1
+                    && shim_set_server_name(tls, host) == 1
         else { throw Failure(.connection, "TLS does not take the host's name") }
         ERR_clear_error()
         errno = 0
