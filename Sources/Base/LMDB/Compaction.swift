@@ -82,7 +82,10 @@ public struct Compaction {
                 var txn: WriteTransaction?
                 var byteCount = 0
                 try reader.forEachRow(of: request.name) { key, value in
-                    var currentTxn = if let currentTxn = txn.take() { currentTxn } else { try target.beginWrite() }
+                    var currentTxn =
+                        if let currentTxn = txn.take() { currentTxn } else {
+                            try target.beginBatch(byteCount: Self.batchByteCount)
+                        }
                     try table.append(key, value, in: &currentTxn)
                     byteCount += key.byteCount + value.byteCount
                     if byteCount < Self.batchByteCount {

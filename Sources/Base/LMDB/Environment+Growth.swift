@@ -7,6 +7,19 @@ enum MapSize {
     /// LMDB wants a multiple of the system's page; this one is a multiple of every page size in use.
     private static let granularity = 64 << 10
 
+    /// Opening does not retry with a map below this size.
+    static let fallbackMin = 16 << 20
+
+    /// The most that a map takes before its data needs more: an eighth of the process's address space. That leaves room
+    /// for the heap, and for the further maps of a compaction, a drill and a growth.
+    static var addressSpaceShare: Int {
+        var limit = rlimit(rlim_cur: .max, rlim_max: .max)
+        getrlimit(__rlimit_resource_t(RLIMIT_AS.rawValue), &limit)
+        // Stacks lie near the top of the address space, which has only 39 bits on some arm64 kernels.
+        let stackAddress = withUnsafePointer(to: &limit) { UInt(bitPattern: $0) }
+        return rounded(Int(min(limit.rlim_cur, UInt.max >> stackAddress.leadingZeroBitCount) / 8))
+    }
+
     /// The next valid size that is not below `bytes`.
     static func rounded(_ bytes: Int) -> Int {
         precondition(bytes > 0, "a map has a size")
@@ -35,6 +48,15 @@ extension Environment {
         let size = MapSize.rounded(bytes)
         guard size <= mapSizeBytesMax else { throw LMDBError(.mapFull, during: "map growth") }
         if let error = gate.withoutTransactions({ remap(to: size) }) { throw error }
+    }
+
+    /// Begins a transaction of a bulk load, which cannot be repeated if the map fills up. Grows the map first, unless
+    /// it has ample room for rows of `byteCount` bytes with their checksums and page overhead.
+    public func beginBatch(byteCount: Int) throws -> WriteTransaction {
+        let statistics = try statistics()
+        let needed = statistics.usedBytes + 16 * byteCount
+        if needed > statistics.mapSizeBytes { try growMap(toAtLeast: min(needed, mapSizeBytesMax)) }
+        return try beginWrite()
     }
 
     /// Takes over the size that another process gave the file (`MDB_MAP_RESIZED`).

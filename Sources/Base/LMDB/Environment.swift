@@ -73,9 +73,8 @@ public final class Environment: @unchecked Sendable {
         mdb_env_info(environment, &information)
         mapSize = Atomic(information.me_mapsize)
         // A file that has grown keeps its size; when the system cannot give it now, a write will ask again.
-        if recordedMapSize > information.me_mapsize, recordedMapSize <= mapSizeBytesMax {
-            _ = remap(to: recordedMapSize)
-        }
+        let wantedSize = min(recordedMapSize, MapSize.addressSpaceShare)
+        if wantedSize > information.me_mapsize, wantedSize <= mapSizeBytesMax { _ = remap(to: wantedSize) }
     }
 
     deinit {
@@ -180,6 +179,9 @@ public final class Environment: @unchecked Sendable {
         let opening = mdb_env_open(environment, configuration.path, flags, DataDirectory.fileMode)
         guard opening == MDB_SUCCESS else {
             mdb_env_close(environment)
+            var smaller = configuration
+            smaller.mapSizeBytes /= 2
+            if opening == ENOMEM, smaller.mapSizeBytes >= MapSize.fallbackMin { return try open(smaller) }
             throw LMDBError(status: opening, during: "open")
         }
         guard mdb_env_get_maxkeysize(environment) >= RawTable.keyByteCountMax else {

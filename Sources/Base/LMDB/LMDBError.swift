@@ -150,7 +150,7 @@ extension LMDBError.Code {
         case .incompatibleTable: "open the table under another name"
         case .panicked: "restart the process; the last committed state is intact"
         case .alreadyOpen: "share the one environment within the process"
-        case .system(ENOMEM): "lower the size of the map, or raise the limit of the process's address space"
+        case .system(ENOMEM): "free some memory, or raise the limit of the address space (ulimit -v, LimitAS)"
         case .system: "check that the directory exists, belongs to this user and is on a healthy local disk"
         }
     }

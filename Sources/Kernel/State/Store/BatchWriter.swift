@@ -28,7 +28,9 @@ final class BatchWriter {
 
     private func write(byteCount count: Int, _ body: (inout WriteTransaction) throws -> Void) throws {
         var currentTxn =
-            if let currentTxn = transaction.take() { currentTxn } else { try store.environment.beginWrite() }
+            if let currentTxn = transaction.take() { currentTxn } else {
+                try store.environment.beginBatch(byteCount: Self.batchByteCount)
+            }
         try body(&currentTxn)
         transaction = consume currentTxn
         byteCount += count
