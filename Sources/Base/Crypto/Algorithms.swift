@@ -7,6 +7,7 @@ enum Algorithms {
     nonisolated(unsafe) static let hkdf: OpaquePointer = fetched(EVP_KDF_fetch(nil, "HKDF", nil)) // as above
 
     private static func fetched(_ algorithm: OpaquePointer?) -> OpaquePointer {
+        if algorithm == nil { OpenSSLLibrary.exit(on: OpenSSLLibrary.nodeProblem) }
         guard let algorithm else { preconditionFailure("this OpenSSL has no provider for AES-256-GCM or HKDF") }
         return algorithm
     }

@@ -2,8 +2,8 @@ internal import COpenSSL
 
 /// Random bytes from OpenSSL's generator (seeded by the kernel). Safe from any thread.
 package enum SecureRandom {
-    /// Fills `bytes` with secret random data. Traps if the generator fails, since nothing that depends on it could
-    /// continue safely.
+    /// Fills `bytes` with secret random data. Ends the process if the generator fails, since nothing that depends on
+    /// it could continue safely.
     package static func fill(_ bytes: UnsafeMutableRawBufferPointer) {
         guard bytes.count > 0 else { return }
         check(RAND_bytes(bytes.baseAddress?.bytes, CInt(bytes.count)))
@@ -15,6 +15,7 @@ package enum SecureRandom {
     }
 
     private static func check(_ status: CInt) {
+        if status != 1 { OpenSSLLibrary.exit(on: OpenSSLLibrary.clientProblem) }
         precondition(status == 1, "the random generator failed; no key or nonce may be made")
     }
 

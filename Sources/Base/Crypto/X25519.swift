@@ -17,12 +17,12 @@ package enum X25519 {
     /// - Returns: Nil if the public key has the wrong length or is of small order.
     package static func sharedSecret(_ privateKey: SecretBytes, _ publicKey: [UInt8]) -> SecretBytes? {
         defer { ErrorQueue.clear() }
-        guard let peer = EVP_PKEY_new_raw_public_key(NID_X25519, nil, publicKey, publicKey.count) else { return nil }
         let key = load(privateKey)
+        defer { EVP_PKEY_free(key) }
+        guard let peer = EVP_PKEY_new_raw_public_key(NID_X25519, nil, publicKey, publicKey.count) else { return nil }
         let context = EVP_PKEY_CTX_new(key, nil)
         defer {
             EVP_PKEY_CTX_free(context)
-            EVP_PKEY_free(key)
             EVP_PKEY_free(peer)
         }
         guard EVP_PKEY_derive_init(context) == 1, EVP_PKEY_derive_set_peer(context, peer) == 1 else { return nil }
@@ -37,7 +37,8 @@ package enum X25519 {
     private static func load(_ privateKey: SecretBytes) -> OpaquePointer {
         let key: OpaquePointer? = privateKey.bytes.withPointer { EVP_PKEY_new_raw_private_key(NID_X25519, nil, $0, $1) }
         guard let key else {
-            preconditionFailure("the key is not of 32 bytes, or this OpenSSL has no provider for X25519")
+            OpenSSLLibrary.exit(on: OpenSSLLibrary.nodeProblem)
+            preconditionFailure("a private key has 32 bytes")
         }
         return key
     }

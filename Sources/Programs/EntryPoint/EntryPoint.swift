@@ -8,9 +8,11 @@ internal import Launcher
 /// The `main` of both `conclave` and `conclave-client`: hardens the process, runs a command, and prints its error.
 package enum EntryPoint {
     /// - Parameter rewrite: Changes the command line before it is parsed.
+    /// - Parameter check: Throws if the parsed command cannot run on this system.
     /// - Parameter explainParseError: Given the parser's message, returns a better one, or nil to keep it.
     package static func run<Root: AsyncParsableCommand & Sendable>(
         _ root: Root.Type, rewriting rewrite: ([String]) -> [String] = { $0 },
+        checking check: @Sendable (any ParsableCommand.Type) throws -> Void = { _ in },
         explainParseError: @Sendable (String) -> String? = { _ in nil }
     ) async {
         let isRunCommand = RunCommand.saveInitialProcessState()
@@ -19,7 +21,7 @@ package enum EntryPoint {
         signal(SIGPIPE, SIG_IGN)
         let arguments = rewrite(Array(Swift.CommandLine.arguments.dropFirst()))
         do {
-            var command = try await parse(arguments, under: root, explainParseError)
+            var command = try await parse(arguments, under: root, check, explainParseError)
             if var command = command as? any AsyncParsableCommand {
                 try await command.run()
             } else {
@@ -44,17 +46,21 @@ package enum EntryPoint {
     }
 
     private static func parse<Root: AsyncParsableCommand & Sendable>(
-        _ arguments: [String], under root: Root.Type, _ explainParseError: @Sendable (String) -> String?
+        _ arguments: [String], under root: Root.Type, _ check: @Sendable (any ParsableCommand.Type) throws -> Void,
+        _ explainParseError: @Sendable (String) -> String?
     ) async throws -> any ParsableCommand {
         try VersionOption.check(arguments, of: root)
         if let get = await SecretCommands.parseGet(arguments) { return get }
+        let command: any ParsableCommand
         do {
-            return try await root.asyncParseAsRoot(arguments)
+            command = try await root.asyncParseAsRoot(arguments)
         } catch let error where !root.exitCode(for: error).isSuccess {
             let explanation =
                 explainParseError(root.message(for: error)) ?? CommandSuggestion.message(for: arguments, of: root)
             throw explanation.map { ValidationError($0) } ?? error
         }
+        try check(type(of: command))
+        return command
     }
 
     /// Help texts are written for `conclave`. This puts the program's own name before the commands that it has.

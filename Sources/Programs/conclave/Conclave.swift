@@ -32,7 +32,8 @@ struct Conclave: AsyncParsableCommand, Sendable {
         ))
 
     static func main() async {
-        await EntryPoint.run(Self.self, rewriting: OlderSpellings.replaced) { message in
+        await EntryPoint.run(Self.self, rewriting: OlderSpellings.replaced, checking: SystemLibraries.check) {
+            message in
             message.hasPrefix("Unknown option '--endpoint-url")
                 ? "--endpoint-url does not apply: \(DataDirectory.nodeOnlyHint), with --data-dir" : nil
         }

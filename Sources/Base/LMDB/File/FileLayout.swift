@@ -75,7 +75,7 @@ enum FileLayout {
             }
             pageSize = Int(field(24, as: UInt32.self))
             guard bytes.loadUnaligned(fromByteOffset: 10, as: UInt16.self) == PageKind.meta.rawValue,
-                field(0, as: UInt32.self) == 0xBEEF_C0DE,
+                field(0, as: UInt32.self) == magic,
                 field(4, as: UInt32.self) == 1, (512...32_768).contains(pageSize), pageSize.nonzeroBitCount == 1
             else { return nil }
             freePages = Tree(bytes, at: pageHeaderByteCount + 24)
@@ -89,6 +89,17 @@ enum FileLayout {
             let first = try Meta(descriptor, at: 0)
             return (first, try Meta(descriptor, at: first?.pageSize ?? min(Int(getpagesize()), 32_768)))
         }
+    }
+
+    private static let magic: UInt32 = 0xBEEF_C0DE
+
+    /// Explains why a file's meta pages cannot be read.
+    static func headerDamage(_ descriptor: Int32) throws -> FileDamage {
+        // The page header of LMDB 1.0 is eight bytes longer.
+        var word: UInt32 = 0
+        _ = try withUnsafeMutableBytes(of: &word) { try read(descriptor, into: $0, at: pageHeaderByteCount + 8) }
+        return FileDamage(
+            word == magic ? "it was written by LMDB 1.0, whose format is not supported" : "its header is unreadable")
     }
 
     /// - Returns: False if the file ends before the buffer is full, or if the disk cannot read the sector.

@@ -30,7 +30,7 @@ public final class FileReader {
         guard case (let first?, let second?) = try FileLayout.Meta.readBoth(descriptor),
             first.pageSize == second.pageSize
         else {
-            throw FileDamage("its header is unreadable")
+            throw try FileLayout.headerDamage(descriptor)
         }
         let evenTransactionID = first.transactionID
         let oddTransactionID = second.transactionID
@@ -57,7 +57,7 @@ public final class FileReader {
             try FileReader(dup(descriptor), ownsDescriptor: true, meta: $0, isStrict: false)
         }
         guard let reader = readers.first(where: \.hasAllTables) ?? readers.first else {
-            throw FileDamage("its header is unreadable")
+            throw try FileLayout.headerDamage(descriptor)
         }
         return reader
     }

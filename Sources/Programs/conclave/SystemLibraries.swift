@@ -1,0 +1,27 @@
+internal import ArgumentParser
+internal import CommandLine
+internal import Crypto
+internal import LMDB
+
+/// Refuses unusable system libraries before a command changes anything.
+enum SystemLibraries {
+    /// The commands that create or open a node's keys or state. Those that only call a node also work in FIPS mode.
+    private static let nodeCommands = [
+        "serve", "dev", "cluster recover", "kubernetes prepare", "operator init", "operator check", "operator undo",
+        "operator snapshot save", "operator snapshot inspect", "operator snapshot restore",
+        "operator snapshot restore-secret",
+    ]
+
+    static func check(for command: any ParsableCommand.Type) throws {
+        guard nodeCommands.contains(where: { self.command(at: $0) == command }),
+            let problem = OpenSSLLibrary.nodeProblem ?? LMDBLibrary.problem
+        else { return }
+        throw CommandFailure(description: problem)
+    }
+
+    private static func command(at path: String) -> (any ParsableCommand.Type)? {
+        path.split(separator: " ").reduce(Conclave.self as (any ParsableCommand.Type)?) { parent, name in
+            parent?.configuration.subcommands.first { $0._commandName == name }
+        }
+    }
+}
