@@ -20,7 +20,7 @@ package final class TLSContext: @unchecked Sendable {
     private static let tls12Suites = """
         ECDHE-ECDSA-AES256-GCM-SHA384:ECDHE-RSA-AES256-GCM-SHA384:ECDHE-ECDSA-AES128-GCM-SHA256:ECDHE-RSA-AES128-GCM-SHA256
         """
-    private static let groups = "X25519:P-256:P-384"
+    private static let curves = ["X25519", "P-256", "P-384"]
     private static let peerSignatureAlgorithms = "ecdsa_secp256r1_sha256:ecdsa_secp384r1_sha384:ed25519:rsa_pss_rsae_sha256"
     /// The peer list, what SDKs that still speak TLS 1.2 know, and what the keys of operators may need: P-521, and RSA keys that are for PSS
     /// alone (`rsa_pss_pss_...`, RFC 8446 section 4.2.3). Clients on OpenSSL offer all of these unless told otherwise. SHA-1 is in neither list.
@@ -53,7 +53,12 @@ package final class TLSContext: @unchecked Sendable {
         let protocols = [applicationProtocol] + openProtocols + [guests?.name].compactMap { $0 }
         precondition(protocols.allSatisfy { (1...255).contains($0.utf8.count) }, "RFC 7301 section 3.1: 1 to 255 bytes")
         ErrorQueue.clear()
-        guard let pointer = SSL_CTX_new(TLS_method()) else { throw .last(.configuration) }
+        guard let pointer = SSL_CTX_new(TLS_method()) else {
+            let error = TLSError.last(.configuration)
+            // Without a provider no connection can ever work, and callers would blame their certificates.
+            OpenSSLLibrary.exit(on: OpenSSLLibrary.clientProblem)
+            throw error
+        }
         self.pointer = pointer
         self.isProtocolRequired = isProtocolRequired
         self.accepts = accepts
@@ -69,7 +74,7 @@ package final class TLSContext: @unchecked Sendable {
         try check(shim_ctx_set_versions(pointer, minimumVersion, TLS1_3_VERSION))
         try check(SSL_CTX_set_ciphersuites(pointer, Self.tls13Suites))
         try check(SSL_CTX_set_cipher_list(pointer, Self.tls12Suites))
-        try check(shim_ctx_set_groups(pointer, Self.groups))
+        try setGroups(curves: Self.curves)
         try check(shim_ctx_set_signature_algorithms(pointer, isPeer ? Self.peerSignatureAlgorithms : Self.apiSignatureAlgorithms))
         try check(SSL_CTX_set_max_early_data(pointer, 0))
         SSL_CTX_set_verify_depth(pointer, Certificate.chainDepthMax)
@@ -123,7 +128,7 @@ package final class TLSContext: @unchecked Sendable {
         // OpenSSL's default: the limit of the cluster's own authority does not fit a company's.
         SSL_CTX_set_verify_depth(context.pointer, 100)
         // In TLS 1.2 the curve of the server's certificate must be among these, too (RFC 8422 section 5.1).
-        try context.check(shim_ctx_set_groups(context.pointer, groups + ":P-521"))
+        try context.setGroups(curves: curves + ["P-521"])
         SSL_CTX_set_verify(context.pointer, SSL_VERIFY_PEER, verifyPeer)
         return context
     }
