@@ -63,7 +63,9 @@ package struct APIClient: Sendable {
     /// Fetches new credentials. Tries each node once, if they come from the cluster.
     package func fetchCredentials() async throws(ClientFailure) -> AccessCredentials {
         let timeout = timeout(canFailOver: settings.endpoints(for: "sts").count > 1)
-        return try await CredentialsFetcher(settings: settings, responseTimeout: timeout).fetch()
+        var fetcher = CredentialsFetcher(settings: settings, responseTimeout: timeout)
+        fetcher.failover = failover
+        return try await fetcher.fetch()
     }
 
     /// Sends a signed request to the first node that can serve it.

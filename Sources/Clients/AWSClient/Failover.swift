@@ -32,7 +32,7 @@ package final class Failover: Sendable {
     }
 
     /// Tries each server once until one succeeds, and remembers which ones failed.
-    private func tryEach<Answer>(
+    func tryEach<Answer>(
         of endpoints: [APIEndpoint], logger: Logger? = nil,
         _ attempt: (APIEndpoint) async throws(ClientFailure) -> Answer
     ) async throws(ClientFailure) -> Answer {

@@ -8,6 +8,8 @@ package import NIOHTTP1
 /// Calls in each service's protocol.
 extension APIClient {
     static let callerIdentityForm = [(name: "Action", value: "GetCallerIdentity"), ("Version", "2011-06-15")]
+    /// How late the response to a long poll may be. Outlasts an election.
+    private static let longPollGracePeriod = TimeAmount.seconds(3)
 
     /// Whether an operation is always safe to repeat. Callers give CreateSecret and PutSecretValue a
     /// `ClientRequestToken`.
@@ -57,7 +59,7 @@ extension APIClient {
             connection, credentials async throws(ClientFailure) in
             defer { waitSeconds = 0 }
             var connection = connection
-            connection.responseTimeout = connection.responseTimeout.map { $0 + .seconds(waitSeconds) }
+            if waitSeconds > 0 { connection.responseTimeout = .seconds(waitSeconds) + Self.longPollGracePeriod }
             let body = HTTPSConnection.body { json in
                 write(&json)
                 json.member("WaitSeconds", waitSeconds)

@@ -12,6 +12,8 @@ package struct CredentialsFetcher: Sendable {
     package var serverName = "the cluster"
     /// The advice to show if the server's certificate is not trusted.
     package var unknownCAAdvice = ClientTLS.clusterAdvice
+    /// Orders the STS endpoints. A client passes its own, so that a renewal does not wait for a node known to hang.
+    var failover = Failover(tls: ClientTLS())
     private let responseTimeout: TimeAmount
 
     package init(settings: ClientSettings, responseTimeout: TimeAmount = .seconds(20)) {
@@ -65,7 +67,8 @@ package struct CredentialsFetcher: Sendable {
             form.append(("Action", "AssumeRole"))
         }
         form.append(("Version", Self.version))
-        return try await settings.endpointsToCall(for: "sts").firstResponse { endpoint async throws(ClientFailure) in
+        let endpoints = settings.endpointsToCall(for: "sts")
+        return try await failover.tryEach(of: endpoints) { endpoint async throws(ClientFailure) in
             let tls = ClientTLS(caPath: settings.caFile, unknownCAAdvice: unknownCAAdvice)
             let connection = try await HTTPSConnection.open(endpoint, tls: tls, responseTimeout: responseTimeout)
             let result: Result<AccessCredentials, ClientFailure>

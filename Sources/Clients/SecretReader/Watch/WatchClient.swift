@@ -5,16 +5,18 @@ package import Logging
 
 /// Long-polls WatchSecrets, advancing a cursor.
 package struct WatchClient: Sendable {
-    /// Stays under a minute, after which load balancers close idle connections.
-    private static let waitSeconds: Int64 = 55
+    /// Only a missing response reveals a frozen node, whose kernel still answers TCP keepalives. This is the longest
+    /// wait that leaves time to fail over and restart a program within 15 seconds. An empty poll reuses its connection
+    /// and has no audit record.
+    private static let waitSeconds: Int64 = 9
     /// Minimum interval between two long polls that return no changes.
     private static let emptyPollInterval = Swift.Duration.milliseconds(500)
 
     private let targets: WatchTargets
     private var client: APIClient
     private var cursor: String?
-    /// Whether the last call got a response. If not, the next call does not long-poll, so that a hung node is abandoned
-    /// within seconds.
+    /// Whether the last call got a response. If not, the next call does not long-poll, so that the caller learns at
+    /// once that the cluster is back.
     private var isNodeAnswering = false
 
     package init(_ targets: WatchTargets, after cursor: String?, client: APIClient, logger: Logger?) {
@@ -25,7 +27,7 @@ package struct WatchClient: Sendable {
         self.client.logger = logger
     }
 
-    /// Waits for changes, for up to a minute. After a failure, the next call continues from the same cursor.
+    /// Waits for changes, for up to ``waitSeconds``. After a failure, the next call continues from the same cursor.
     ///
     /// - Throws: ``ClientFailure`` if no node answers, or the cluster refuses the call.
     package mutating func next() async throws(ClientFailure) -> ChangePage {

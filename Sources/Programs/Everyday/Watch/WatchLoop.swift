@@ -8,6 +8,9 @@ internal import SecretReader
 
 /// Delivers each change to a handler at least once, in order.
 struct WatchLoop: Sendable {
+    /// How often the cursor is saved while nothing changes, which keeps it from expiring.
+    private static let idleSaveInterval = Duration.seconds(60)
+
     let references: [ValueReference]
     let prefixes: [String]
     /// The parameter paths to watch.
@@ -33,9 +36,12 @@ struct WatchLoop: Sendable {
         if savedCursor != nil { try await handle(page) } else { try cursorFile?.write(page.cursor) }
         await warnOfMissingNames()
         logger.notice("watching for changes")
+        var savedAt = ContinuousClock.now
         while true {
             page = try await nextPageWithRetries(of: &watch)
+            if page.changes.isEmpty, !page.mustReadAgain, .now < savedAt + Self.idleSaveInterval { continue }
             try await handle(page)
+            savedAt = .now
         }
     }
 
