@@ -15,23 +15,17 @@ struct RequestCloser: LeaderTask {
 
     func run(with state: StateHandle) async {
         let state = state.timed { [clock] in clock.medianNow }
-        while !Task.isCancelled {
-            do {
-                try await close(with: state)
-                await state.sleep(.seconds(1))
-            } catch {
-                logger.warning("access requests cannot be listed", metadata: ["error": "\(error)"])
-                await state.sleep(.seconds(60))
-            }
+        await PeriodicTask("close access requests", state, logger).run(every: .seconds(1)) {
+            try await close(with: state)
         }
     }
 
     /// A proposal that fails is made again in the next round.
     private func close(with state: StateHandle) async throws {
-        func propose(_ requests: [AccessRequestRecord], _ command: ([String]) -> AccessRequestCommand) async {
+        var commands: [(account: AccountID, command: AccessRequestCommand)] = []
+        func add(_ requests: [AccessRequestRecord], _ command: ([String]) -> AccessRequestCommand) {
             for (account, requests) in Dictionary(grouping: requests, by: \.account) {
-                let ids = requests.prefix(AccessRequestCommand.idCountMax).map(\.id)
-                _ = try? await state.proposeAndWait(Command(command(ids)), in: account)
+                commands.append((account, command(requests.prefix(AccessRequestCommand.idCountMax).map(\.id))))
             }
         }
         let now = state.now
@@ -41,8 +35,11 @@ struct RequestCloser: LeaderTask {
             try request.expiresAt > now
                 && identities.account(request.account)?.identities.grant(id: request.grantID) == nil
         }
-        await propose(open.filter { $0.expiresAt <= now }, AccessRequestCommand.expire)
-        await propose(orphans) { .end($0, by: AccessRequestRecord.changedGrantCause) }
-        await propose(try state.store.removableAccessRequests(at: now), AccessRequestCommand.remove)
+        add(open.filter { $0.expiresAt <= now }, AccessRequestCommand.expire)
+        add(orphans) { .end($0, by: AccessRequestRecord.changedGrantCause) }
+        add(try state.store.removableAccessRequests(at: now), AccessRequestCommand.remove)
+        try await commands.attemptEach { account, command in
+            try await state.proposeAndWait(Command(command), in: account).throwIfRefused()
+        }
     }
 }

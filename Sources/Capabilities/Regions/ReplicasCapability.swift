@@ -61,7 +61,9 @@ package struct ReplicasCapability: Capability {
             [store = node.store, contactTracker] in
             try ReplicaFindings(store: store, contactTracker: contactTracker, scope: $0).findings(at: WallClock.now)
         }
-        return [findings, StandbyGate(node.member.stateHandle), RemoteKeyReader(store: node.store)]
+        return [
+            findings, StandbyGate(node.member.stateHandle, logger: node.logger), RemoteKeyReader(store: node.store),
+        ]
     }
 
     package func serve(_ services: Services) -> [any LeaderTask] {

@@ -39,12 +39,10 @@ final class AuditSwitchMonitor: Sendable {
     func triggerCheck() { wakeups.continuation.yield() }
 
     func run() async {
+        let task = PeriodicTask("confirm whether the audit trail is on", store, logger)
         for await _ in wakeups.stream where !trail.recording.isForcedOn {
-            // Logs at debug level only, since quorum loss is reported elsewhere. Meanwhile the lease that lets the node
-            // skip recording expires, and the node records again.
-            do { try await applySwitch() } catch {
-                logger.debug("the audit switch is not confirmed", metadata: ["error": "\(error)"])
-            }
+            // While this fails, the lease that lets the node skip recording expires, and the node records again.
+            await task.runOnce { try await applySwitch() }
         }
     }
 

@@ -96,7 +96,7 @@ final class NodeAudit: Sendable {
     private func runTicker() async {
         var lastRecordedTerm: Term? = nil
         var refusingSeconds: Int = 0
-        repeat {
+        await PeriodicTask("watch its audit trail", store, logger).run(every: .seconds(1)) {
             trail.checkForStall()
             switchMonitor.triggerCheck()
             for summary in recorder.takeSummaries() { trail.recordEvent(summary) }
@@ -111,7 +111,7 @@ final class NodeAudit: Sendable {
             // trails too.
             refusingSeconds = trail.refusesCalls ? refusingSeconds + 1 : 0
             if refusingSeconds % 10 == 1 { handOverLeadership() }
-        } while (try? await Task.sleep(for: .seconds(1))) != nil
+        }
     }
 
     private func recordAndAnchorLeaderChange(to leader: NodeID, in term: Term) {
@@ -128,12 +128,17 @@ final class NodeAudit: Sendable {
         Task { await clusterMember.resignLeadership() }
     }
 
+    /// Whether `audit-failing` or `audit-damaged` already reports why work on the trail's files fails.
+    private var hasTrailFinding: Bool { (trail.recording.isOn && trail.isFailing) || trail.damage.isKnown }
+
     private func runAnchoring() async {
         var anchoring = Anchoring(trail, clusterMember, store)
+        let task = PeriodicTask("anchor its audit trail", store, logger)
         // This also runs while the trail is off, to anchor the last records and clear the last pending ones.
         for await _ in anchorWakeups.stream where clusterMember.node.board.featureLevel >= .v0_5 && trail.isInUse {
             do {
                 let (lostRecords, hasMore) = try await anchoring.synchronize()
+                task.recordSuccess()
                 anchoredCount.store(anchoring.lastAnchoredHead.count, ordering: .relaxed)
                 if hasMore { anchorWakeups.continuation.yield() }
                 guard let lostRecords else { continue }
@@ -147,17 +152,16 @@ final class NodeAudit: Sendable {
                         ["from": "\(lostRecords.lowerBound)", "through": "\(lostRecords.upperBound)"]
                     ).with(.failed))
             } catch {
-                // Debug level only: a cluster that accepts no writes is reported elsewhere, and a metric shows the
-                // backlog.
-                logger.debug("the audit trail is not anchored", metadata: ["error": "\(error)"])
+                if !hasTrailFinding, !Task.isCancelled { task.recordFailure(error) }
             }
         }
     }
 
     private func runHousekeeping(retention: Retention) async {
-        var wasFailing: Bool = false
         var previousInputs: (count: UInt64, needed: UInt64, hour: Int64?)? = nil
-        repeat {
+        // Retries without backoff, since the trail uses its reserved space until a pass succeeds.
+        let task = PeriodicTask("make room for its audit trail", store, logger, retryDelayMax: .seconds(1))
+        await task.run(every: .seconds(1)) {
             // Keep the anchored record, so that the next startup can find it.
             let anchoredRecord = clusterMember.node.board.featureLevel >= .v0_5 ? anchoredCountInState : .max
             let hour: Int64? = clusterMember.node.clock.verdict == .confirmed ? WallClock.seconds / 3_600 : nil
@@ -168,20 +172,16 @@ final class NodeAudit: Sendable {
                 count: trail.head.count, needed: isOn ? forwarders.map(\.nextRecord).reduce(anchoredRecord, min) : 0,
                 hour: hour
             )
-            if let previousInputs, previousInputs == inputs { continue }
+            if let previousInputs, previousInputs == inputs { return }
             do {
                 try await runBlocking { [self] in
                     try compressAndPrune(to: retention, keepingFrom: inputs.needed, compresses: isOn)
                 }
-                wasFailing = false
                 previousInputs = inputs
             } catch {
-                if !wasFailing {
-                    logger.warning("the audit trail is using its reserved space", metadata: ["error": "\(error)"])
-                }
-                wasFailing = true
+                if !hasTrailFinding { throw error }
             }
-        } while (try? await Task.sleep(for: .seconds(1))) != nil
+        }
     }
 
     /// One housekeeping pass. Blocks on the disk.

@@ -13,12 +13,11 @@ struct ChangePruner: LeaderTask {
 
     func run(with state: StateHandle) async {
         var prunedAt = try? snapshots.store.backups().saveProgress.lastSuccessAt
-        while !Task.isCancelled {
-            await state.sleep(Self.pollInterval)
-            guard let backups = try? snapshots.store.backups(), backups.schedule != nil,
-                let savedAt = backups.saveProgress.lastSuccessAt, savedAt != prunedAt,
-                (try? snapshots.store.level()) ?? .v0_1 >= .v0_10
-            else { continue }
+        await PeriodicTask("delete old changes from the backup", state, logger).run(every: Self.pollInterval) {
+            let backups = try snapshots.store.backups()
+            guard backups.schedule != nil, let savedAt = backups.saveProgress.lastSuccessAt, savedAt != prunedAt,
+                try snapshots.store.level() >= .v0_10
+            else { return }
             prunedAt = savedAt
             do { try await prune(backups) } catch {
                 guard !Task.isCancelled else { return }

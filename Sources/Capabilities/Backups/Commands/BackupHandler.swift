@@ -43,7 +43,11 @@ struct BackupHandler: Sendable {
                 if !(error is CancellationError), record.saveProgress.lastSuccessAt != nil,
                     (try? await snapshots.check(record)) != nil
                 {
-                    try? await propose(.failed(.drill, on: clusterMember.node.id, error), at: now)
+                    do {
+                        try await propose(.failed(.drill, on: clusterMember.node.id, error), at: now)
+                    } catch let failure {
+                        return Answer(error: "\(error); 'conclave status' may not show this failure: \(failure)")
+                    }
                 }
                 return Answer(error: "\(error)")
             }

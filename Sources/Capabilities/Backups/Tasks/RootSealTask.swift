@@ -16,16 +16,9 @@ struct RootSealTask: Sendable {
 
     /// Runs until it is cancelled or the cluster reaches level `v0_6`.
     func run() async {
-        while level < .v0_6 {
-            var delay = Swift.Duration.milliseconds(250)
-            do {
-                if try await registerSeal() { delay = .seconds(1) }
-            } catch {
-                // Debug level only: a cluster that accepts no writes is reported elsewhere.
-                node.logger.debug("the seals are not up to date", metadata: ["error": "\(error)"])
-                delay = .seconds(2)
-            }
-            guard (try? await Task.sleep(for: delay)) != nil else { return }
+        await PeriodicTask("register its seal for snapshots", node.store, node.logger).run {
+            guard level < .v0_6 else { return nil }
+            return try await registerSeal() ? .seconds(1) : .milliseconds(250)
         }
     }
 
@@ -38,7 +31,7 @@ struct RootSealTask: Sendable {
         else {
             return false
         }
-        _ = try await node.member.proposeAndWait(.backups(.registerSeal(id, nodeSeal.seal)))
+        try await node.member.proposeAndWait(.backups(.registerSeal(id, nodeSeal.seal))).throwIfRefused()
         return true
     }
 }

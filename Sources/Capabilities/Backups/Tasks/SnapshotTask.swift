@@ -19,29 +19,31 @@ struct SnapshotTask: LeaderTask {
     func run(with state: StateHandle) async {
         var leadingSince = WallClock.now
         var nextEarlySnapshotAt = ContinuousClock.now
-        while !Task.isCancelled {
+        // No job starts until this is committed. Otherwise the last one would still look due, and repeated saves would
+        // push out all older snapshots.
+        var pendingResult: (command: BackupCommand, at: Timestamp)?
+        await PeriodicTask("schedule snapshots", state, logger).run {
+            if let result = pendingResult {
+                _ = try await state.propose(.backups(result.command), at: result.at)
+                pendingResult = nil
+                await state.waitUntilVisibleOrStalled()
+                return .zero
+            }
             let now = WallClock.now
             // The clock may have been set back.
             leadingSince = min(leadingSince, now)
+            let backups = try snapshots.store.backups()
             // Require a confirmed clock, because a snapshot is named by its time and displaces an older one.
-            guard clock.verdict(on: now) == .confirmed, let backups = try? snapshots.store.backups(),
+            guard clock.verdict(on: now) == .confirmed,
                 let work = SnapshotPlan.nextJob(
                     backups, at: now, leadingSince: leadingSince,
                     needsSnapshot: .now >= nextEarlySnapshotAt && needsSnapshot(backups))
-            else {
-                await state.sleep(Self.pollInterval)
-                continue
-            }
+            else { return Self.pollInterval }
             let startedAt = ContinuousClock.now
-            guard let resultCommand = await perform(work, backups, at: now) else { return }
+            pendingResult = (try await perform(work, backups, at: now), now)
             // If the store is slower than the writes, gaps recur. Snapshots then take at most a quarter of the time.
             if work == .save { nextEarlySnapshotAt = .now + (.now - startedAt) * 3 }
-            // Retry until the result is committed. Otherwise the job would still look due, and repeated saves would
-            // push out all older snapshots.
-            while (try? await state.propose(.backups(resultCommand), at: now)) == nil, !Task.isCancelled {
-                await state.sleep(Self.pollInterval)
-            }
-            await state.waitUntilVisibleOrStalled()
+            return .zero
         }
     }
 
@@ -49,8 +51,9 @@ struct SnapshotTask: LeaderTask {
         (try? snapshots.keyringVersion()).map { snapshots.shippingStatus.needsSnapshot(backups, keys: $0) } ?? false
     }
 
-    /// - Returns: The command that records the result; nil if this node is no longer the leader.
-    private func perform(_ work: BackupJob, _ backups: BackupRecord, at now: Timestamp) async -> BackupCommand? {
+    /// - Returns: The command that records the result.
+    /// - Throws: `CancellationError` if this node is no longer the leader.
+    private func perform(_ work: BackupJob, _ backups: BackupRecord, at now: Timestamp) async throws -> BackupCommand {
         do {
             switch work {
             case .save:
@@ -65,8 +68,8 @@ struct SnapshotTask: LeaderTask {
                     metadata: ["file": "\(result.file)", "secrets": "\(result.secrets)", "values": "\(result.values)"])
             }
             return .succeeded(work)
-        } catch is CancellationError {
-            return nil
+        } catch let error as CancellationError {
+            throw error
         } catch {
             logger.error(
                 "\(work == .save ? "no snapshot was saved" : "the newest snapshot was not proved")",

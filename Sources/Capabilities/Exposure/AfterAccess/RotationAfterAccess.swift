@@ -51,29 +51,21 @@ struct RotationAfterAccess: LeaderTask {
 
     func run(with state: StateHandle) async {
         var progress: [String: RequestProgress] = [:]
-        while !Task.isCancelled {
+        await PeriodicTask("rotate values after an access", state, node.logger).run {
             let start = ContinuousClock.now
+            let requests = try state.store.accessRequestsAwaitingRotation()
+            progress = progress.filter { id, _ in requests.contains { $0.id == id } }
+            var requestError: (any Error)?
             do {
-                let requests = try state.store.accessRequestsAwaitingRotation()
-                progress = progress.filter { id, _ in requests.contains { $0.id == id } }
-                for request in requests {
-                    do {
-                        try await advance(request, &progress[request.id, default: RequestProgress()], with: state)
-                    } catch {
-                        report(error)
-                    }
+                try await requests.attemptEach { request in
+                    try await advance(request, &progress[request.id, default: RequestProgress()], with: state)
                 }
-                try await updateUnrotatedValues(with: state)
-            } catch { report(error) }
+            } catch { requestError = error }
+            try await updateUnrotatedValues(with: state)
+            if let requestError { throw requestError }
             // Comparing values decrypts them, so the task sleeps ten times as long as it has run.
-            await state.sleep(
-                min(max(.seconds(1), (.now - start) * 10), .seconds(services.allowsShortSchedules ? 1 : 60)))
+            return min(max(.seconds(1), (.now - start) * 10), .seconds(services.allowsShortSchedules ? 1 : 60))
         }
-    }
-
-    private func report(_ error: any Error) {
-        guard !Task.isCancelled else { return }
-        node.logger.warning("a rotation after an access must be tried again", metadata: ["error": "\(error)"])
     }
 
     private func advance(_ request: AccessRequestRecord, _ progress: inout RequestProgress, with state: StateHandle)
@@ -111,7 +103,7 @@ struct RotationAfterAccess: LeaderTask {
         guard progress.isSearchFinished, progress.pending.isEmpty else { return }
         let result = AccessRequestCommand.recordRotation(
             request.id, succeeded: progress.unrotated.isEmpty, note: Self.note(on: progress))
-        _ = try await state.proposeAndWait(Command(result), in: request.account)
+        try await state.proposeAndWait(Command(result), in: request.account).throwIfRefused()
     }
 
     /// Takes the next step for one value.
@@ -232,8 +224,7 @@ struct RotationAfterAccess: LeaderTask {
             account: value.account, arn: value.arn, versionIDs: versionIDs.suffix(UnrotatedValue.versionCountMax),
             requestID: request.id, person: request.requester.name, reason: reason,
             isPartial: value.state == .partlyChanged, since: request.endedAt ?? state.now)
-        let outcome = try await state.proposeAndWait(Command(UnrotatedValueCommand.put(row)))
-        guard outcome == .done else { throw OperatorError("the cluster refused to store a finding (\(outcome))") }
+        try await state.proposeAndWait(Command(UnrotatedValueCommand.put(row))).throwIfRefused()
     }
 
     /// Ends the findings of values that have been changed.
@@ -246,7 +237,7 @@ struct RotationAfterAccess: LeaderTask {
             // A row or a value that cannot be read keeps its finding.
             keys.compactMap { try? Self.update(ofRowAt: $0, partialCutoff: partialCutoff, in: store) }
         }
-        for command in commands { _ = try await state.proposeAndWait(Command(command)) }
+        for command in commands { try await state.proposeAndWait(Command(command)).throwIfRefused() }
     }
 
     /// - Returns: Nil if the row is up to date.

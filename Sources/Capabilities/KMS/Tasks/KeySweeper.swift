@@ -11,11 +11,8 @@ package struct KeySweeper: LeaderTask {
     init(logger: Logger) { self.logger = logger }
 
     package func run(with state: StateHandle) async {
-        while !Task.isCancelled {
-            do { try await sweep(with: state) } catch {
-                logger.warning("KMS keys that are due cannot be read", metadata: ["error": "\(error)"])
-            }
-            await state.sleep(Self.interval)
+        await PeriodicTask("rotate and delete KMS keys", state, logger).run(every: Self.interval) {
+            try await sweep(with: state)
         }
     }
 
@@ -28,8 +25,8 @@ package struct KeySweeper: LeaderTask {
         func isDue(_ key: KeyRecord) -> Bool {
             key.isRotationOrDeletionDue(at: now) && deletionHoldCutoff.map(key.isDeletionDue(by:)) != true
         }
-        for dueKey in try store.keys(where: isDue) where !Task.isCancelled {
-            guard let key = try store.key(.key(dueKey.id)), isDue(key.record) else { continue }
+        try await store.keys(where: isDue).attemptEach { dueKey in
+            guard let key = try store.key(.key(dueKey.id)), isDue(key.record) else { return }
             // Read the key term before wrapping new material, so that the log entry is retired no later than the key
             // that wraps the material.
             let keyTerm = store.keyring.currentTerm
@@ -39,7 +36,7 @@ package struct KeySweeper: LeaderTask {
             var mutation = state.mutation(
                 .changeKeys(ChangeKeys(basis: key.basis, changes: changes)), in: dueKey.id.account, at: now)
             mutation.keyTerm = keyTerm
-            _ = try? await state.submit(mutation)
+            try await state.submit(mutation).throwIfRefused()
         }
     }
 }

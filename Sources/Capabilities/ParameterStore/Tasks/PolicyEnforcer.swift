@@ -16,23 +16,18 @@ struct PolicyEnforcer: LeaderTask {
     let logger: Logger
 
     func run(with state: StateHandle) async {
-        for round in 0... {
-            let store = state.store
+        // Counts only successes, so that a failed pruning is repeated.
+        var round = 0
+        await PeriodicTask("enforce the policies of parameters", state, logger).run {
             let now = state.now
-            var appliedCount = 0
-            do {
-                let commands = try await runBlocking {
-                    try Self.commands(in: store, at: now, prunesTombstones: round.isMultiple(of: Self.roundsPerPrune))
-                }
-                appliedCount = await state.propose(all: commands, at: now)
-            } catch {
-                logger.warning("the policies of parameters cannot be read", metadata: ["error": "\(error)"])
-                await state.sleep(Self.interval * 60)
+            let commands = try await runBlocking { [round, store = state.store] in
+                try Self.commands(in: store, at: now, prunesTombstones: round.isMultiple(of: Self.roundsPerPrune))
             }
+            try await state.propose(all: commands, at: now).throwIfAllRefused()
+            round += 1
             // Until queries see the changes, the next round would find the same parameters.
-            if appliedCount > 0 { await state.waitUntilVisibleOrStalled() }
-            if appliedCount < Self.commandsMax { await state.sleep(Self.interval) }
-            if Task.isCancelled { return }
+            if !commands.isEmpty { await state.waitUntilVisibleOrStalled() }
+            return commands.count < Self.commandsMax ? Self.interval : .zero
         }
     }
 

@@ -55,6 +55,7 @@ extension IdentityProviders {
                     "the keys of a provider cannot be fetched",
                     metadata: ["issuer": "\(rule.issuer)", "error": "\(error)"])
                 if recordsAttempt, recordBeforeFetch.failure != error.description {
+                    // Error ignored: the caller gets the provider's error, and the next attempt stores it.
                     _ = try? await state.proposeAndWait(
                         Command(
                             ProviderCommand.recordAttempt(

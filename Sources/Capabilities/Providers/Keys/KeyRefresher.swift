@@ -17,20 +17,18 @@ struct KeyRefresher: LeaderTask {
         let schedule = FetchSchedule()
         // Each issuer has its own task, so that one that hangs does not delay the others.
         await withDiscardingTaskGroup { group in
-            while !Task.isCancelled {
-                // Ignores a read error, because `conclave status` already reports an unreadable state.
-                for (name, record) in (try? state.store.providerRecords()) ?? []
-                where record.isRefreshDue(at: state.now) {
+            await PeriodicTask("refresh the keys of providers", state, providers.logger).run(every: .seconds(1)) {
+                for (name, record) in try state.store.providerRecords() where record.isRefreshDue(at: state.now) {
                     let key = "\(record.revision) \(name)"
                     guard tryBeginFetch(key, in: schedule) else { continue }
                     group.addTask {
+                        // Error ignored: the finding `provider-keys-stale` reports keys that are not refreshed.
                         _ = try? await providers.fetch(record.issuer, through: state, recordsAttempt: true)
                         schedule.notBefore.withLock {
                             $0[key] = .now + .seconds(min(record.refreshSeconds, Self.retrySecondsMax))
                         }
                     }
                 }
-                await state.sleep(.seconds(1))
             }
         }
     }

@@ -66,6 +66,19 @@ final class InboundRegionConnection: Sendable {
         }
     }
 
+    /// Stores each part of a greeting independently, since a cluster with a low disk may accept only some.
+    private func store(_ greeting: GreetingRequest, of caller: RegionRecord) async {
+        let region = caller.region
+        func task(_ part: String) -> PeriodicTask {
+            PeriodicTask("store the \(part) of region \(region.name)", localCluster.store, localCluster.logger)
+        }
+        await task("nodes").runOnce { try await localCluster.updateMembership(greeting.members, of: caller) }
+        await task("release").runOnce { try await localCluster.updateLevel(greeting.level, ofRegion: region.name) }
+        await task("authority").runOnce {
+            try await localCluster.applyCAUpdate(greeting.caUpdate, of: region, from: certificate)
+        }
+    }
+
     private func answer(_ request: RegionFrame, from caller: RegionRecord) async throws -> RegionFrame {
         let region = caller.region.name
         switch request.kind {
@@ -74,9 +87,7 @@ final class InboundRegionConnection: Sendable {
             remoteLevel.withLock { $0 = callerGreeting.level }
             // Respond even if this cluster cannot write, so that the caller sees it is alive. The next greeting repeats
             // the information.
-            try? await localCluster.updateMembership(callerGreeting.members, of: caller)
-            try? await localCluster.updateLevel(callerGreeting.level, ofRegion: region)
-            try? await localCluster.applyCAUpdate(callerGreeting.caUpdate, of: caller.region, from: certificate)
+            await store(callerGreeting, of: caller)
             let greeting = GreetingResponse(
                 dialsCaller: !caller.region.endpoints.isEmpty,
                 endpoints: try caller.isPaused ? [] : caller.configuredEndpoints.local ?? localCluster.endpoints(),

@@ -31,23 +31,20 @@ package struct RegionReplicator: LeaderTask {
     }
 
     private func replicateWithRegions() async {
-        while !Task.isCancelled {
-            do {
-                let regions = try dialableRegions()
-                let initialCABundle = localCABundle
-                await withDiscardingTaskGroup { group in
-                    for region in regions { group.addTask { await replicate(region) } }
-                    // Run until a region is paired or removed, its addresses change, or either side's CA bundle
-                    // changes.
-                    repeat {
-                        await localCluster.handle.sleep(Self.regionsPollInterval)
-                    } while !Task.isCancelled && (try? self.dialableRegions()) == regions
-                        && localCABundle == initialCABundle
-                    group.cancelAll()
-                }
-            } catch {
-                localCluster.logger.error("the paired regions cannot be read", metadata: ["error": "\(error)"])
-                await localCluster.handle.sleep(Self.regionsPollInterval)
+        let task = PeriodicTask("read the paired regions", localCluster.handle, localCluster.logger)
+        await task.run(every: .zero) {
+            let regions = try dialableRegions()
+            // The round lasts for as long as the regions stay the same.
+            task.recordSuccess()
+            let initialCABundle = localCABundle
+            await withDiscardingTaskGroup { group in
+                for region in regions { group.addTask { await replicate(region) } }
+                // Run until a region is paired or removed, its addresses change, or either side's CA bundle changes.
+                repeat {
+                    await localCluster.handle.sleep(Self.regionsPollInterval)
+                } while !Task.isCancelled && (try? self.dialableRegions()) == regions
+                    && localCABundle == initialCABundle
+                group.cancelAll()
             }
         }
     }

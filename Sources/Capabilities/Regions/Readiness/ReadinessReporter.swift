@@ -20,19 +20,10 @@ struct ReadinessReporter: LeaderTask {
 
     func run(with state: StateHandle) async {
         var scans: [String: Scan] = [:]
-        while !Task.isCancelled {
-            var interval = Self.idlePollInterval
-            do {
-                for region in try state.store.standbyPeers() {
-                    interval = Self.pollInterval
-                    try await storeFacts(for: region, reusing: &scans[region], with: state)
-                }
-            } catch {
-                if !Task.isCancelled {
-                    node.logger.warning("cannot check a standby's readiness; retrying", metadata: ["error": "\(error)"])
-                }
-            }
-            await state.sleep(interval)
+        await PeriodicTask("check the readiness of standby regions", state, node.logger).run {
+            let regions = try state.store.standbyPeers()
+            try await regions.attemptEach { try await storeFacts(for: $0, reusing: &scans[$0], with: state) }
+            return regions.isEmpty ? Self.idlePollInterval : Self.pollInterval
         }
     }
 
@@ -50,6 +41,7 @@ struct ReadinessReporter: LeaderTask {
         {
             return
         }
-        _ = try await state.proposeAndWait(Command(ReadinessCommand(region: region, session: nil, json: json)))
+        try await state.proposeAndWait(Command(ReadinessCommand(region: region, session: nil, json: json)))
+            .throwIfRefused()
     }
 }

@@ -18,16 +18,10 @@ package struct AccountReplicator: LeaderTask {
 
     package func run(with state: StateHandle) async {
         var backoff = DeliveryBackoff()
-        while !Task.isCancelled {
-            do {
-                let hasReplicas = try store.hasAccountReplicas()
-                if hasReplicas { try await runRound(with: state, &backoff) }
-                await state.sleep(hasReplicas ? Self.pollInterval : Self.idlePollInterval)
-            } catch {
-                services.state.logger.error(
-                    "secrets cannot be read for their replicas in other accounts", metadata: ["error": "\(error)"])
-                await state.sleep(Self.idlePollInterval)
-            }
+        await PeriodicTask("copy secrets to their replicas in other accounts", state, services.state.logger).run {
+            guard try store.hasAccountReplicas() else { return Self.idlePollInterval }
+            try await runRound(with: state, &backoff)
+            return Self.pollInterval
         }
     }
 
@@ -41,7 +35,8 @@ package struct AccountReplicator: LeaderTask {
                     (account: copy.primary.account, command: Command.accountReplica($0))
                 }
             }
-            await state.propose(all: commands)
+            // A refused copy stays pending, and must not delay the other secrets.
+            _ = try await state.propose(all: commands)
             copies = try store.pendingCopies(
                 after: last.delivery.secretNumber, skipping: backoff, limit: Self.batchSize)
         }

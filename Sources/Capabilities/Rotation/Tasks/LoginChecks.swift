@@ -39,7 +39,7 @@ extension StateHandle {
             let commands = secrets[start...].prefix(Self.rotationBatchSize).map {
                 (account: $0.account, command: Command.rotation($0.reference, command))
             }
-            guard await propose(all: commands) == commands.count else { return false }
+            do { _ = try await propose(all: commands) } catch { return false }
         }
         return true
     }

@@ -23,28 +23,23 @@ package struct RotationScheduler: LeaderTask {
                 "rotations are paused, as this cluster was restored; when it replaces the original, run 'conclave rotation resume'"
             )
         }
-        while !Task.isCancelled {
-            if isPaused, (try? store.areRotationsPaused()) == false {
+        await PeriodicTask("start the rotations that are due", state, logger).run {
+            if isPaused, try !store.areRotationsPaused() {
                 isPaused = false
                 logger.notice("rotations are resumed")
             }
-            let proposedCount = await proposeDueCommands(with: state)
+            let proposedCount = try await proposeDueCommands(with: state)
             // Waits until these changes are visible to queries. Otherwise the next round would find the same rotations
             // and invocations due.
             if proposedCount > 0 { await state.waitUntilVisibleOrStalled() }
-            if proposedCount < Self.proposalsMax { await state.sleep(Self.pollInterval) }
+            return proposedCount < Self.proposalsMax ? Self.pollInterval : .zero
         }
     }
 
-    private func proposeDueCommands(with state: StateHandle) async -> Int {
+    private func proposeDueCommands(with state: StateHandle) async throws -> Int {
         let now = state.now
-        do {
-            let dueCommands = try state.store.dueCommands(
-                by: now, limit: Self.proposalsMax, gate: gate)
-            return await state.propose(all: dueCommands.map { ($0.account, $0.command) }, at: now)
-        } catch {
-            logger.warning("rotations that are due cannot be listed", metadata: ["error": "\(error)"])
-            return 0
-        }
+        let dueCommands = try state.store.dueCommands(by: now, limit: Self.proposalsMax, gate: gate)
+        try await state.propose(all: dueCommands, at: now).throwIfAllRefused()
+        return dueCommands.count
     }
 }

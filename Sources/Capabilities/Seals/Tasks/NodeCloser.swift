@@ -1,3 +1,4 @@
+internal import API
 internal import AuditRecords
 package import AuditTrail
 package import Logging
@@ -48,6 +49,7 @@ package struct NodeCloser: Sendable {
     }
 
     private func commitClose(_ number: UInt64, _ member: ClusterMember) async -> Bool {
+        // Error ignored: the report tells the operator whether the command was committed in time.
         Task { _ = try? await member.proposeAndWait(.seals(.close(number: number))) }
         for _ in 0..<Self.commitTimeoutMilliseconds / 10 {
             if let record = try? store.seals(), record.closeNumber >= number { return true }
@@ -79,8 +81,9 @@ package struct NodeCloser: Sendable {
     /// Polls the replicated state for a close that this node has missed. Runs until cancelled.
     func pollForMissedClose(as node: NodeID, by clock: ClusterClock) async {
         var handledNumber = closeMarker.state.number
-        repeat {
-            guard let record = try? store.seals() else { continue }
+        let task = PeriodicTask("follow 'conclave operator close'", store, logger, retryDelayMax: .seconds(1))
+        await task.run(every: .milliseconds(100)) {
+            let record = try store.seals()
             if let now = clock.trustedNow {
                 let latestPlausibleNumber = max(UInt64(now.millisecondsSince1970), record.closeNumber)
                 if handledNumber > latestPlausibleNumber + Self.clockSkewMillisecondsMax,
@@ -89,13 +92,14 @@ package struct NodeCloser: Sendable {
                     handledNumber = latestPlausibleNumber
                 }
             }
-            guard record.closeNumber > handledNumber, record.closedNodes.contains(node) else { continue }
+            guard record.closeNumber > handledNumber, record.closedNodes.contains(node) else { return }
             // A very recent close is left to the initiating node, which is about to send its request and needs a
             // response.
-            if CloseMarker.currentCloseNumber &- record.closeNumber < 2 * Self.commitTimeoutMilliseconds { continue }
-            if record.closeNumber <= closeMarker.state.number || close(record.closeNumber) {
-                handledNumber = record.closeNumber
+            if CloseMarker.currentCloseNumber &- record.closeNumber < 2 * Self.commitTimeoutMilliseconds { return }
+            guard record.closeNumber <= closeMarker.state.number || close(record.closeNumber) else {
+                throw OperatorError("its data directory cannot be written, so stop the node")
             }
-        } while (try? await Task.sleep(for: .milliseconds(100))) != nil
+            handledNumber = record.closeNumber
+        }
     }
 }

@@ -37,23 +37,13 @@ final class SealTask: Sendable {
     /// Syncs and tests the seals until cancelled.
     func run() async {
         async let testLoop: Void = testPeriodically()
-        var delay: Swift.Duration
-        repeat {
-            delay = .milliseconds(250)
-            do {
-                let didReport = try await withExclusiveAccess {
-                    try await syncSharedSeals()
-                    return try await reportOwnSeals()
-                }
-                if didReport { delay = .seconds(1) }
-            } catch {
-                // Only keyring failures are logged as errors. A cluster that accepts no writes is reported elsewhere.
-                logger.log(
-                    level: error is KeyringError ? .error : .debug, "the seals are not up to date",
-                    metadata: ["error": "\(error)"])
-                delay = .seconds(2)
+        await PeriodicTask("update its seals", store, logger, retryDelayMax: .seconds(2)).run {
+            let didReport = try await withExclusiveAccess {
+                try await syncSharedSeals()
+                return try await reportOwnSeals()
             }
-        } while (try? await Task.sleep(for: delay)) != nil
+            return didReport ? .seconds(1) : .milliseconds(250)
+        }
         await testLoop
     }
 
@@ -85,7 +75,7 @@ final class SealTask: Sendable {
         let id = member.node.id
         let recordedSeals = try store.seals().ownSealsByNode[member.node.id]
         guard member.node.board.featureLevel >= .v0_6, recordedSeals != ownSeals else { return false }
-        _ = try await member.proposeAndWait(.seals(.setOwnSeals(id, ownSeals)))
+        try await member.proposeAndWait(.seals(.setOwnSeals(id, ownSeals))).throwIfRefused()
         return true
     }
 
@@ -127,9 +117,9 @@ final class SealTask: Sendable {
     }
 
     private func testPeriodically() async {
-        repeat {
+        await PeriodicTask("test its seals", store, logger).run(every: .seconds(1)) {
             for seal in unattendedSeals where isTestDue(seal) { await testAndRecord(of: seal) }
-        } while (try? await Task.sleep(for: .seconds(1))) != nil
+        }
     }
 
     private func isTestDue(_ seal: Seal) -> Bool {

@@ -13,40 +13,33 @@ package struct DeletionSweeper: LeaderTask {
     init(logger: Logger) { self.logger = logger }
 
     package func run(with state: StateHandle) async {
-        while !Task.isCancelled {
-            guard await sweep(with: state) == Self.secretsPerSweepMax else {
-                await pruneTombstones(with: state)
-                await state.sleep(Self.sweepInterval)
-                continue
+        await PeriodicTask("delete the secrets whose recovery window has ended", state, logger).run {
+            guard try await sweep(with: state) == Self.secretsPerSweepMax else {
+                try await pruneTombstones(with: state)
+                return Self.sweepInterval
             }
             // More secrets are due. Until queries see the removals, the next sweep would find the same secrets.
             await state.waitUntilVisibleOrStalled()
+            return .zero
         }
     }
 
-    /// - Returns: How many secrets were removed. Refused removals are still due at the next sweep.
-    func sweep(with state: StateHandle) async -> Int {
+    /// - Returns: How many secrets were due. Refused removals are still due at the next sweep.
+    func sweep(with state: StateHandle) async throws -> Int {
         let now = state.now
-        do {
-            let heldThrough = try state.store.postRestoreDeletionHold(at: now)?.holdsDeletionsDueBy
-            let dueSecrets = try state.store.dueDeletions(after: heldThrough, by: now, limit: Self.secretsPerSweepMax)
-            return await state.propose(all: dueSecrets.map { ($0.account, .purgeDeletedSecret($0.reference)) }, at: now)
-        } catch {
-            logger.warning("secrets that are due for deletion cannot be listed", metadata: ["error": "\(error)"])
-            return 0
-        }
+        let heldThrough = try state.store.postRestoreDeletionHold(at: now)?.holdsDeletionsDueBy
+        let dueSecrets = try state.store.dueDeletions(after: heldThrough, by: now, limit: Self.secretsPerSweepMax)
+        try await state.propose(all: dueSecrets.map { ($0.account, .purgeDeletedSecret($0.reference)) }, at: now)
+            .throwIfAllRefused()
+        return dueSecrets.count
     }
 
     /// Drops expired tombstones. Purging a secret that is already gone makes `apply` drop the expired
     /// ``RemovalsHeader`` of its account.
-    func pruneTombstones(with state: StateHandle) async {
+    func pruneTombstones(with state: StateHandle) async throws {
         let now = state.now
-        do {
-            let expiredTombstones = try state.store.expiredTombstones(by: now, limit: Self.secretsPerSweepMax)
-            _ = await state.propose(
-                all: expiredTombstones.map { ($0.account, .purgeDeletedSecret($0.reference)) }, at: now)
-        } catch {
-            logger.warning("removed secrets cannot be listed", metadata: ["error": "\(error)"])
-        }
+        let tombstones = try state.store.expiredTombstones(by: now, limit: Self.secretsPerSweepMax)
+        try await state.propose(all: tombstones.map { ($0.account, .purgeDeletedSecret($0.reference)) }, at: now)
+            .throwIfAllRefused()
     }
 }

@@ -108,6 +108,7 @@ package struct SignInService: Sendable {
             guard let session = try validSession(id), session.binding == binding else { throw SignInFailure.ended }
             do { return try await issueCredentials(session, trustCheck, as: .signIn, from: origin) } catch {
                 // The client never received the session, and its code cannot be used again.
+                // Error ignored: the caller gets the first error, and the unused session expires.
                 try? await propose(.endSession(id))
                 throw error
             }

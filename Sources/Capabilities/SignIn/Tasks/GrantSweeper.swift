@@ -17,28 +17,22 @@ struct GrantSweeper: LeaderTask {
 
     func run(with state: StateHandle) async {
         var retryTimes: [AccountID: Timestamp] = [:]
-        while !Task.isCancelled {
+        await PeriodicTask("remove expired grants", state, logger).run(every: .seconds(1)) {
             let now = clock.medianNow
-            do {
-                let accounts = try state.store.withIndex(ExpiringGrants.self) { index, _ in
-                    index.entries.filter { $0.value[0].time <= now }.map(\.key.account)
+            let accounts = try state.store.withIndex(ExpiringGrants.self) { index, _ in
+                index.entries.filter { $0.value[0].time <= now }.map(\.key.account)
+            }
+            try await accounts.attemptEach { id in
+                guard retryTimes[id] ?? now <= now, let account = try identities.account(id) else { return }
+                var changed = account.identities
+                let removed = changed.removeGrants(max: StateLimits.identityRowsPerChangeMax) {
+                    $0.hasExpired(at: now.millisecondsSince1970 / 1_000)
                 }
-                for id in accounts where retryTimes[id] ?? now <= now {
-                    guard let account = try identities.account(id) else { continue }
-                    var changed = account.identities
-                    let removed = changed.removeGrants(max: StateLimits.identityRowsPerChangeMax) {
-                        $0.hasExpired(at: now.millisecondsSince1970 / 1_000)
-                    }
-                    guard !removed.isEmpty else { continue }
-                    let command = Command.changeIdentities(account.changeCommand(to: changed))
-                    if case .failed(.refusal)? = try? await state.proposeAndWait(command, in: id) {
-                        retryTimes[id] = now.adding(milliseconds: Self.retryMilliseconds)
-                    }
+                guard !removed.isEmpty else { return }
+                switch try await state.proposeAndWait(.changeIdentities(account.changeCommand(to: changed)), in: id) {
+                case .failed(.refusal): retryTimes[id] = now.adding(milliseconds: Self.retryMilliseconds)
+                case let outcome: try outcome.throwIfRefused()
                 }
-                await state.sleep(.seconds(1))
-            } catch {
-                logger.warning("expired grants cannot be listed", metadata: ["error": "\(error)"])
-                await state.sleep(.seconds(60))
             }
         }
     }

@@ -10,25 +10,20 @@ struct SignInSweeper: LeaderTask {
     let logger: Logger
 
     func run(with state: StateHandle) async {
-        while !Task.isCancelled {
-            if await sweep(with: state) < Self.rowsPerSweepMax { await state.sleep(.seconds(60)) }
+        await PeriodicTask("remove expired sign-in sessions", state, logger).run {
+            try await sweep(with: state) < Self.rowsPerSweepMax ? .seconds(60) : .zero
         }
     }
 
     /// - Returns: How many rows were removed.
-    func sweep(with state: StateHandle) async -> Int {
-        do {
-            let now = state.now
-            let keys = try state.store.withIndex(ExpiringRows.self) { index, _ in
-                index.entries(of: ExpiringRows(), before: now).prefix(Self.rowsPerSweepMax).map(\.key)
-            }
-            guard !keys.isEmpty else { return 0 }
-            return (try? await state.proposeAndWait(Command(SignInCommand.removeExpiredRows(keys)))) == .done
-                ? keys.count : 0
-        } catch {
-            logger.warning("expired sign-in sessions cannot be listed", metadata: ["error": "\(error)"])
-            return 0
+    func sweep(with state: StateHandle) async throws -> Int {
+        let now = state.now
+        let keys = try state.store.withIndex(ExpiringRows.self) { index, _ in
+            index.entries(of: ExpiringRows(), before: now).prefix(Self.rowsPerSweepMax).map(\.key)
         }
+        guard !keys.isEmpty else { return 0 }
+        try await state.proposeAndWait(Command(SignInCommand.removeExpiredRows(keys))).throwIfRefused()
+        return keys.count
     }
 }
 

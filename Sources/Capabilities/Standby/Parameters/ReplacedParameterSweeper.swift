@@ -13,21 +13,14 @@ package struct ReplacedParameterSweeper: LeaderTask {
     package init(logger: Logger) { self.logger = logger }
 
     func run(with state: StateHandle) async {
-        while !Task.isCancelled {
-            do {
-                let now = state.now
-                let heldThrough = try state.store.postRestoreDeletionHold(at: now)?.holdsDeletionsDueBy
-                let keys = try state.store.expiredReplacedParameters(after: heldThrough, by: now, limit: Self.batchSize)
-                    .map(\.key)
-                if !keys.isEmpty, try await state.proposeAndWait(.parameterReplicas(.purgeReplaced(keys))) == .done {
-                    continue
-                }
-            } catch {
-                if !Task.isCancelled {
-                    logger.warning("cannot purge replaced parameters; retrying", metadata: ["error": "\(error)"])
-                }
-            }
-            await state.sleep(Self.sweepInterval)
+        await PeriodicTask("delete replaced parameters", state, logger).run {
+            let now = state.now
+            let heldThrough = try state.store.postRestoreDeletionHold(at: now)?.holdsDeletionsDueBy
+            let keys = try state.store.expiredReplacedParameters(after: heldThrough, by: now, limit: Self.batchSize)
+                .map(\.key)
+            guard !keys.isEmpty else { return Self.sweepInterval }
+            try await state.proposeAndWait(.parameterReplicas(.purgeReplaced(keys))).throwIfRefused()
+            return .zero
         }
     }
 }

@@ -1,6 +1,7 @@
 internal import API
 internal import Keyring
 internal import LMDB
+package import Logging
 internal import Operator
 internal import Processes
 internal import Replicas
@@ -42,11 +43,15 @@ package final class StandbyGate: RotationGate {
     }
 
     private let handle: StateHandle
+    private let refreshTask: PeriodicTask
     private let progress = Mutex(Progress())
 
     private var store: StateStore { handle.store }
 
-    package init(_ handle: StateHandle) { self.handle = handle }
+    package init(_ handle: StateHandle, logger: Logger) {
+        self.handle = handle
+        refreshTask = PeriodicTask("ask whether a standby has taken over", handle, logger)
+    }
 
     /// Refreshes until every region has confirmed. That also retries the request until the cluster has a leader.
     func everySecond() {
@@ -57,7 +62,7 @@ package final class StandbyGate: RotationGate {
         }
         guard isDue else { return }
         Task {
-            try? await refresh()
+            await refreshTask.runOnce { try await refresh() }
             progress.withLock { $0.isRefreshing = false }
         }
     }

@@ -15,28 +15,22 @@ package struct StandbyBackfiller: LeaderTask {
 
     func run(with state: StateHandle) async {
         var retrySchedule = StandbyRetrySchedule()
-        while !Task.isCancelled {
-            var canContinue = false
-            do {
-                var commands: [(region: String, command: StandbyCommand)] = []
-                for record in try state.store.standbyRecords(.outgoing) where record.backfill != nil {
-                    commands.append((record.region, .backfill(region: record.region)))
-                }
-                if try !state.store.regions().isEmpty {
-                    for (region, numbers) in try retrySchedule.nextBatches(in: state.store, at: .now) {
-                        commands.append((region, .retry(region: region, resourceNumbers: numbers)))
-                    }
-                }
-                for (region, command) in commands {
-                    _ = try await state.proposeAndWait(.standby(command))
-                    if try state.store.backlog(of: region).count < Self.backlogMax { canContinue = true }
-                }
-            } catch {
-                if !Task.isCancelled {
-                    logger.warning("cannot apply a standby rule; retrying", metadata: ["error": "\(error)"])
+        await PeriodicTask("apply the standby rules", state, logger).run {
+            var commands: [(region: String, command: StandbyCommand)] = []
+            for record in try state.store.standbyRecords(.outgoing) where record.backfill != nil {
+                commands.append((record.region, .backfill(region: record.region)))
+            }
+            if try !state.store.regions().isEmpty {
+                for (region, numbers) in try retrySchedule.nextBatches(in: state.store, at: .now) {
+                    commands.append((region, .retry(region: region, resourceNumbers: numbers)))
                 }
             }
-            if !canContinue { await state.sleep(Self.pollInterval) }
+            var canContinue = false
+            try await commands.attemptEach { region, command in
+                try await state.proposeAndWait(.standby(command)).throwIfRefused()
+                if try state.store.backlog(of: region).count < Self.backlogMax { canContinue = true }
+            }
+            return canContinue ? .zero : Self.pollInterval
         }
     }
 }

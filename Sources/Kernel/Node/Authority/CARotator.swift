@@ -16,13 +16,8 @@ package struct CARotator: LeaderTask {
     }
 
     package func run(with handle: StateHandle) async {
-        while !Task.isCancelled {
-            do { try await advanceIfComplete(with: handle) } catch {
-                if !Task.isCancelled {
-                    logger.warning("a step of the authority rotation failed; retrying", metadata: ["error": "\(error)"])
-                }
-            }
-            await handle.sleep(Self.pollInterval)
+        await PeriodicTask("lead the rotation of the authority", handle, logger).run(every: Self.pollInterval) {
+            try await advanceIfComplete(with: handle)
         }
     }
 
@@ -33,7 +28,7 @@ package struct CARotator: LeaderTask {
             progress.isComplete
         else { return }
         // A rejected proposal was based on outdated state. The next iteration reads the state again.
-        _ = try await handle.propose(progress.advanceCommand)
+        try await handle.propose(progress.advanceCommand).throwIfRefused()
     }
 }
 

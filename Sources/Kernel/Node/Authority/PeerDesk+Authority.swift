@@ -65,13 +65,14 @@ extension PeerDesk {
         guard !authority.isUpdatingClients else { return }
         authority.isUpdatingClients = true
         let update = configuration.updateClientTrust
+        let task = PeriodicTask("do its part of the rotation of the authority", store, logger)
         node.eventLoop.makeFutureWithTask { try await update(record) }.assumeIsolated().whenComplete { [self] result in
             authority.isUpdatingClients = false
             do {
                 if try result.get() { authority.completedPhaseIndex = phaseIndex }
+                task.recordSuccess()
             } catch {
-                logger.warning(
-                    "this node cannot do its part of the authority rotation; retrying", metadata: ["error": "\(error)"])
+                task.recordFailure(error)
             }
         }
     }

@@ -117,14 +117,16 @@ extension PeerDesk {
     /// One step at a time, away from the event loop; one that fails is tried again a second later.
     private func renewalStep(_ work: @escaping @Sendable () async throws -> NodeIdentity, then: @escaping (NodeIdentity) throws -> Void) {
         isRenewing = true
+        let task = PeriodicTask("renew its certificate for other nodes", store, logger)
         let promise = node.eventLoop.makePromise(of: NodeIdentity.self)
         promise.completeWithTask(work)
         promise.futureResult.assumeIsolated().whenComplete { [self] result in
             isRenewing = false
             do {
                 try then(result.get())
+                task.recordSuccess()
             } catch {
-                logger.warning("the node certificate cannot be renewed; retrying", metadata: ["error": "\(error)"])
+                task.recordFailure(error)
             }
         }
     }

@@ -258,9 +258,12 @@ final class PeerDesk: PeerSender {
         isAnnouncing = true
         let bound = NIOLoopBound(self, eventLoop: node.eventLoop)
         let member = node
+        let task = PeriodicTask("register the addresses and releases of nodes", store, logger)
         Task {
             // Refused or not in time: the next second tries again.
-            for update in news { _ = try? await member.handle.proposeAndWait(.cluster(.updateNode(update))) }
+            await task.runOnce {
+                try await news.attemptEach { try await member.handle.proposeAndWait(.cluster(.updateNode($0))).throwIfRefused() }
+            }
             member.eventLoop.execute { bound.value.isAnnouncing = false }
         }
     }

@@ -87,13 +87,14 @@ extension PeerDesk {
     /// identity file.
     private func changeKeys(_ successMessage: Logger.Message, _ work: @escaping @Sendable () async throws -> Void) {
         isRenewing = true
+        let task = PeriodicTask("do its part of the key rotation", store, logger)
         node.eventLoop.makeFutureWithTask(work).assumeIsolated().whenComplete { [self] result in
             guard case .failure(let error) = result else {
                 isRenewing = false
+                task.recordSuccess()
                 return logger.notice(successMessage)
             }
-            logger.warning(
-                "this node cannot do its part of the key rotation; retrying", metadata: ["error": "\(error)"])
+            task.recordFailure(error)
             node.eventLoop.assumeIsolated().scheduleTask(in: .seconds(2)) { [self] in
                 isRenewing = false
                 renewIfDue()

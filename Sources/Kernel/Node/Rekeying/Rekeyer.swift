@@ -10,7 +10,6 @@ package struct Rekeyer: LeaderTask {
     private static let sweepInterval = Duration.milliseconds(80)
     private static let pollInterval = Duration.milliseconds(100)
     private static let idleInterval = Duration.milliseconds(500)
-    private static let retryDelay = Duration.seconds(2)
 
     private let member: ClusterMember
     private let logger: Logger
@@ -21,16 +20,7 @@ package struct Rekeyer: LeaderTask {
     }
 
     package func run(with handle: StateHandle) async {
-        while !Task.isCancelled {
-            do {
-                await handle.sleep(try await runStep(with: handle))
-            } catch {
-                if !Task.isCancelled {
-                    logger.warning("a step of the key rotation failed; retrying", metadata: ["error": "\(error)"])
-                }
-                await handle.sleep(Self.retryDelay)
-            }
-        }
+        await PeriodicTask("lead the key rotation", handle, logger).run { try await runStep(with: handle) }
     }
 
     /// - Returns: How long to sleep before the next step.
@@ -44,9 +34,9 @@ package struct Rekeyer: LeaderTask {
         guard
             let command = RekeyPlan.nextCommand(
                 rekeying, localKeyTerm: store.keyring.terms.upperBound, pendingNodes: pendingNodes,
-                nextNodeID: registry.cluster.nextNodeID),
-            try await propose(command, with: handle) == .done
+                nextNodeID: registry.cluster.nextNodeID)
         else { return Self.pollInterval }
+        try await propose(command, with: handle).throwIfRefused()
         if case .reserveKeyTerm(let term) = command { try await member.makeKeys(term: term) }
         let updatedRekeying = try store.rekeying()
         if updatedRekeying.phaseStartIndex != rekeying.phaseStartIndex {

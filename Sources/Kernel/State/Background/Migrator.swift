@@ -11,19 +11,15 @@ package struct Migrator: LeaderTask {
     package init(logger: Logger) { self.logger = logger }
 
     package func run(with state: StateHandle) async {
-        while !Task.isCancelled {
-            await proposeNextSteps(with: state)
-            await state.sleep(Self.roundInterval)
+        await PeriodicTask("migrate the stored data", state, logger).run(every: Self.roundInterval) {
+            try await proposeNextSteps(with: state)
         }
     }
 
     /// Proposes the next steps, if there are any. A step that is refused or lost is retried in a later round.
-    func proposeNextSteps(with state: StateHandle) async {
-        do {
-            guard try state.store.isMigrating() else { return }
-        } catch {
-            return logger.warning("the progress of the data migration cannot be read", metadata: ["error": "\(error)"])
-        }
-        await state.propose(all: Array(repeating: (.nobody, .migrate), count: Self.stepsPerRound), at: state.now)
+    func proposeNextSteps(with state: StateHandle) async throws {
+        guard try state.store.isMigrating() else { return }
+        try await state.propose(all: Array(repeating: (.nobody, .migrate), count: Self.stepsPerRound), at: state.now)
+            .throwIfAllRefused()
     }
 }

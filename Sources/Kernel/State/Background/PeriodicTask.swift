@@ -18,12 +18,17 @@ package struct PeriodicTask: Sendable {
     private var sleep: StateHandle.Sleep = { try? await Task.sleep(for: $0) }
 
     /// - Parameter name: Completes "Node 1 cannot ...". Must be unique among the node's running tasks.
-    /// - Parameter retryDelayMax: Also bounds how long a finding outlives its cause.
-    package init(_ name: String, _ store: StateStore, _ logger: Logger, retryDelayMax: Duration = .seconds(8)) {
+    /// - Parameter retryDelayMax: 8 seconds by default. It bounds how long a finding outlives its cause.
+    package init(_ name: String, _ store: StateStore, _ logger: Logger, retryDelayMax: Duration? = nil) {
+        self.init(name, store.taskFailures, logger, retryDelayMax: retryDelayMax)
+    }
+
+    /// Creates a task for a node whose store is not open.
+    package init(_ name: String, _ failures: TaskFailures, _ logger: Logger, retryDelayMax: Duration? = nil) {
         self.name = name
-        failures = store.taskFailures
+        self.failures = failures
         self.logger = logger
-        self.retryDelayMax = retryDelayMax
+        self.retryDelayMax = retryDelayMax ?? .seconds(8)
     }
 
     /// Creates a task that sleeps by the handle's timer.

@@ -69,16 +69,17 @@ package struct StateHandle: Sendable {
 
     /// Proposes independent commands concurrently and waits for all of them.
     ///
-    /// - Returns: The number of commands that were applied, whatever their outcome.
-    @discardableResult
-    package func propose(all commands: [(account: AccountID, command: Command)], at time: Timestamp? = nil) async -> Int
+    /// - Returns: The outcomes, in any order.
+    /// - Throws: The failure of one proposal. The others may have been applied.
+    package func propose(all commands: [(account: AccountID, command: Command)], at time: Timestamp? = nil)
+        async throws -> [Outcome]
     {
-        await withTaskGroup(of: Bool.self) { group in
+        try await withThrowingTaskGroup(of: Outcome.self) { group in
             for (account, command) in commands {
                 let mutation = mutation(command, in: account, at: time)
-                group.addTask { (try? await submit(mutation)) != nil }
+                group.addTask { try await submit(mutation) }
             }
-            return await group.reduce(0) { $0 + ($1 ? 1 : 0) }
+            return try await group.reduce(into: []) { $0.append($1) }
         }
     }
 

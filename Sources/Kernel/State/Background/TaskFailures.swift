@@ -24,6 +24,8 @@ package final class TaskFailures: Sendable {
 
     private let streaks = Mutex<[String: Streak]>([:])
 
+    package init() {}
+
     /// Returns the tasks that have failed at least three times in a row, sorted by name.
     package func persistentFailures(at now: ContinuousClock.Instant = .now) -> [Failure] {
         streaks.withLock { Array($0.values) }

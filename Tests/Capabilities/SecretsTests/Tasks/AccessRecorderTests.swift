@@ -208,20 +208,20 @@ struct AccessRecorderTests {
         let sweeper = DeletionSweeper(logger: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() })
         let state = StateHandle(store: fixture.store, log: log, visibility: log, clock: { clock.withLock { $0 } })
         try fixture.apply(.deleteSecret(.of("s"), .afterWindow(days: 7)))
-        #expect(await sweeper.sweep(with: state) == 0)
+        #expect(try await sweeper.sweep(with: state) == 0)
         #expect(log.mutations.isEmpty)
         clock.withLock { $0 = fixture.now.adding(days: 7) }
-        async let refused = sweeper.sweep(with: state)
+        let refused = Task { try await sweeper.sweep(with: state) }
         while log.mutations.isEmpty { await Task.yield() }
         #expect(log.mutations.map(\.command) == [.purgeDeletedSecret(.of("s"))])
         log.answer(.failure(.overloaded))
-        #expect(await refused == 0)
+        await #expect(throws: ProposalFailure.overloaded) { try await refused.value }
         async let removed = sweeper.sweep(with: state)
         while log.mutations.isEmpty { await Task.yield() }
         try applyProposals()
-        #expect(await removed == 1)
+        #expect(try await removed == 1)
         #expect(try fixture.record("s") == nil)
-        #expect(await sweeper.sweep(with: state) == 0)
+        #expect(try await sweeper.sweep(with: state) == 0)
     }
 
     @Test("what is due in thousands is proposed once")

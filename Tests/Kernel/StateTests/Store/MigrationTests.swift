@@ -112,7 +112,7 @@ struct MigrationTests {
         let quiet = Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }
         let log = MemoryLog(stateMachine: fixture.store, appliedIndex: 501, logger: quiet) { Issue.record("\($0)") }
         let state = StateHandle(store: fixture.store, log: log, visibility: log.applier, clock: { StoreFixture.start })
-        await Migrator(logger: quiet).proposeNextSteps(with: state)
+        try await Migrator(logger: quiet).proposeNextSteps(with: state)
         log.close()
         #expect(try marked(fixture) == 250 && !fixture.store.isMigrating())
     }
