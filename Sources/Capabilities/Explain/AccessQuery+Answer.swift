@@ -83,7 +83,7 @@ extension AccessQuery {
         }
         guard
             let dependency = resource.dependency
-                ?? action.additionalAction.map({ (action: $0, resource: self.resource) })
+                ?? action.additionalAction(on: resource).map({ (action: $0, resource: self.resource) })
         else { return answer }
         var dependencyAnswer = try await evaluate(dependency.action, on: dependency.resource)
         dependencyAnswer.reason =

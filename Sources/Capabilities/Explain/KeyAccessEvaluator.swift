@@ -29,7 +29,16 @@ struct KeyAccessEvaluator {
             pairs.append(Tag(key: TagKey(String(name.dropFirst(KeyUse.contextPrefix.count))), value: value))
         }
         let hasContext = !pairs.isEmpty || Self.cryptoActionPrefixes.contains(where: action.name.hasPrefix)
-        return try answer(action, on: key, KeyUse(context: hasContext ? EncryptionContext(pairs) : nil, alias: alias))
+        let context = EncryptionContext(pairs)
+        let restriction =
+            [.decrypt, .reEncryptFrom].contains(action)
+            ? try services.replicaRestriction(on: nil, context: context, under: key) : nil
+        var use = KeyUse(context: hasContext ? context : nil, alias: alias)
+        use.primaryKeys = restriction?.primaryKeys
+        let answer = try answer(action, on: key, use)
+        guard answer.allowed, restriction?.isWithheld == true else { return answer }
+        return answer.refused(
+            ReplicaRestriction.withheldReason, "Fix the cause that 'conclave status' shows in the primary's region.")
     }
 
     /// Checks the KMS key for a call on a secret's value, after the caller's and the secret's policies have allowed the
@@ -111,7 +120,10 @@ struct KeyAccessEvaluator {
 
     private func answer(_ action: Action, on key: LoadedKey, _ use: KeyUse) throws -> AccessAnswer {
         var check = KeyCheck(caller, permissions, key, use)
-        check.conditionOverrides = contextOverrides
+        // A replica's context comes from `use`, so that it can be translated for the primary's region.
+        check.conditionOverrides = contextOverrides.filter { key, value in
+            use.primaryKeys == nil || use.value(key) != value
+        }
         let verdict = try check.decide(action)
         let primaryCheck = try check.primaryDenial(of: action)?.check
         if let primaryCheck { check = primaryCheck }

@@ -122,7 +122,7 @@ private struct CallerPermissionChecker: Sendable {
     }
 
     private func firstMissingPermission(for action: QueriedAction, on resource: QueriedResource) throws -> String? {
-        let requiredActions = [action.action] + (action.additionalAction.map { [Action($0)] } ?? [])
+        let requiredActions = [action.action] + (action.additionalAction(on: resource).map { [Action($0)] } ?? [])
         return try requiredActions.first { try !mayBeAllowed($0, as: action, on: resource) }?.name
     }
 

@@ -128,6 +128,11 @@ struct QueriedAction {
         if operation is ValidateResourcePolicy.Type { return "secretsmanager:\(PutResourcePolicy.name)" }
         return operation is AssociateCrossAccountReplica.Type ? "secretsmanager:\(GetSecretValue.name)" : nil
     }
+    /// Like ``additionalAction``, but includes an action that only some resources need.
+    func additionalAction(on resource: QueriedResource) -> String? {
+        action.name == "secretsmanager:StopReplicationToReplica" && resource.primaryRegion != nil
+            ? "secretsmanager:\(GetSecretValue.name)" : additionalAction
+    }
     /// Whether only callers with a long-term access key can perform the action.
     var needsLongTermKey: Bool { needsNoPermission || operation is GetFederationToken.Type }
     var needsNoPermission: Bool { operation is GetSessionToken.Type || operation is GetConsoleSession.Type }

@@ -28,7 +28,7 @@ package struct ParameterStoreCapability<Main: ParameterObserverProvider>: Simple
         let findings = ResourceFindings<Self>(codes: ParameterFindings.codes) { [node] in
             try ParameterFindings(store: node.store, now: node.member.node.clock.now, scope: $0).all()
         }
-        return [ParameterExplainer(store: node.store), findings]
+        return [ParameterExplainer(store: node.store), ParameterCiphertexts(store: node.store), findings]
     }
 
     package func serve(_ services: Services) -> [any LeaderTask] { [PolicyEnforcer(logger: node.logger)] }

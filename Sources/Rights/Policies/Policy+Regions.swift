@@ -31,9 +31,11 @@ extension Policy {
     }
 
     /// Whether any statement denies `kms:Decrypt`.
-    package var hasDecryptDeny: Bool {
+    package var hasDecryptDeny: Bool { hasDeny(of: Self.decrypt) }
+
+    /// Whether a Deny covers the action, for any resource and under any condition.
+    package func hasDeny(of action: Action) -> Bool {
         let steps = StepBudget(40 * StepBudget.decisionMax)
-        let action = Self.decrypt
         return statements.contains { statement in
             !statement.isAllow
                 && statement.actions.selects { $0.matches(action.lowercasedName.span, { _ in nil }, steps) }

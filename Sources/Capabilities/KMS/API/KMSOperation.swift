@@ -56,13 +56,20 @@ extension KMSQuery {
 }
 
 /// The target of a KMS call: a key, an alias, a grant, or `*`. The implementations are in `Access/KMSTargets.swift`.
-protocol KMSTarget {
+protocol KMSTarget: Sendable {
     /// The result of the lookup, which is passed to the operation.
     associatedtype Resolved: Sendable
 
     /// Looks up the target and checks that the caller may perform `action` on it.
     func resolveAndAuthorize(_ action: Action, _ call: Call, _ permissions: CallerPermissions) throws(APIError)
         -> Resolved
+
+    /// A resource of another service that authorization reads. Its acknowledged changes must be visible first.
+    func relatedResource(_ call: Call) -> ResourceKey?
+}
+
+extension KMSTarget {
+    func relatedResource(_ call: Call) -> ResourceKey? { nil }
 }
 
 extension Call {
@@ -95,10 +102,16 @@ private final class TargetResource<Target: KMSTarget>: CapabilityResource {
         // KMS operations check additional permissions with ``Call/authorize(_:on:)``. Any listed in
         // `additionalPermissions` would go unchecked, so fail.
         guard requirement.additionalPermissions.isEmpty else { throw .internalFailure }
-        let resolved = try makeTarget(call).resolveAndAuthorize(requirement.action, call, permissions)
-        var call = call
-        call.resource = .capability(TargetResource(resolved: resolved, makeTarget))
-        return .now(call)
+        let target = try makeTarget(call)
+        @Sendable func resolve() throws(APIError) -> Call {
+            let resolved = try target.resolveAndAuthorize(requirement.action, call, permissions)
+            var call = call
+            call.resource = .capability(TargetResource(resolved: resolved, makeTarget))
+            return call
+        }
+        guard let resource = target.relatedResource(call) else { return .now(try resolve()) }
+        return try call.withAPIErrors { () throws(StateFailure) in try call.state.read(resource) { _ in } }
+            .map { _ throws(APIError) in try resolve() }
     }
 
     /// Never called: policies are evaluated against what the target resolves to, such as a ``KeyResource``, not against

@@ -8,6 +8,9 @@ package protocol ParameterObserver: Sendable {
     func primaryRegion(of number: UInt64, in store: StateStore, _ txn: borrowing some Transaction & ~Copyable) throws
         -> String?
 
+    /// Returns the region that replicates parameters of this name to this one, whether or not such a parameter exists.
+    func primaryRegion(ofName id: ParameterID, in store: StateStore, _ txn: borrowing ReadTransaction) throws -> String?
+
     /// Whether a switch-over between regions refuses changes to the parameter for now.
     func isFenced(_ number: UInt64, in store: StateStore, _ txn: borrowing ReadTransaction) throws -> Bool
 
@@ -40,6 +43,14 @@ extension StateStore {
     func primaryRegion(of record: ParameterRecord, in txn: borrowing some Transaction & ~Copyable) throws -> String? {
         for observer in parameterObservers {
             if let region = try observer.primaryRegion(of: record.parameterNumber, in: self, txn) { return region }
+        }
+        return nil
+    }
+
+    /// Returns nil unless this region is a standby for the name.
+    func primaryRegion(ofName id: ParameterID, in txn: borrowing ReadTransaction) throws -> String? {
+        for observer in parameterObservers {
+            if let region = try observer.primaryRegion(ofName: id, in: self, txn) { return region }
         }
         return nil
     }

@@ -86,7 +86,9 @@ extension ParameterVersion {
 }
 
 extension EncryptionContext {
-    init(parameter arn: String) { self.init([Tag(key: TagKey("PARAMETER_ARN"), value: arn)]) }
+    static let parameterKey = "PARAMETER_ARN"
+
+    init(parameter arn: String) { self.init([Tag(key: TagKey(Self.parameterKey), value: arn)]) }
 }
 
 extension ValueContext {

@@ -123,12 +123,28 @@ enum StopReplicationToReplica: SecretOperation {
             }.standbyPrimaryRegion
             guard let primaryRegion else { return try call.change(secret) { .region(.promote($0)) } }
             return try call.whenCurrent().flatMap { call throws(APIError) in
-                // Without this check, detaching a rule's replica would bypass a Deny on the primary's key.
+                // Without these checks, detaching a rule's replica would bypass a Deny on the primary or its key.
                 try call.require(
                     try ReplicationKeyPermission.decrypting(record, call.services), primaryRegion: primaryRegion)
-                return try call.change(secret) { .region(.promote($0)) }
+                return try call.require(secret, withDeprecated: true).flatMap { record throws(APIError) in
+                    try requireReadAccess(to: record, call)
+                    return try call.change(secret) { .region(.promote($0)) }
+                }
             }
         }.map { outcome throws(APIError) in Output(arn: try SecretOutput(outcome).arn) }
+    }
+
+    /// Requires GetSecretValue for every way to select a version, since a policy may deny a single ID or label.
+    private static func requireReadAccess(to record: SecretRecord, _ call: Call) throws(APIError) {
+        var selectors: [[ConditionKey: ContextValue]] = [[:]]
+        for version in record.versions {
+            selectors.append([.known(.versionID): .text(version.id.rawValue)])
+            selectors += version.labels.map { [.known(.versionStage): .text($0.rawValue)] }
+        }
+        for selector in selectors {
+            try call.services.authorizer.check(call.resource, call) { selector[$0] }
+                .require(Action("secretsmanager:GetSecretValue"))
+        }
     }
 }
 

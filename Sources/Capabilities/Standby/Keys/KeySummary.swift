@@ -135,11 +135,11 @@ extension StateStore {
         }
     }
 
-    /// A number that changes whenever a key, an alias, a grant or the sharing of an account does.
+    /// A number that changes whenever a key, an alias, a grant, the sharing of an account or the cluster's level does.
     func keyRevision(for region: String) throws -> UInt64 {
         let accounts = try accounts()
         return try environment.read { txn in
-            var sum: UInt64 = 0
+            var sum = UInt64(try level(in: txn).rawValue)
             for account in accounts where try isAccount(account, sharedWith: region, in: txn) {
                 sum &+= try accountRevision(of: account, in: txn) ?? 0
             }

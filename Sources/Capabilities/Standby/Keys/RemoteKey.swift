@@ -12,6 +12,8 @@ package import State
 struct RemoteKey: Equatable, Sendable {
     static let idBytesMax = 64
     private static let format: UInt8 = 1
+    /// The same layout, for a key that is disabled. Since ``FeatureLevel/v0_11``.
+    private static let disabledFormat: UInt8 = 2
 
     var account: AccountID
     var alias: String
@@ -29,7 +31,7 @@ struct RemoteKey: Equatable, Sendable {
     }
 
     func encode(to writer: inout [UInt8]) {
-        writer.write(Self.format)
+        writer.write(target.isDisabled ? Self.disabledFormat : Self.format)
         writer.write(account)
         writer.write(alias)
         writer.write(target.keyID)
@@ -39,11 +41,13 @@ struct RemoteKey: Equatable, Sendable {
 
 extension RemoteKey {
     init(from reader: inout ByteReader) throws(DecodingFailure) {
-        try reader.expect(Self.format)
+        let format = try reader.number(UInt8.self)
+        guard format == Self.format || format == Self.disabledFormat else { throw .unknownValue }
         self.init(
             account: try reader.account(), alias: try reader.text(max: KeyAlias.nameBytesMax),
-            target: RemoteAliasTarget(keyID: try reader.text(max: Self.idBytesMax), aliases: try reader.keyAliasNames())
-        )
+            target: RemoteAliasTarget(
+                keyID: try reader.text(max: Self.idBytesMax), aliases: try reader.keyAliasNames(),
+                isDisabled: format == Self.disabledFormat))
     }
 }
 

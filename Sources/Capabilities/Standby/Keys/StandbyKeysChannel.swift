@@ -213,8 +213,10 @@ struct StandbyKeysChannel: DeliveryChannel {
         response.write(try store.keyRevision(for: region))
         let matches = try store.matches(for: request.keys, of: region)
         let reader = RemoteKeyReader(store: store)
+        let storesKeyStates = try store.level() >= .v0_11
         let remoteKeys = try zip(request.keys, matches).compactMap { key, match -> RemoteKey? in
-            let target = RemoteAliasTarget(keyID: key.keyID, aliases: key.aliases)
+            let target = RemoteAliasTarget(
+                keyID: key.keyID, aliases: key.aliases, isDisabled: storesKeyStates && !key.isEnabled)
             let storedTarget = try reader.target(ofAlias: key.alias, of: key.account, in: region)
             // A stored row is updated even without a match, since this region may create the alias again.
             guard target != storedTarget, match.keyID != nil || storedTarget != nil else { return nil }

@@ -1,4 +1,5 @@
 internal import ByteCodec
+internal import KMS
 internal import LMDB
 internal import Replicas
 internal import State
@@ -71,6 +72,13 @@ extension StandbyKeysCommand: StandbyStateCommand {
             bytes.write(optional: session) { $0.write($1) }
             bytes.write(list: keys) { $1.encode(to: &$0) }
         }
+    }
+
+    var level: FeatureLevel {
+        guard case .storeRemoteKeys(_, _, let keys) = self, keys.contains(where: \.target.isDisabled) else {
+            return .v0_10
+        }
+        return .v0_11
     }
 
     var requiresConfirmedTime: Bool { false }

@@ -39,12 +39,19 @@ struct StandbyKeyFormatTests {
             RemoteKey(account: StoreFixture.account, alias: "a", target: .init(keyID: "k", aliases: ["a", "b"]))
         ]
         let remoteKeysParts: [[UInt8]] = [[42, 4], region, [1], session, [1], remoteKey]
+        var disabledKeys = keys
+        disabledKeys[0].target.isDisabled = true
+        let storeDisabled = StandbyKeysCommand.storeRemoteKeys(region: "r", session: nil, disabledKeys)
+        let disabledKeysHeader: [UInt8] = [42, 4, 1, 0x72, 0, 1, 2]
+        #expect(storeDisabled.level == .v0_11)
+        #expect(StandbyKeysCommand.storeRemoteKeys(region: "r", session: nil, keys).level == .v0_10)
         let cases: [(StandbyKeysCommand, [UInt8])] = [
             (.storeOutgoingReport(region: "r", Self.report), [42, 1] + region + report),
             (.storeIncomingReport(region: "r", session: 7, Self.report), [42, 2] + region + session + report),
             (.requeue(region: "r", resourceNumbers: [7]), [42, 3, 1, 0x72, 1] + session),
             (.storeRemoteKeys(region: "r", session: 7, keys), Array(remoteKeysParts.joined())),
             (.storeRemoteKeys(region: "r", session: nil, []), [42, 4, 1, 0x72, 0, 0]),
+            (storeDisabled, disabledKeysHeader + remoteKey.dropFirst()),
         ]
         for (command, expectedBytes) in cases {
             var bytes: [UInt8] = []

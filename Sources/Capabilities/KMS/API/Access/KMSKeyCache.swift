@@ -37,7 +37,7 @@ package final class KMSKeyCache: Component {
     }
 
     let inventory: KeyInventory
-    let remoteKeySource = AtomicLazyReference<RemoteKeySourceReference>()
+    let standbySources = AtomicLazyReference<StandbySources>()
     private let store: StateStore
     private let applier: Applier
     private let keys = SharedCache<KeyName, LoadedKey>(countMax: countMax)

@@ -54,6 +54,8 @@ struct NamedKey: KMSTarget {
     private var use: KeyUse
     /// What an error calls the key if the caller must not learn whether it exists.
     private let redactedName: String?
+    /// The ciphertext that the call decrypts, if any.
+    var ciphertext: [UInt8]?
 
     /// - Parameter text: A `KeyId`.
     /// - Parameter allowsAlias: False for operations that manage a key, which accept only its ID or ARN.
@@ -75,6 +77,12 @@ struct NamedKey: KMSTarget {
         -> LoadedKey
     {
         let key = try call.services.keys.key(name)
+        var use = use
+        var restriction: ReplicaRestriction?
+        if let key, let ciphertext {
+            restriction = try call.services.replicaRestriction(on: ciphertext, context: use.context, under: key)
+            use.primaryKeys = restriction?.primaryKeys
+        }
         let refusal = try key.flatMap { key throws(APIError) in
             try AccessCheck(call, permissions, on: .capability(KeyResource(key, use))) { _ in nil }.refusal(of: action)
         }
@@ -85,7 +93,17 @@ struct NamedKey: KMSTarget {
         guard let key else { throw APIError(key: name.notFound(in: call.services.scope)) }
         call.record(key: .key(key.id))
         if let refusal { throw APIError(.accessDenied, refusal) }
+        if restriction?.isWithheld == true {
+            try key.requireEnabled()
+            throw APIError(
+                .kms(.invalidState),
+                "\(ReplicaRestriction.withheldReason) 'conclave status' in the primary's region shows the cause.")
+        }
         return key
+    }
+
+    func relatedResource(_ call: Call) -> ResourceKey? {
+        ciphertext == nil ? nil : call.services.standbySources.ciphertexts?.resource(encryptedWith: use.context)
     }
 }
 

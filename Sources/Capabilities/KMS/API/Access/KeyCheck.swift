@@ -7,6 +7,7 @@ extension Action {
     package static let encrypt = Action("kms:Encrypt")
     package static let decrypt = Action("kms:Decrypt")
     package static let generateDataKey = Action("kms:GenerateDataKey")
+    package static let reEncryptFrom = Action("kms:ReEncryptFrom")
     static let putKeyPolicy = Action("kms:PutKeyPolicy")
 
     /// Whether a key can allow this action to callers from another account (kms-api.md section 3).
@@ -76,7 +77,9 @@ package struct KeyCheck<Origin: RequestOrigin> {
 
     /// Whether the caller is refused because the primary's key is unknown, and a Deny of the caller might name it.
     package var isWaitingForPrimaryKey: Bool {
-        use.primaryKeys?.keys.isEmpty == true && requestAttributes.permissions.policies.hasDecryptDeny
+        guard use.primaryKeys?.keys.isEmpty == true else { return false }
+        let policies = requestAttributes.permissions.policies
+        return policies.hasDeny(of: .decrypt) || use.viaService == nil && policies.hasDeny(of: .reEncryptFrom)
     }
 
     private var primaryChecks: [Self] {
@@ -209,8 +212,8 @@ package struct KeyCheck<Origin: RequestOrigin> {
 }
 
 extension CallerPolicies {
-    fileprivate var hasDecryptDeny: Bool {
-        [identity, permissionsBoundary, session].contains { $0?.policies.contains(where: \.hasDecryptDeny) == true }
+    fileprivate func hasDeny(of action: Action) -> Bool {
+        [identity, permissionsBoundary, session].contains { $0?.policies.contains { $0.hasDeny(of: action) } == true }
     }
 }
 

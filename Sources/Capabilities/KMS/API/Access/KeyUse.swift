@@ -70,18 +70,21 @@ extension KeyUse {
 
     package init(through service: ViaService, alias: String?) { self.init(viaService: service, alias: alias) }
 
-    /// Returns the same use by the service in another region, for the resource of the same name there.
+    /// Returns the same use in another region, for the resource of the same name there.
     func inRegion(_ region: String) -> KeyUse {
         var use = self
         use.primaryKeys = nil
+        use.directContext = directContext?.inRegion(region)
         use.viaService = viaService.map { via in
-            ViaService(via.service, in: region) {
-                EncryptionContext(
-                    via.context().pairs.map {
-                        Tag(key: $0.key, value: ResourceName(arn: $0.value)?.inRegion(region).text ?? $0.value)
-                    })
-            }
+            ViaService(via.service, in: region) { via.context().inRegion(region) }
         }
         return use
+    }
+}
+
+extension EncryptionContext {
+    fileprivate func inRegion(_ region: String) -> EncryptionContext {
+        EncryptionContext(
+            pairs.map { Tag(key: $0.key, value: ResourceName(arn: $0.value)?.inRegion(region).text ?? $0.value) })
     }
 }

@@ -8,6 +8,8 @@ package struct PrimaryKeys: Sendable {
     let region: String
     /// Empty until that region has reported its keys.
     let keys: [(name: ResourceName, aliases: [String])]
+    /// Whether that region has reported one of the keys as disabled or pending deletion.
+    let hasDisabledKey: Bool
 }
 
 /// The key that an alias names in a paired region.
@@ -16,10 +18,13 @@ package struct RemoteAliasTarget: Hashable, Sendable {
     package var keyID: String
     /// All aliases of the key in that region, sorted. Empty if the region has not reported them.
     package var aliases: [String]
+    /// Whether the key is disabled or pending deletion. Always false below ``FeatureLevel/v0_11``.
+    package var isDisabled: Bool
 
-    package init(keyID: String, aliases: [String]) {
+    package init(keyID: String, aliases: [String], isDisabled: Bool = false) {
         self.keyID = keyID
         self.aliases = aliases
+        self.isDisabled = isDisabled
     }
 }
 
@@ -29,24 +34,32 @@ package protocol RemoteKeySource: Component {
     func target(ofAlias alias: String, of account: AccountID, in region: String) throws -> RemoteAliasTarget?
 }
 
-/// Caches the lookup of the ``RemoteKeySource``, which is too slow for the read path.
-final class RemoteKeySourceReference: Sendable {
-    let source: (any RemoteKeySource)?
+/// Caches the lookup of the components that know about standby replicas, which is too slow for the read path.
+final class StandbySources: Sendable {
+    let remoteKeys: (any RemoteKeySource)?
+    let ciphertexts: (any CiphertextSource)?
 
-    init(in state: ReplicatedState) { source = state.components(of: (any RemoteKeySource).self).first }
+    init(in state: ReplicatedState) {
+        remoteKeys = state.components(of: (any RemoteKeySource).self).first
+        ciphertexts = state.components(of: (any CiphertextSource).self).first
+    }
 }
 
 extension Services {
+    var standbySources: StandbySources {
+        keys.standbySources.load() ?? keys.standbySources.storeIfNil(StandbySources(in: state))
+    }
+
     /// Returns the keys that have one of `key`'s aliases in `region`.
     ///
     /// - Parameter region: The region of a standby replica's primary. Nil for any other resource, and so is the result.
     package func primaryKeys(matching key: LoadedKey, in region: String?) throws(APIError) -> PrimaryKeys? {
         guard let region else { return nil }
-        let reference = keys.remoteKeySource.load() ?? keys.remoteKeySource.storeIfNil(.init(in: state))
+        let source = standbySources.remoteKeys
         let account = key.id.account
         let aliases = try key.aliases()
         let targets = try state.store.runQuery { _ in
-            try aliases.compactMap { try reference.source?.target(ofAlias: $0, of: account, in: region) }
+            try aliases.compactMap { try source?.target(ofAlias: $0, of: account, in: region) }
         }
         let primaryScope = ARNScope(partition: scope.partition, region: region)
         return PrimaryKeys(
@@ -54,6 +67,7 @@ extension Services {
             keys: Set(targets).sorted { $0.keyID < $1.keyID }.compactMap { target in
                 ResourceName(arn: primaryScope.kmsARN(account: account, "key/\(target.keyID)"))
                     .map { (name: $0, aliases: target.aliases.isEmpty ? aliases : target.aliases) }
-            })
+            },
+            hasDisabledKey: targets.contains(where: \.isDisabled))
     }
 }

@@ -4,6 +4,7 @@ internal import Crypto
 internal import JSON
 internal import Keyring
 internal import Policies
+internal import State
 
 /// Encrypt, Decrypt and ReEncrypt (kms-api.md section 6).
 extension KMS {
@@ -89,8 +90,10 @@ extension KMS {
                     key: LoadedKey, isDestination: Bool
                 )
             {
-                (try key.resolveAndAuthorize(Action("kms:ReEncryptFrom"), call, permissions), isSameKey)
+                (try key.resolveAndAuthorize(.reEncryptFrom, call, permissions), isSameKey)
             }
+
+            func relatedResource(_ call: Call) -> ResourceKey? { key.relatedResource(call) }
         }
 
         private static func conditionValues(onSameKey isSame: Bool) -> [String: ContextValue] {
@@ -171,8 +174,14 @@ struct CipherParameters: Sendable {
         }
         guard let generation = blob.generation else { throw .invalidCiphertext }
         let use = KeyUse(directContext: context, conditionValues: conditionValues)
-        guard let keyID else { return NamedKey(inCiphertext: generation.key, use) }
-        return try NamedKey(keyID, use: use, allowsAlias: true, call)
+        var key =
+            if let keyID {
+                try NamedKey(keyID, use: use, allowsAlias: true, call)
+            } else {
+                NamedKey(inCiphertext: generation.key, use)
+            }
+        key.ciphertext = blob.bytes
+        return key
     }
 
     /// - Returns: The blob in base64.

@@ -16,6 +16,21 @@ package struct ReplicasParameterObserver: ParameterObserver {
         try store.replication(of: number, in: txn)?.primaryRegion
     }
 
+    package func primaryRegion(ofName id: ParameterID, in store: StateStore, _ txn: borrowing ReadTransaction) throws
+        -> String?
+    {
+        func coversName(_ record: StandbyRecord) -> Bool {
+            record.rules.contains { $0.covers(.parameter, named: id.name.path, in: id.account) }
+        }
+        for record in try store.standbyRecords(.incoming, in: txn) where coversName(record) {
+            // After a takeover both regions have the rule, and the new primary is the accounts' home.
+            guard coversName(try store.standbyRecord(.outgoing, of: record.region, in: txn)),
+                let home = try store.accountsHome(in: txn), home.region == store.scope.region, !home.isSuperseded
+            else { return record.region }
+        }
+        return nil
+    }
+
     package func isFenced(_ number: UInt64, in store: StateStore, _ txn: borrowing ReadTransaction) throws -> Bool {
         guard let switchOver = try store.activeSwitchOver(in: txn), switchOver.phase != .quiescing else { return false }
         let replication = try store.replication(of: number, in: txn)

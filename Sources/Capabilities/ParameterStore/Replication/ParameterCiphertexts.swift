@@ -1,0 +1,58 @@
+internal import API
+internal import KMS
+internal import LMDB
+internal import State
+
+/// Tells KMS which ciphertexts belong to standby replicas. A read without decryption returns a KMS ciphertext, which
+/// the caller may keep for longer than the version or the parameter exists.
+final class ParameterCiphertexts: CiphertextSource {
+    private let store: StateStore
+
+    init(store: StateStore) { self.store = store }
+
+    func everySecond() {}
+
+    func resource(encryptedWith context: EncryptionContext) -> ResourceKey? { parameterID(in: context)?.resource }
+
+    func replica(of ciphertext: [UInt8]?, context: EncryptionContext) throws -> ReplicaCiphertext? {
+        guard let id = parameterID(in: context) else { return nil }
+        return try store.environment.read { txn -> ReplicaCiphertext? in
+            let record = try store.parameter(id, in: txn)
+            if let record, let region = try store.primaryRegion(of: record, in: txn) {
+                let withheld = record.withheldVersions
+                guard let number = try versionNumber(of: ciphertext, in: record, txn) else {
+                    return ReplicaCiphertext(primaryRegion: region, status: withheld.isEmpty ? .superseded : .withheld)
+                }
+                return ReplicaCiphertext(
+                    primaryRegion: region, status: withheld.contains(number) ? .withheld : .readable)
+            }
+            guard let region = try store.primaryRegion(ofName: id, in: txn) else { return nil }
+            // A local parameter may have taken the name of a deleted replica, so only its own values are exempt.
+            if let record, try versionNumber(of: ciphertext, in: record, txn) != nil { return nil }
+            return ReplicaCiphertext(primaryRegion: region, status: .replicaAbsent)
+        }
+    }
+
+    private func versionNumber(of ciphertext: [UInt8]?, in record: ParameterRecord, _ txn: borrowing ReadTransaction)
+        throws -> Int64?
+    {
+        guard let ciphertext else { return record.currentVersion.number }
+        for number in record.retainedVersions.reversed() {
+            if try store.version(number, of: record, in: txn)?.value.ciphertext == ciphertext { return number }
+        }
+        return nil
+    }
+
+    /// Ignores the case of the context's key, since an access query has it in lower case.
+    private func parameterID(in context: EncryptionContext) -> ParameterID? {
+        guard context.pairs.count == 1, let pair = context.pairs.first,
+            pair.key.rawValue.uppercased() == EncryptionContext.parameterKey
+        else { return nil }
+        let fields = pair.value.split(separator: ":", maxSplits: 5)
+        guard fields.count == 6, let account = AccountID(String(fields[4])),
+            let name = try? ParameterName(String(fields[5].trimmingPrefix("parameter")))
+        else { return nil }
+        let id = ParameterID(account: account, name: name)
+        return id.arn(in: store.scope) == pair.value ? id : nil
+    }
+}
