@@ -63,7 +63,7 @@ struct QueriedResource {
             $0.service == action.service
         }) {
             self = QueriedResource(
-                try explainer.resource(named: text, for: action.action, of: caller.account.basis.account))
+                try explainer.resource(named: text, for: action.action, of: caller.account))
         } else if action.isSecretsManagerAction || action.needsSecret
             || Self.service(of: text) == Service.secretsManager.name
         {

@@ -30,6 +30,7 @@ package struct AccountIdentities: Sendable {
     /// The compiled policies of this state. Copies share the cache until one of them changes.
     private(set) var policyCache = CompiledPolicyCache<CallerPolicies>()
     private(set) var grantCache = CompiledPolicyCache<PersonGrants>()
+    private(set) var tagRestrictionCache = CompiledPolicyCache<TagRestrictions>()
 
     /// - Parameter account: The 12-digit account ID.
     package init(account: String, partition: String, otherAccounts: (any OtherAccounts)? = nil) {
@@ -73,18 +74,20 @@ package struct AccountIdentities: Sendable {
         adjustReferenceCounts(self[keyPath: Record.table][record.sortKey]?.references ?? [], by: -1)
         self[keyPath: Record.table].put(record, byteCount: byteCount + record.reservedByteCount)
         adjustReferenceCounts(record.references, by: 1)
-        if Record.kind.affectsAuthorization {
-            (policyCache, grantCache) = (CompiledPolicyCache(), CompiledPolicyCache())
-        }
+        if Record.kind.affectsAuthorization { resetPolicyCaches() }
     }
 
     /// Drops a record and updates the derived state, without marking its row as changed.
     private mutating func uninstall<Record: IdentityRecord>(_ type: Record.Type, at sortKey: SortKey) {
         adjustReferenceCounts(self[keyPath: Record.table][sortKey]?.references ?? [], by: -1)
         self[keyPath: Record.table].remove(at: sortKey)
-        if Record.kind.affectsAuthorization {
-            (policyCache, grantCache) = (CompiledPolicyCache(), CompiledPolicyCache())
-        }
+        if Record.kind.affectsAuthorization { resetPolicyCaches() }
+    }
+
+    private mutating func resetPolicyCaches() {
+        policyCache = CompiledPolicyCache()
+        grantCache = CompiledPolicyCache()
+        tagRestrictionCache = CompiledPolicyCache()
     }
 
     private mutating func adjustReferenceCounts(_ references: [RecordReference], by difference: Int) {

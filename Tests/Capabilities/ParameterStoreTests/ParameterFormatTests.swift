@@ -90,6 +90,11 @@ struct ParameterFormatTests {
             #expect(try Mutation(decoding: encoded.span.bytes).command == .parameters(command))
             #expect(command.level == (command == all.last ? .v0_10 : .v0_9))
         }
+        let guardedDeletion = ParameterCommand.delete([id], expectingNoKey: [id])
+        let parts: [[UInt8]] = [[36, 10, 1], idBytes, [1], idBytes]
+        #expect(bytes(guardedDeletion) == Array(parts.joined()))
+        let encoded = Mutation.fixed(.parameters(guardedDeletion)).encode()
+        #expect(try Mutation(decoding: encoded.span.bytes).command == .parameters(guardedDeletion))
     }
 
     @Test func outcomes() throws {

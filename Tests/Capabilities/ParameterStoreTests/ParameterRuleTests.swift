@@ -3,6 +3,7 @@ import Keyring
 import Testing
 
 @testable import Crypto
+@testable import KMS
 @testable import Operator
 @testable import ParameterStore
 @testable import State
@@ -55,6 +56,17 @@ struct ParameterRuleTests {
         try fixture.write("a") { $0.tags = tags }
         #expect(try delete(knowing: []) == .failed(.accessChanged))
         #expect(try delete(knowing: tags) == .answered(.deleted([.string])))
+    }
+
+    @Test func `a deletion is refused if a parameter got a KMS key after it was authorized`() throws {
+        let ids: [ParameterID] = try [.of("a"), .of("b")]
+        let key = KeyGeneration(key: KeyID(account: ids[1].account, uuidValue: 1), number: 0)
+        try fixture.write("a")
+        try fixture.write("b") { $0.value = .underKMSKey(reference: key.reference, blob: [1]) }
+        #expect(ParameterCommand.delete(ids).level == .v0_9)
+        #expect(ParameterCommand.delete(ids, expectingNoKey: ids).level == .v0_11)
+        #expect(try fixture.change(.delete(ids, expectingNoKey: ids)) == .failed(.accessChanged))
+        #expect(try fixture.change(.delete(ids, expectingNoKey: [ids[0]])) == .answered(.deleted([.string, .string])))
     }
 
     @Test func `a deletion leaves only removal records for watchers, and updates the counts`() throws {

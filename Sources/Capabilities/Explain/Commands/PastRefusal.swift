@@ -51,6 +51,7 @@ struct PastRefusal: Encodable {
             ("aws:SourceIp", record.address), ("aws:UserAgent", event.userAgent),
             ("aws:SourceIdentity", session?.sourceIdentity),
             ("aws:MultiFactorAuthPresent", session?.attributes?["mfaAuthenticated"]),
+            ("conclave:RemovesProtection", message.contains("(conclave:RemovesProtection)") ? "true" : nil),
         ]
         for (key, value) in recordedContext {
             context[key] = context[key] ?? value.map { [$0] }

@@ -82,7 +82,7 @@ struct Grantee {
     ///
     /// - Returns: Whether anything changed.
     func add(_ grant: SecretGrant) async throws -> Bool {
-        if try await inlinePolicy(grant.policyName) == grant.document { return false }
+        if grant.matches(document: try await inlinePolicy(grant.policyName)) { return false }
         let isAttached = try await attachedPolicyARNs().contains(grant.managedARN)
         let policyParameters = ["PolicyName": grant.policyName, "PolicyDocument": grant.document]
         if !isAttached,
@@ -92,7 +92,7 @@ struct Grantee {
         }
         let isNew =
             isAttached ? false : try await iam("CreatePolicy", policyParameters, ignoring: "EntityAlreadyExists") != nil
-        guard try await managedPolicy(grant.managedARN) == grant.document else {
+        guard grant.matches(document: try await managedPolicy(grant.managedARN)) else {
             throw CommandFailure(
                 description:
                     "somebody has changed the policy \(grant.managedARN); detach and delete it, and run the command again"

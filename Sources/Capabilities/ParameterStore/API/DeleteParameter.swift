@@ -1,5 +1,7 @@
 internal import API
+internal import Crypto
 internal import JSON
+internal import State
 
 /// Permanently deletes a parameter with its versions, labels and tags.
 enum DeleteParameter: Operation {
@@ -59,7 +61,27 @@ enum DeleteParameters: Operation {
 extension Call {
     /// - Returns: The names of the call's parameters that existed.
     fileprivate func deleteParameters() throws(APIError) -> Reply<[ParameterName?]> {
-        try propose(.delete(parameterIDs)).map { result throws(APIError) in
+        if try mayRemoveAnyProtection() { return try proposeDeletion(.delete(parameterIDs)) }
+        return try whenVisible(parameterIDs.map(\.resource)).flatMap { call throws(APIError) in
+            try call.deleteCheckingProtection()
+        }
+    }
+
+    /// `apply` refuses the deletion if a parameter gets a key or other tags after this check.
+    private func deleteCheckingProtection() throws(APIError) -> Reply<[ParameterName?]> {
+        let ids = parameterIDs
+        let (records, level) = try store.runQuery { store in (try ids.map(store.parameter), try store.level()) }
+        let fingerprint = Digest(tagsOfParameters: records.map { $0?.tags ?? [] })
+        guard state.permit?.resourceFingerprint ?? fingerprint == fingerprint else { throw .accessChanged }
+        for case let record? in records where try isProtected(record) { try authorizeRemovingProtection(of: record) }
+        var call = self
+        call.state.permit?.resourceFingerprint = fingerprint
+        let withoutKey = zip(ids, records).filter { $1?.hasCustomerKey != true }.map(\.0)
+        return try call.proposeDeletion(.delete(ids, expectingNoKey: level >= .v0_11 ? withoutKey : []))
+    }
+
+    private func proposeDeletion(_ command: ParameterCommand) throws(APIError) -> Reply<[ParameterName?]> {
+        try propose(command).map { result throws(APIError) in
             if case .failure(let failure) = result { throw failure.apiError }
             guard case .success(.deleted(let types)?) = result else { throw .internalFailure }
             return zip(parameterIDs, types).filter { $1 != nil }.map(\.0.name)

@@ -21,7 +21,10 @@ final class ParameterExplainer: ResourceExplainer, DescribePermissionSource {
             ? ("ssm:\(DescribeParameters.name)", .any) : nil
     }
 
-    func resource(named text: String, for action: Action, of account: AccountID) throws -> ResourceAccessDetails {
+    func resource(named text: String, for action: Action, of owner: IdentityCache.Account) throws
+        -> ResourceAccessDetails
+    {
+        let account = owner.basis.account
         guard action.name != "ssm:\(DescribeParameters.name)" else {
             throw OperatorError("\(action.name) concerns no parameter in particular: ask with --resource '*'")
         }
@@ -35,6 +38,7 @@ final class ParameterExplainer: ResourceExplainer, DescribePermissionSource {
         }
         var resource = ResourceAccessDetails(
             name: name, arn: arn, requestConditionKeys: [.overwrite, .policies, .recursive])
+        resource.conditions = { $0 == .known(.removesProtection) ? .flag(false) : nil }
         guard arn.hasPrefix(arnPrefix) else {
             resource.blocker = (
                 "Parameters can only be reached from their own account and region.",
@@ -54,7 +58,10 @@ final class ParameterExplainer: ResourceExplainer, DescribePermissionSource {
                     "The account \(account) has no parameter '\(name.displayName)' now. One of that name may have tags that change the answer."
                 return resource
             }
-            resource.conditions = record.tags.condition(ofParameter:)
+            resource.conditions = { key in
+                guard key == .known(.removesProtection) else { return record.tags.condition(ofParameter: key) }
+                return .flag(Action.deletions.contains(action) && record.isProtected(in: owner, scope))
+            }
             resource.primaryRegion = try store.environment.read { txn in try store.primaryRegion(of: record, in: txn) }
             resource.encryptionKey = key(of: record.currentVersion, arn, for: action)
         } else {

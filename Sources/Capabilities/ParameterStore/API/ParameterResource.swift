@@ -14,9 +14,13 @@ final class ParameterResource: CapabilityResource {
     /// The tags of the first parameter, which is the one that ``describe(_:_:input:)`` describes.
     private let tags: [Tag]
     private let primaryRegion: String?
-    private let didPolicyReadTags = Atomic(false)
+    /// The value of `conclave:RemovesProtection`. A call is first authorized with false, and again with true once the
+    /// operation finds that it removes a protection.
+    private let removesProtection: Bool
+    let didPolicyReadTags = Atomic(false)
 
-    init(_ ids: [ParameterID], tags: [Tag] = [], primaryRegion: String? = nil) {
+    init(_ ids: [ParameterID], tags: [Tag] = [], primaryRegion: String? = nil, removesProtection: Bool = false) {
+        self.removesProtection = removesProtection
         self.primaryRegion = primaryRegion
         self.ids = ids
         self.tags = tags
@@ -67,6 +71,7 @@ final class ParameterResource: CapabilityResource {
         guard let arn = ids.first?.arn(in: call.services.scope) else { throw .internalFailure }
         return ResourceDescription(name: ResourceName(arn: arn), displayName: arn, primaryRegion: primaryRegion) {
             [self] key in
+            if case .known(.removesProtection) = key { return .flag(removesProtection) }
             guard key.parameterTag != nil else { return inputConditions(key) }
             didPolicyReadTags.store(true, ordering: .relaxed)
             return tags.condition(ofParameter: key)
@@ -91,6 +96,7 @@ extension Action {
     static let getParametersByPath = Action("ssm:GetParametersByPath")
     static let getParameterHistory = Action("ssm:GetParameterHistory")
     static let listTagsForResource = Action("ssm:ListTagsForResource")
+    static let deletions = [Action("ssm:DeleteParameter"), Action("ssm:DeleteParameters")]
 }
 
 extension ConditionKey {

@@ -108,7 +108,8 @@ enum PutParameter: Operation {
         }
         // The permit does not cover the check for a Deny on deletion, so that check needs the latest state.
         guard hasLatestState || !request.setsExpiration else { return try retry() }
-        return try Reply.result { () throws(APIError) in try buildCommand(request, call) }.flatMap {
+        return try Reply.result { () throws(APIError) in try buildCommand(request, call, hasLatestState: hasLatestState)
+        }.flatMap {
             buildResult throws(APIError) in
             guard hasLatestState || (try? buildResult.get()) != nil else { return try retry() }
             let (put, key) = try buildResult.get()
@@ -129,15 +130,20 @@ enum PutParameter: Operation {
     }
 
     /// Validates the value against its new settings, and encrypts it.
-    private static func buildCommand(_ request: PutRequest, _ call: Call) throws(APIError) -> Reply<
-        (ParameterCommand.Put, LoadedKey?)
-    > {
+    private static func buildCommand(_ request: PutRequest, _ call: Call, hasLatestState: Bool) throws(APIError)
+        -> Reply<(ParameterCommand.Put, LoadedKey?)>
+    {
         let permissions = try call.services.authorizer.permissions(of: call)
         let (existingRecord, counts) = try readExisting(request, call)
         let previousSettings = existingRecord?.currentVersion.settings
         let settings = try request.settings(after: previousSettings, counts)
         if request.setsExpiration {
             try requireNoDenyOfDeletion(request.id, tags: existingRecord?.tags ?? request.tags, permissions, call)
+        }
+        if let existingRecord, try call.removesProtection(of: existingRecord, by: request, settings) {
+            // `apply` checks the previous settings, but the permit may not cover the tags that this decision reads.
+            guard hasLatestState else { throw .accessChanged }
+            try call.authorizeRemovingProtection(of: existingRecord) { condition($0, of: request.input) }
         }
         return try validateValue(request, settings, replacing: existingRecord, call).map { _ throws(APIError) in
             let arn = request.id.arn(in: call.services.scope)
@@ -204,7 +210,7 @@ enum PutParameter: Operation {
     {
         let check = try AccessCheck(call, permissions, on: .capability(ParameterResource([id], tags: tags))) { _ in nil
         }
-        for action in [Action("ssm:DeleteParameter"), Action("ssm:DeleteParameters")] where try check.isDenied(action) {
+        for action in Action.deletions where try check.isDenied(action) {
             throw APIError(
                 .accessDenied,
                 "\(try check.refusal(of: action) ?? ""). An Expiration policy would delete the parameter.")

@@ -41,7 +41,7 @@ struct PutRequest: Sendable {
         guard !input.value.withUnsafeBytes(Self.containsParameterReference) else { throw .nestedParameter }
     }
 
-    var setsExpiration: Bool { policies?.contains { if case .expiration = $0.rule { true } else { false } } ?? false }
+    var setsExpiration: Bool { policies?.expiration != nil }
 
     /// Whether the value contains `{{ssm:` or `{{ssm-secure:`, optionally with spaces after the braces, and a later
     /// `}}`.

@@ -7,7 +7,14 @@ internal import LMDB
 internal import State
 
 extension ParameterCommand: StateCommand {
-    var level: FeatureLevel { if case .restore = self { .v0_10 } else { .v0_9 } }
+    var level: FeatureLevel {
+        switch self {
+        case .delete(_, let withoutKey) where !withoutKey.isEmpty: .v0_11
+        case .restore: .v0_10
+        case .put, .delete, .label, .unlabel, .tag, .untag, .enforcePolicies, .pruneTombstones: .v0_9
+        }
+    }
+
     var requiresConfirmedTime: Bool { true }
 
     private var changesTags: Bool {
@@ -47,7 +54,11 @@ extension ParameterCommand: StateCommand {
         switch self {
         case .put(let put): return .answer(try transition.putParameter(put, in: &txn))
         case .restore(let restore): return .answer(try transition.restoreParameter(restore, in: &txn))
-        case .delete(let ids): return .answer(try transition.deleteParameters(ids, in: &txn))
+        case .delete(let ids, let withoutKey):
+            for id in withoutKey where try transition.store.parameter(id, in: txn)?.hasCustomerKey == true {
+                throw StoreFailure.accessChanged
+            }
+            return .answer(try transition.deleteParameters(ids, in: &txn))
         case .label(let id, let version, let labels):
             return .answer(try transition.label(id, version: version, labels, in: &txn))
         case .unlabel(let id, let version, let labels):
@@ -75,7 +86,7 @@ extension ParameterCommand: StateCommand {
         case (.restore(let restore), .restored(let version, _)):
             fields.add(.versionWritten, String(version))
             fields.add(.key, restore.versions.last?.value.keyReference)
-        case (.delete(let ids), .deleted(let types)):
+        case (.delete(let ids, _), .deleted(let types)):
             for case (let id, let type?) in zip(ids, types) {
                 fields.add(.detail, "deleted=\(id.name.displayName) \(type.name)")
             }

@@ -22,7 +22,9 @@ enum ParameterCommand: Equatable, Sendable {
     static let countMax = 10
 
     case put(Put)
-    case delete([ParameterID])
+    /// - Parameter expectingNoKey: The deletion is refused if one of these parameters is under a customer's KMS key.
+    ///   Empty below ``FeatureLevel/v0_11``.
+    case delete([ParameterID], expectingNoKey: [ParameterID] = [])
     /// - Parameter version: Nil selects the newest version.
     case label(ParameterID, version: Int64?, [String])
     case unlabel(ParameterID, version: Int64, [String])
@@ -38,7 +40,7 @@ enum ParameterCommand: Equatable, Sendable {
         switch self {
         case .put(let put): [put.id]
         case .restore(let restore): [restore.id]
-        case .delete(let ids): ids
+        case .delete(let ids, _): ids
         case .label(let id, _, _), .unlabel(let id, _, _), .tag(let id, _), .untag(let id, _), .enforcePolicies(let id):
             [id]
         case .pruneTombstones: []
@@ -50,7 +52,7 @@ enum ParameterCommand: Equatable, Sendable {
 extension ParameterCommand: TaggedValue {
     private enum Case: UInt8 {
         case put = 1
-        case delete, label, unlabel, tag, untag, enforcePolicies, pruneTombstones, restore
+        case delete, label, unlabel, tag, untag, enforcePolicies, pruneTombstones, restore, deleteExpectingNoKey
     }
 
     static let tags = [36]
@@ -72,9 +74,10 @@ extension ParameterCommand: TaggedValue {
             bytes.write(optional: put.description) { $0.write($1) }
             bytes.write(optional: put.policies) { $0.write(list: $1) { $0.write($1) } }
             bytes.write(list: put.tags) { $0.write($1) }
-        case .delete(let ids):
-            writeHeader(.delete)
+        case .delete(let ids, let withoutKey):
+            writeHeader(withoutKey.isEmpty ? .delete : .deleteExpectingNoKey)
             bytes.write(list: ids) { $0.write($1) }
+            if !withoutKey.isEmpty { bytes.write(list: withoutKey) { $0.write($1) } }
         case .label(let id, let version, let labels):
             writeHeader(.label, id)
             bytes.write(optional: version) { $0.write($1) }
@@ -101,6 +104,9 @@ extension ParameterCommand: TaggedValue {
         func labels(_ reader: inout ByteReader) throws(DecodingFailure) -> [String] {
             try reader.list(max: Self.countMax) { reader throws(DecodingFailure) in try reader.parameterLabel() }
         }
+        func ids(_ reader: inout ByteReader) throws(DecodingFailure) -> [ParameterID] {
+            try reader.list(max: Self.countMax) { reader throws(DecodingFailure) in try reader.parameterID() }
+        }
         switch try reader.enumCase() as Case {
         case .put:
             self = .put(
@@ -114,9 +120,11 @@ extension ParameterCommand: TaggedValue {
                     description: try reader.optionalText(max: ByteReader.parameterTextBytesMax),
                     policies: try reader.optional { reader throws(DecodingFailure) in try reader.parameterPolicies() },
                     tags: try reader.parameterTags()))
-        case .delete:
-            self = .delete(
-                try reader.list(max: Self.countMax) { reader throws(DecodingFailure) in try reader.parameterID() })
+        case .delete: self = .delete(try ids(&reader))
+        case .deleteExpectingNoKey:
+            let (all, withoutKey) = (try ids(&reader), try ids(&reader))
+            guard !withoutKey.isEmpty else { throw .unknownValue }
+            self = .delete(all, expectingNoKey: withoutKey)
         case .label:
             let id = try reader.parameterID()
             let version = try reader.optional { reader throws(DecodingFailure) in try reader.number(Int64.self) }

@@ -12,7 +12,8 @@ package protocol ResourceExplainer: Component {
     ///   - text: A resource name or an ARN.
     ///   - account: The caller's account.
     /// - Throws: ``OperatorError`` if `text` does not name a resource that the action applies to.
-    func resource(named text: String, for action: Action, of account: AccountID) throws -> ResourceAccessDetails
+    func resource(named text: String, for action: Action, of account: IdentityCache.Account) throws
+        -> ResourceAccessDetails
 }
 
 /// Everything that affects access to a resource, apart from the caller's own policies.

@@ -40,6 +40,18 @@ extension AccountIdentities {
     /// - Parameter id: The unique ID of a user or role.
     package func tags(ofPrincipal id: String) -> [IAMTag] { users[id: id]?.tags ?? roles[id: id]?.tags ?? [] }
 
+    /// The tag conditions of all the account's policies; nil if a document is corrupt. Unattached policies count, since
+    /// a session may use them.
+    package var tagRestrictions: TagRestrictions? {
+        tagRestrictionCache.policies(of: account) {
+            let holders: [any PolicyHolding] = Array(roles.all) + Array(users.all) + Array(groups.all)
+            let documents = holders.flatMap { $0.inlinePolicies.map(\.document) }
+            return try? TagRestrictions(
+                in: documents.map { try $0.policy(for: .identity) }
+                    + Array(policies.all).map { try parsedPolicy(withID: $0.id) })
+        }
+    }
+
     private func combinePolicies(_ holders: [any PolicyHolding], boundary: String?) -> CallerPolicies? {
         // An unparsable document might have contained a Deny.
         guard let identityPolicies = try? holders.flatMap({ try parsedPolicies(of: $0) }) else { return nil }
@@ -49,7 +61,9 @@ extension AccountIdentities {
     }
 
     private func parsedPolicies(of holder: any PolicyHolding) throws(PolicyError) -> [Policy] {
-        try holder.inlinePolicies.map { policy throws(PolicyError) in try policy.document.policy(for: .identity) }
+        try holder.inlinePolicies.map { policy throws(PolicyError) in
+            try effectiveDocument(policy.document, named: policy.name).policy(for: .identity)
+        }
             + holder.attachedPolicies.map { id throws(PolicyError) in try parsedPolicy(withID: id) }
     }
 
@@ -60,7 +74,15 @@ extension AccountIdentities {
         else {
             throw PolicyError(.missing(.statement), in: .identity)
         }
-        return try version.document.policy(for: .identity, arn: arn(of: record))
+        return try effectiveDocument(version.document, named: record.name).policy(for: .identity, arn: arn(of: record))
+    }
+
+    /// Returns the document to evaluate: the stored one, unless that is a ``SecretGrant/legacyDocument``.
+    func effectiveDocument(_ document: PolicyDocument, named name: String) -> PolicyDocument {
+        guard name.hasPrefix("conclave-write-ssm-"), let current = parseGrant(name, document.text)?.document,
+            current != document.text
+        else { return document }
+        return PolicyDocument(current)
     }
 }
 

@@ -112,13 +112,13 @@ extension AccountIdentities {
     }
 
     /// - Returns: Nil unless the policy is exactly what `conclave access grant` writes.
-    private func parseGrant(_ name: String, _ document: String) -> SecretGrant? {
+    func parseGrant(_ name: String, _ document: String) -> SecretGrant? {
         guard let access = [SecretGrant.Access.read, .write].first(where: { name.hasPrefix("conclave-\($0)-") }),
             let arn = (try? JSONReader.read(document.utf8.span.bytes))?.list("Statement").first?["Resource"]?.text,
             let pattern = SecretPattern(arn: arn)
         else { return nil }
         let grant = SecretGrant(access: access, pattern: pattern, partition: partition, account: account)
-        return grant.document == document ? grant : nil
+        return grant.matches(document: document) ? grant : nil
     }
 }
 

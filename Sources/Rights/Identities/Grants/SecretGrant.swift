@@ -52,7 +52,18 @@ package struct SecretGrant {
     /// all of them.
     package var resourceARN: String { "arn:\(partition):\(service):*:\(account):\(pattern.resource)" }
 
-    package var document: String {
+    package var document: String { document(of: statements) }
+
+    /// The document as release 0.10.0 writes it, in which writes of parameters have no condition.
+    private var legacyDocument: String {
+        guard access == .write, pattern.isForParameters else { return document }
+        return document(of: parameterStatements(adding: Self.guardedParameterActions + Self.labelActions))
+    }
+
+    /// Whether a stored policy is exactly this grant, as any release writes it.
+    package func matches(document text: String?) -> Bool { text == document || text == legacyDocument }
+
+    private func document(of statements: [Statement]) -> String {
         JSONWriter.text { json in
             json.member("Version", "2012-10-17")
             json.array("Statement", statements) { json, statement in
@@ -123,17 +134,23 @@ package struct SecretGrant {
         ]
     }
 
+    private static let guardedParameterActions = ["PutParameter", "DeleteParameter", "DeleteParameters"]
+    private static let labelActions = ["LabelParameterVersion", "UnlabelParameterVersion"]
+
+    /// Write access excludes tagging, and each write or deletion that would let more callers read the name.
     private var parameterStatements: [Statement] {
+        guard access == .write else { return parameterStatements(adding: []) }
+        // `IfExists` keeps the grant working on nodes of release 0.10.0, which lack the key.
+        return parameterStatements(adding: Self.labelActions) + [
+            allow(Self.guardedParameterActions, if: [("BoolIfExists", ["conclave:RemovesProtection": "false"])])
+        ]
+    }
+
+    private func parameterStatements(adding writeActions: [String]) -> [Statement] {
         var actions = ["GetParameter", "GetParameters", "GetParameterHistory", "ListTagsForResource"]
         // The right to a path returns everything below it, which only a pattern that ends in `*` covers.
         if pattern.text.hasSuffix("*") { actions.append("GetParametersByPath") }
-        if access == .write {
-            actions += [
-                "PutParameter", "DeleteParameter", "DeleteParameters", "LabelParameterVersion",
-                "UnlabelParameterVersion",
-            ]
-        }
-        var statements = [allow(actions)]
+        var statements = [allow(actions + writeActions)]
         if pattern.coversFolderWithoutSlash {
             statements.append(
                 Statement(actions: ["ssm:GetParametersByPath"], resource: String(resourceARN.dropLast(2))))

@@ -105,4 +105,6 @@ package enum KnownKey: String, Sendable {
     case signIn = "conclave:signin"
     /// Conclave-specific: a grant of the role's account concerns the person who signs in. Only trust policies see it.
     case hasGrant = "conclave:hasgrant"
+    /// Conclave-specific: the call takes a parameter off a KMS key, or drops a tag, that limits who may read it.
+    case removesProtection = "conclave:removesprotection"
 }

@@ -25,6 +25,7 @@ struct Pattern: Hashable, Sendable {
     }
 
     var hasVariables: Bool { !variables.isEmpty }
+    var variableKeys: [ConditionKey] { variables.compactMap(\.key) }
     var hasWildcards: Bool { bytes.contains { $0 >= Wildcard.anyCharacter } }
 
     init(_ text: some Collection<UInt8>, _ features: Features) {

@@ -20,6 +20,7 @@ function questionsOf(record) {
     "aws:UserAgent": record.userAgent,
     "aws:SourceIdentity": who.sessionContext?.sourceIdentity,
     "aws:MultiFactorAuthPresent": who.sessionContext?.attributes.mfaAuthenticated,
+    "conclave:RemovesProtection": errorMessage.includes("(conclave:RemovesProtection)") && "true",
   };
   const context = Object.fromEntries(Object.entries(known).flatMap(([key, value]) => (value ? [[key, [value]]] : [])));
   const principal = (service === "signin" ? who.userName : who.arn) ?? who.principalId ?? "";

@@ -1,0 +1,82 @@
+internal import API
+internal import Access
+internal import KMS
+internal import Policies
+internal import State
+internal import Synchronization
+
+// A parameter is protected if its KMS key or its tags limit who may read it. Later versions inherit both, so a writer
+// who removed them would expose the values that others store. Policies see such calls as `conclave:RemovesProtection`.
+
+extension ParameterRecord {
+    var hasCustomerKey: Bool { currentVersion.value.generation != nil }
+
+    /// The default key is no protection, since it needs no permission.
+    func isProtected(in account: IdentityCache.Account, _ scope: ARNScope) -> Bool {
+        if hasCustomerKey { return true }
+        guard !tags.isEmpty, let name = ResourceName(arn: id.arn(in: scope)) else { return false }
+        return account.restricts(
+            [.getParameter, .getParameters, .getParametersByPath, .getParameterHistory], on: name,
+            byTags: tags.condition(ofParameter:))
+    }
+}
+
+extension Call {
+    func isProtected(_ record: ParameterRecord) throws(APIError) -> Bool {
+        guard let owner = try services.identities.currentAccount(account) else { throw .unrecognizedClient }
+        return record.isProtected(in: owner, services.scope)
+    }
+
+    /// Whether a write takes the parameter off its KMS key, or makes a protected parameter expire sooner.
+    func removesProtection(of record: ParameterRecord, by request: PutRequest, _ settings: ParameterSettings)
+        throws(APIError) -> Bool
+    {
+        if settings.keyID != record.currentVersion.settings.keyID,
+            let versionKey = record.currentVersion.value.generation?.key
+        {
+            // If the parameter's alias has moved, its new target is the key that protects the next version.
+            let presentKey = try customerKey(of: record.currentVersion.settings) ?? versionKey
+            if try customerKey(of: settings) != presentKey { return true }
+        }
+        guard let expiration = request.policies?.expiration else { return false }
+        if let previous = record.currentVersion.policies.expiration, previous <= expiration { return false }
+        return try isProtected(record)
+    }
+
+    private func customerKey(of settings: ParameterSettings) throws(APIError) -> KeyID? {
+        guard let text = settings.keyID, let name = try parameterKey(named: text) else { return nil }
+        return try services.keys.key(name)?.id
+    }
+
+    /// Whether the call may remove the protection of all its parameters, whichever tags they have.
+    func mayRemoveAnyProtection() throws(APIError) -> Bool {
+        if principal.isSignedWithRootKey { return true }
+        for id in parameterIDs {
+            let resource = ParameterResource([id], removesProtection: true)
+            guard try services.authorizer.check(.capability(resource), self).isAllowed(Action(endpoint.action)),
+                !resource.didPolicyReadTags.load(ordering: .relaxed)
+            else { return false }
+        }
+        return true
+    }
+
+    /// Authorizes the call again, now as one that removes the parameter's protection.
+    func authorizeRemovingProtection(of record: ParameterRecord, condition: @escaping ConditionValues = { _ in nil })
+        throws(APIError)
+    {
+        let resource = ParameterResource([record.id], tags: record.tags, removesProtection: true)
+        let check = try services.authorizer.check(.capability(resource), self, condition: condition)
+        guard let refusal = try check.refusal(of: Action(endpoint.action)) else { return }
+        throw APIError(
+            .accessDenied,
+            "\(refusal). The call would remove the \(record.hasCustomerKey ? "KMS key" : "tag") that limits who may "
+                + "read this parameter (conclave:RemovesProtection); change only the value, or ask an administrator.")
+    }
+}
+
+extension [ParameterPolicy] {
+    /// When these policies delete their parameter.
+    var expiration: Timestamp? {
+        compactMap { if case .expiration(let time) = $0.rule { time } else { nil } }.min()
+    }
+}

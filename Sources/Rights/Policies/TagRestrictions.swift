@@ -1,0 +1,63 @@
+/// The statements that test a resource's tags. It finds out whether removing the tags could give anybody access.
+package struct TagRestrictions: Sendable {
+    private let statements: [Statement]
+
+    package init(in policies: [Policy]) {
+        statements = policies.flatMap(\.statements).filter { statement in
+            (statement.conditions.map(\.key) + statement.variableKeys).contains(where: \.isResourceTag)
+        }
+    }
+
+    /// Whether removing all of the resource's tags could end a Deny of one of the actions, or make an Allow apply.
+    /// Conditions on the caller or the request count as met.
+    ///
+    /// - Parameter tags: Returns the values of the resource's tags, and nil for other keys.
+    package func restricts(_ actions: [Action], on resource: ResourceName, tags: RequestContext) -> Bool {
+        statements.contains { statement in
+            let steps = StepBudget()
+            return statement.restricts(actions, on: resource, tags, steps) || steps.isExhausted
+        }
+    }
+}
+
+extension Statement {
+    private var resourceVariableKeys: [ConditionKey] {
+        resources.entries.flatMap { entry -> [ConditionKey] in
+            if case .arn(_, let lastField) = entry { lastField.variableKeys } else { [] }
+        }
+    }
+
+    fileprivate var variableKeys: [ConditionKey] { resourceVariableKeys + conditions.flatMap(\.variableKeys) }
+
+    fileprivate func restricts(
+        _ candidates: [Action], on resource: ResourceName, _ tags: RequestContext, _ steps: StepBudget
+    ) -> Bool {
+        let coversAction = candidates.contains { action in
+            actions.selects { $0.matches(action.lowercasedName.span, { _ in nil }, steps) }
+        }
+        guard coversAction, !resourceVariableKeys.isEmpty || selects(resource, tags, steps) else { return false }
+        if variableKeys.contains(where: { tags($0) != nil }) { return true }
+        return conditions.contains { condition in
+            let isMetWithoutTag = !condition.requiresKey
+            guard let value = tags(condition.key), isMetWithoutTag == isAllow else { return false }
+            guard case .text = value, condition.variableKeys.isEmpty else { return true }
+            return condition.isMet(tags, steps) != isMetWithoutTag
+        }
+    }
+}
+
+extension Condition {
+    fileprivate var variableKeys: [ConditionKey] {
+        originalValues.flatMap { Pattern($0.utf8, .variables).variableKeys }
+    }
+}
+
+extension ConditionKey {
+    fileprivate var isResourceTag: Bool {
+        switch self {
+        case .resourceTag: true
+        case .other(let name): name.contains(":resourcetag/")
+        case .known, .principalTag, .requestTag: false
+        }
+    }
+}

@@ -1,0 +1,178 @@
+"""A grant to write parameters never widens who reads an existing name."""
+
+# Tests take the imported fixtures as arguments, which ruff reports as redefinitions.
+# ruff: noqa: F811
+
+from __future__ import annotations
+
+import hashlib
+import json
+
+import pytest
+
+from support.explain import explain
+from support.functions import policy
+from support.grants import DENIED, Person, access, node_with_sign_in, put_grant
+from support.identities import client_with_credentials
+from support.keys import outcome, user
+from support.marks import LONG
+from support.node import ACCOUNT, new_name
+from support.sign_in_roles import provider  # noqa: F401
+from support.standby_access import create_key
+from support.waiting import wait_for
+
+pytestmark = pytest.mark.about("parameterstore", "explain")
+
+# What release 0.10.0 stores for `--write 'ssm:/w/*'`.
+LEGACY_NAME = "conclave-write-ssm-w-" + hashlib.sha256(b"ssm:/w/*").hexdigest()[:16]
+LEGACY_DOCUMENT = (
+    '{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Action":["ssm:GetParameter","ssm:GetParameters",'
+    '"ssm:GetParameterHistory","ssm:ListTagsForResource","ssm:GetParametersByPath","ssm:PutParameter",'
+    '"ssm:DeleteParameter","ssm:DeleteParameters","ssm:LabelParameterVersion","ssm:UnlabelParameterVersion"],'
+    '"Resource":"arn:aws:ssm:*:ACCOUNT:parameter/w/*"},'
+    '{"Effect":"Allow","Action":["ssm:GetParametersByPath"],"Resource":"arn:aws:ssm:*:ACCOUNT:parameter/w"},'
+    '{"Effect":"Allow","Action":["kms:Decrypt","kms:Encrypt","kms:GenerateDataKey"],'
+    '"Resource":"arn:aws:kms:*:ACCOUNT:key/*","Condition":{"StringLike":{'
+    '"kms:EncryptionContext:PARAMETER_ARN":"arn:aws:ssm:*:ACCOUNT:parameter/w/*",'
+    '"kms:ViaService":"ssm.*.amazonaws.com"}}}]}'
+).replace("ACCOUNT", ACCOUNT)
+
+
+@pytest.fixture(scope="module")
+def node(tmp_path_factory, provider):
+    with node_with_sign_in(tmp_path_factory.mktemp("node"), provider) as made:
+        yield made
+
+
+def new_writer(node, provider, kind):
+    """Returns a client with a grant to write /w/*, and its ARN."""
+    team = new_name("team")
+    if kind in ("team", "approval"):
+        put_grant(node, Team=team, Right="write", Pattern="ssm:/w/*", **({} if kind == "team" else {"Approvers": team}))
+        person = Person(node, provider, team)
+        if kind == "approval":
+            Person(node, provider, team).approve(person.request("ssm:/w/*", Right="write"))
+        return person.login.client("ssm"), person.login.arn
+    iam = node.client(service="iam")
+    writer = user(node)
+    name = writer.arn.rpartition("/")[2]
+    legacy = {"PolicyName": LEGACY_NAME, "PolicyDocument": LEGACY_DOCUMENT}
+    if kind == "legacy-inline":
+        iam.put_user_policy(UserName=name, **legacy)
+    elif kind == "legacy-managed":
+        iam.attach_user_policy(UserName=name, PolicyArn=iam.create_policy(**legacy)["Policy"]["Arn"])
+    assert ("already" in access(node, "grant", "--user", name, "--write", "ssm:/w/*").stdout) == (kind != "user")
+    assert name in access(node, "list").stdout
+    simulation = iam.simulate_principal_policy(
+        PolicySourceArn=writer.arn,
+        ActionNames=["ssm:PutParameter"],
+        ResourceArns=[f"arn:aws:ssm:{node.region}:{ACCOUNT}:parameter/w/a"],
+    )
+    assert simulation["EvaluationResults"][0]["EvalDecision"] == "allowed"
+    return client_with_credentials(node, writer.credentials, "ssm"), writer.arn
+
+
+def new_parameter(node, **members):
+    name = f"/w/{new_name('p')}"
+    node.client(service="ssm").put_parameter(Name=name, Value="1", **{"Type": "SecureString", **members})
+    return name
+
+
+def expiration(year):
+    rule = {"Type": "Expiration", "Version": "1.0", "Attributes": {"Timestamp": f"{year}-01-01T00:00:00.000Z"}}
+    return {"Tier": "Advanced", "Policies": json.dumps([rule])}
+
+
+def overwrite(ssm, name, **members):
+    return outcome(ssm.put_parameter, Name=name, Value="2", Overwrite=True, **members)
+
+
+def deletion_outcomes(node, ssm, **members):
+    """Tries each way to delete a new parameter with these members."""
+    return {
+        outcome(ssm.delete_parameter, Name=new_parameter(node, **members)),
+        outcome(ssm.delete_parameters, Names=["/w/absent", new_parameter(node, **members)]),
+        overwrite(ssm, new_parameter(node, **members), **expiration(2090)),
+    }
+
+
+@pytest.mark.parametrize(
+    "kind",
+    ["team", *(pytest.param(kind, marks=LONG) for kind in ("approval", "user", "legacy-inline", "legacy-managed"))],
+)
+def test_writer_cannot_take_a_parameter_off_its_key(node, provider, kind):
+    ssm, _ = new_writer(node, provider, kind)
+    alias = f"alias/{new_name('key')}"
+    key, other_key = create_key(node, alias), create_key(node)
+    name = new_parameter(node, KeyId=alias, **expiration(2091))
+    other_keys = [{"KeyId": text} for text in ("alias/aws/ssm", "alias/aws/secretsmanager", other_key)]
+    for members in (*other_keys, {"Type": "String"}, {"Type": "StringList"}, expiration(2090)):
+        assert overwrite(ssm, name, **members) == DENIED, members
+    assert deletion_outcomes(node, ssm, KeyId=alias) == {DENIED}
+
+    same_keys = [{"KeyId": text} for text in (key, f"arn:aws:kms:{node.region}:{ACCOUNT}:key/{key}", alias)]
+    for members in ({}, {"Type": "SecureString"}, *same_keys, expiration(2091), expiration(2092)):
+        assert overwrite(ssm, name, **members) == "ok", members
+    node.client(service="kms").update_alias(AliasName=alias, TargetKeyId=other_key)
+    assert [overwrite(ssm, name, KeyId=text) for text in (key, alias)] == [DENIED, "ok"]
+
+    unprotected = new_parameter(node)
+    for members in ({"Type": "String"}, {"Type": "SecureString"}, {"KeyId": key}):
+        assert overwrite(ssm, unprotected, **members) == "ok", members
+    assert deletion_outcomes(node, ssm) == {"ok"}
+
+
+def test_policy_without_the_condition_may_remove_a_key(node):
+    key = create_key(node)
+    own = client_with_credentials(node, user(node, "ssm:*", "kms:*").credentials, "ssm")
+    for ssm in (own, node.client(service="ssm")):
+        assert overwrite(ssm, new_parameter(node, KeyId=key), Type="String") == "ok"
+        assert deletion_outcomes(node, ssm, KeyId=key) == {"ok"}
+
+
+@LONG
+def test_writer_cannot_drop_a_tag_that_keeps_a_reader_out(node, provider):
+    ssm, _ = new_writer(node, provider, "team")
+    iam = node.client(service="iam")
+    reader = user(node).arn.rpartition("/")[2]
+    tag = "aws:ResourceTag/class"
+    is_secret = {"StringEquals": {tag: "secret"}}
+    tags = [{"Key": "Class", "Value": "secret"}]
+    cases = [
+        ("Deny", is_secret, {}, DENIED),
+        ("Deny", is_secret, {"Resource": "arn:aws:ssm:*:*:parameter/${aws:username}/*"}, DENIED),
+        ("Deny", {"StringLike": {"ssm:resourceTag/CLASS": "s*"}}, {"Action": "ssm:GetParameterHistory"}, DENIED),
+        ("Deny", {"Null": {tag: "false"}}, {}, DENIED),
+        ("Deny", {"StringEquals": {tag: "${aws:username}"}}, {}, DENIED),
+        ("Deny", {"StringEquals": {"aws:username": "${aws:ResourceTag/class}"}}, {}, DENIED),
+        ("Allow", {"StringNotEquals": {tag: "secret"}}, {}, DENIED),
+        ("Allow", {"StringEqualsIfExists": {tag: "public"}}, {}, DENIED),
+        ("Allow", is_secret, {}, "ok"),
+        ("Deny", {"StringNotEquals": {tag: "public"}}, {}, "ok"),
+        ("Deny", {"StringEquals": {tag: "other"}}, {}, "ok"),
+        ("Deny", {"StringEquals": {"aws:ResourceTag/other": "secret"}}, {}, "ok"),
+        ("Deny", is_secret, {"Action": "secretsmanager:*"}, "ok"),
+        ("Deny", is_secret, {"Resource": "arn:aws:ssm:*:*:parameter/other/*"}, "ok"),
+    ]
+    for effect, condition, members, expected in cases:
+        statement = {"Effect": effect, "Action": "ssm:Get*", "Resource": "*", "Condition": condition, **members}
+        iam.put_user_policy(UserName=reader, PolicyName="own", PolicyDocument=policy(statement))
+        assert deletion_outcomes(node, ssm, Tags=tags) == {expected}, statement
+    deny = policy({"Effect": "Deny", "Action": "*", "Resource": "*", "Condition": is_secret})
+    iam.create_policy(PolicyName="for-sessions", PolicyDocument=deny)
+    assert deletion_outcomes(node, ssm, Tags=tags) == {DENIED}
+    assert overwrite(ssm, new_parameter(node, Tags=tags)) == "ok"
+
+
+@LONG
+def test_explain_agrees_about_protected_parameters(node, provider):
+    ssm, arn = new_writer(node, provider, "team")
+    name = new_parameter(node, KeyId=create_key(node))
+    assert explain(node, arn, "ssm:DeleteParameter", new_parameter(node))["decision"] == "allowed"
+    assert explain(node, arn, "ssm:DeleteParameter", name)["decision"] == "implicit_deny"
+    assert explain(node, arn, "ssm:PutParameter", name)["decision"] == "allowed"
+    assert overwrite(ssm, name, Type="String") == DENIED
+    query = ("explain", "--last-denied", "--principal", arn)
+    wait_for(lambda: name in access(node, *query).stdout, 30, "the audit record")
+    report = access(node, *query).stdout
+    assert "REFUSED" in report and "Grant it" not in report
