@@ -7,7 +7,8 @@ from browser import HOSTILE
 from looks import check_accessibility
 from playwright.sync_api import expect
 
-from support.grants import put_grant
+from support.functions import policy
+from support.grants import ROLE, put_grant
 from support.keys import outcome
 from support.marks import LONG
 from support.node import new_name, new_value
@@ -96,6 +97,25 @@ def test_the_table_has_every_kind_of_grant(console, iam, team):
     console.press(f"Revoke read {team.secret} from {team.name}", "Revoke")
     console.assert_text("The grant is revoked")
     assert iam.list_user_policies(UserName=team.name)["PolicyNames"] == []
+
+
+@LONG
+def test_explain_uses_teams_and_the_table_shows_the_shared_role(console, node, provider, iam, team):
+    put_grant(node, Team=team.name, Pattern=f"{team.name}/other")
+    assert outcome(sign_in(node, provider, team.dev).client().get_secret_value, SecretId=team.secret) != "ok"
+    put_grant(node, Team=team.name, Pattern=team.secret)
+    sign_in_as_root(console.load("audit", person=f"{team.dev}@example.org", outcome="denied"))
+    console.active_area.get_by_role("button", name="Explain GetSecretValue").click()
+    console.assert_text("The current policies allow this.", f"to the team {team.name} allows it")
+    console.press("Close")
+
+    allow = {"Effect": "Allow", "Action": "ssm:GetParameter", "Resource": "*"}
+    iam.put_role_policy(RoleName=ROLE, PolicyName="wide", PolicyDocument=policy(allow))
+    try:
+        console.go("access")
+        expect(console.row("The policy wide")).to_contain_text("ssm:GetParameter on *PolicyEverybody with a grant")
+    finally:
+        iam.delete_role_policy(RoleName=ROLE, PolicyName="wide")
 
 
 @LONG

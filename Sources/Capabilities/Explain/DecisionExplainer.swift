@@ -69,22 +69,32 @@ struct DecisionExplainer {
         case .tooCostly: return []
         case .explicitlyDenied:
             let denials = applicableStatements.filter { !$0.isAllow }.map {
-                "Remove \(location(of: $0.reference)), or exclude this request from it."
+                caller.isInSharedRole
+                    ? "Exclude only this person from \(location(of: $0.reference)), with the condition "
+                        + #""StringNotEquals":{"aws:userid":"\#(caller.principal.ownerID):\#(personName)"}."#
+                    : "Remove \(location(of: $0.reference)), or exclude this request from it."
             }
+            guard grants.isEmpty, caller.principal.kind != .root else { return denials }
             return denials
-                + (grants.isEmpty && caller.principal.kind != .root
-                    ? ["Then add an Allow: no policy has one for this call."] : [])
+                + (caller.isInSharedRole
+                    ? allowSuggestions(lacking: .identity).map { "Besides: \($0)" }
+                    : ["Then add an Allow: no policy has one for this call."])
         case .implicitlyDenied(lacking: let kind):
             let kinds = kind == .identity && isSameAccount ? [.identity, .resource] : [kind]
             return explanation.statements.filter { $0.isAllow && kinds.contains($0.reference.kind) }.compactMap(
-                nearMissNote) + (kind == .identity ? grantSuggestions : []) + suggestions(lacking: kind)
+                nearMissNote) + allowSuggestions(lacking: kind)
         }
     }
 
-    /// Suggests to a signed-in person the request or the grant that would allow the call.
+    private func allowSuggestions(lacking kind: PolicyKind) -> [String] {
+        let byGrant = kind == .identity ? grantSuggestions : []
+        return caller.isInSharedRole && !byGrant.isEmpty ? byGrant : byGrant + suggestions(lacking: kind)
+    }
+
+    /// Suggests to a person the request, or else the narrowest grant, that would allow the call.
     private var grantSuggestions: [String] {
         let identities = caller.account.identities
-        guard let person = caller.person?.identity, isSameAccount,
+        guard caller.person != nil || caller.isInSharedRole, isSameAccount,
             identities.grantRole == nil || identities.grantsCount(inRole: caller.principal.ownerID)
         else { return [] }
         let request = AccessRequest(
@@ -92,12 +102,23 @@ struct DecisionExplainer {
         if let command = caller.grants?.requestCommand(for: request, context: conditionValue) {
             return ["They can request it: \(command)"]
         }
-        guard let pattern = SecretPattern(arn: resource.name.text),
-            ["secretsmanager:GetSecretValue", "ssm:GetParameter"].contains(action.name)
-        else { return [] }
-        let name = person.email ?? AccessGrant.Grantee.person(subject: person.subject).name
-        return ["Grant it: conclave access grant --person \(name.asShellWord) --read \(pattern.text.asShellWord)"]
+        let arn = resource.name.text
+        let wildcard = action.name != "ssm:GetParametersByPath" ? "" : arn.hasSuffix("/") ? "*" : "/*"
+        guard let pattern = SecretPattern(arn: arn + wildcard) else { return [] }
+        let right = [SecretGrant.Access.read, .write].first { right in
+            let grant = SecretGrant(
+                access: right, pattern: pattern, partition: identities.partition, account: caller.principal.account)
+            guard let policy = try? Policy(stored: grant.document, for: .identity) else { return false }
+            return CallerPolicies(identity: PolicySet([policy])).decide(request, context: conditionValue).isAllowed
+        }
+        guard let right else { return [] }
+        let person = caller.person?.identity
+        let name = person.map { $0.email ?? AccessGrant.Grantee.person(subject: $0.subject).name } ?? "PERSON"
+        return ["Grant it: conclave access grant --person \(name.asShellWord) --\(right) \(pattern.text.asShellWord)"]
     }
+
+    /// The person's `aws:SourceIdentity`, which tells apart the people in the shared role.
+    private var personName: String { caller.sessionName ?? "PERSON" }
 
     /// Whether the secret's or role's policy admits the caller or the caller's account.
     private var isAllowedByResourcePolicy: Bool { grants.contains { $0.reference.kind == .resource } }
@@ -132,6 +153,8 @@ struct DecisionExplainer {
         let locationText = location(of: statement.reference).capitalizingFirstLetter
         switch statement.applicability {
         case .applies, .actionMismatch: return nil
+        // Extending a statement for the shared role would give the right to everybody who has a grant.
+        case .resourceMismatch where caller.isInSharedRole, .principalMismatch where caller.isInSharedRole: return nil
         // A person may have hundreds of grants for other names.
         case .resourceMismatch where locator.grantLabel(of: statement.reference) != nil: return nil
         case .resourceMismatch:
@@ -146,9 +169,13 @@ struct DecisionExplainer {
         }
     }
 
-    /// Suggests a whole policy where a new one can be added; otherwise a statement for the existing policy.
+    /// Suggests a whole policy where a new one can be added; otherwise a statement for the existing policy. For the
+    /// shared role, it is limited to the one person.
     private func suggestion(for kind: PolicyKind) -> String {
-        let statementPrefix = #"{"Effect":"Allow","Action":"\#(action.name)""#
+        let condition =
+            caller.isInSharedRole && kind != .identity
+            ? #","Condition":{"StringEquals":{"aws:SourceIdentity":"\#(personName)"}}"# : ""
+        let statementPrefix = #"{"Effect":"Allow","Action":"\#(action.name)"\#(condition)"#
         func policy(_ statement: String) -> String { #"{"Version":"2012-10-17","Statement":[\#(statement)]}"# }
         switch kind {
         case .resource:
@@ -159,8 +186,11 @@ struct DecisionExplainer {
                 ? "Give the secret this policy: \(policy(statement))"
                 : "Put this statement into \(resource.policyLabel): \(statement)"
         case .identity:
-            return
-                #"Give \#(caller.displayName) this policy: \#(policy(#"\#(statementPrefix),"Resource":"\#(resource.text)"}"#))"#
+            let document = policy(#"\#(statementPrefix),"Resource":"\#(resource.text)"}"#)
+            guard caller.isInSharedRole else { return "Give \(caller.displayName) this policy: \(document)" }
+            let grantee = caller.person?.identity.email.map { "--email \($0.asShellWord)" } ?? "--group GROUP"
+            return "Admit them to a role of their own (conclave sign-in grant --role ROLE \(grantee)), "
+                + "and give that role this policy: \(document)"
         case .permissionsBoundary, .session:
             return
                 #"Put this statement into \#(policyName(for: kind)): \#(statementPrefix),"Resource":"\#(resource.text)"}"#

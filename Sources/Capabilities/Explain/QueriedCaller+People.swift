@@ -8,11 +8,13 @@ internal import State
 
 extension AccessQuery {
     /// Returns one caller for each role that the person is signed in to, newest first. A person without a session gets
-    /// one in each account where they have a grant. Empty if the principal is an ARN or the name of a user or role.
+    /// one in each account where they have a grant. If the principal is a person's session, returns only that one.
+    /// Empty for any other principal.
     func personSessions(_ services: Services, in account: AccountID?) throws -> ([QueriedCaller], isSignedIn: Bool) {
-        guard !principal.hasPrefix("arn:"), try QueriedCaller.arn(ofName: principal, services, in: account) == nil,
-            let settings = try services.state.store.signInSettings()
-        else { return ([], false) }
+        guard let settings = try services.state.store.signInSettings() else { return ([], false) }
+        if try principal.hasPrefix("arn:") || QueriedCaller.arn(ofName: principal, services, in: account) != nil {
+            return try personSession(behind: try QueriedCaller(principal, services, in: account), settings, services)
+        }
         var seenRoleARNs: Set<String> = []
         let sessions = try services.signIns(of: principal, in: account)
             .filter { seenRoleARNs.insert($0.role.arn).inserted }
@@ -24,12 +26,38 @@ extension AccessQuery {
         let accounts = try (account.map { [$0] } ?? services.identities.accountIDs()).filter {
             try services.identities.account($0)?.identities.hasGrant(for: person.identity, at: now) == true
         }
-        let assumedSessions = try accounts.map { account in
-            let signIn = Session.SignIn(
-                id: [], account: account.description, personName: person.name, hasSecondFactor: false, expiresAt: now)
-            return try QueriedCaller(of: person, signIn, inRole: AccessGrant.roleName, settings, services)
+        let assumedSessions = try accounts.map {
+            try QueriedCaller(assuming: person, inRole: AccessGrant.roleName, of: $0, settings, services)
         }
         return (assumedSessions, false)
+    }
+
+    /// Finds the person behind a role session, which is how audit records and error messages name people.
+    private func personSession(behind caller: QueriedCaller, _ settings: SignInSettings, _ services: Services) throws
+        -> ([QueriedCaller], isSignedIn: Bool)
+    {
+        guard let name = caller.sessionName, case .role(_, let role)? = caller.principal.session?.source else {
+            return ([], false)
+        }
+        let account = caller.account.basis.account
+        let signIns = try services.state.store.signIns(at: caller.now) {
+            $0.person.name == name && $0.role.account == account
+        }.sorted { $0.startedAt > $1.startedAt }
+        // Only people can enter the shared role, so a sign-in to any role tells their teams. In another role, the
+        // session may come from AssumeRole, where grants do not count.
+        if let signIn = signIns.first(where: { $0.role.name == role }) ?? (caller.isInSharedRole ? signIns.first : nil)
+        {
+            return ([try QueriedCaller(of: signIn.person, signIn.reference, inRole: role, settings, services)], true)
+        }
+        let wasSignIn =
+            signIns.isEmpty && context["aws:SourceIdentity"] == [name]
+            && caller.account.identities.signInRoleNames.contains(role)
+        var query = self
+        query.principal = name
+        guard caller.isInSharedRole || wasSignIn || context["groups"] != nil,
+            let person = query.assumedPerson(settings, at: caller.now)
+        else { return ([], false) }
+        return ([try QueriedCaller(assuming: person, inRole: role, of: account, settings, services)], false)
     }
 
     private var assumedGroups: [String] {
@@ -56,6 +84,22 @@ extension AccessQuery {
 }
 
 extension QueriedCaller {
+    /// Whether this is a session of the role that everybody with a grant shares.
+    var isInSharedRole: Bool { account.identities.grantRole?.id == principal.ownerID }
+
+    /// Nil unless the query names a particular session.
+    var sessionName: String? { principal.session.flatMap { $0.name == Self.placeholderSessionName ? nil : $0.name } }
+
+    fileprivate init(
+        assuming person: Person, inRole role: String, of account: AccountID, _ settings: SignInSettings,
+        _ services: Services
+    ) throws {
+        let signIn = Session.SignIn(
+            id: [], account: account.description, personName: person.name, hasSecondFactor: false,
+            expiresAt: services.now().millisecondsSince1970 / 1_000)
+        try self.init(of: person, signIn, inRole: role, settings, services)
+    }
+
     fileprivate init(
         of person: Person, _ signIn: Session.SignIn, inRole role: String, _ settings: SignInSettings,
         _ services: Services

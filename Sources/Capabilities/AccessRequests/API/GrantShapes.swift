@@ -47,6 +47,8 @@ package struct GrantOutput: OutputStructure {
     package var pattern: String?
     package var role: String?
     package var policyName: String?
+    /// For the right `policy`: what each Allow statement of the policy allows, in words.
+    package var allows: [String] = []
     package var issuer: String?
     package var hasOtherIssuer = false
     package var requiresSecondFactor = false
@@ -75,6 +77,7 @@ package struct GrantOutput: OutputStructure {
         json.member("Pattern", ifPresent: pattern)
         json.member("Role", ifPresent: role)
         json.member("PolicyName", ifPresent: policyName)
+        if !allows.isEmpty { json.array("Allows", allows) { $0.string($1) } }
         json.member("Issuer", ifPresent: issuer)
         if hasOtherIssuer { json.member("OtherIssuer", true) }
         if requiresSecondFactor { json.member("RequireMfa", true) }

@@ -72,8 +72,8 @@ extension AccessCommands {
         static let configuration = CommandConfiguration(
             commandName: "list", abstract: "List the account's grants: who, what, which right, and until when.",
             discussion: """
-                It shows what 'access grant' and 'sign-in grant' made, and who has AdministratorAccess. \
-                For other policies, ask 'conclave access who-can'.
+                It shows what 'access grant' and 'sign-in grant' made, who has AdministratorAccess, and \
+                what the role conclave-people allows. For other policies, ask 'conclave access who-can'.
 
                 Example:
                   conclave access list
@@ -87,16 +87,23 @@ extension AccessCommands {
             let rows = grants.map { grant in
                 [
                     "\(grant.kind) \(grant.name)" + (grant.otherIssuer ? " (of \(grant.issuer ?? ""))" : ""),
-                    grant.pattern ?? grant.role.map { "role \($0)" } ?? "everything",
+                    grant.scopeText,
                     grant.right + (grant.requireMfa ? ", with MFA" : ""), grant.expiresAt ?? "-",
                     grant.approvalText ?? "-",
                 ]
             }
+            let sharedRights = grants.filter { $0.kind == "role" && $0.name == AccessGrant.roleName }.flatMap { grant in
+                grant.allows?.map { "\(grant.scopeText): \($0)" } ?? ["\(grant.right) \(grant.scopeText)"]
+            }
+            let warning =
+                sharedRights.isEmpty
+                ? ""
+                : "\nWarning: \(AccessGrant.sharedRoleWarning)\n" + sharedRights.map { "  \($0.asOneLine)\n" }.joined()
             options.printResult(
                 ["grants": grants],
                 grants.isEmpty
                     ? "There are no grants. Make one: conclave access grant --team TEAM --read 'FOLDER/*'\n"
-                    : TextTable.text(["WHO", "WHAT", "RIGHT", "UNTIL", "APPROVAL"], rows))
+                    : TextTable.text(["WHO", "WHAT", "RIGHT", "UNTIL", "APPROVAL"], rows) + warning)
         }
     }
 }
@@ -109,6 +116,7 @@ private struct GrantRow: Encodable {
     let pattern: String?
     let role: String?
     let policyName: String?
+    let allows: [String]?
     let issuer: String?
     let otherIssuer: Bool
     let expiresAt: String?
@@ -124,6 +132,7 @@ private struct GrantRow: Encodable {
         pattern = json["Pattern"]?.text
         role = json["Role"]?.text
         policyName = json["PolicyName"]?.text
+        allows = json["Allows"] == nil ? nil : json.list("Allows").compactMap(\.text)
         issuer = json["Issuer"]?.text
         otherIssuer = json.isTrue("OtherIssuer")
         expiresAt = json.time("ExpiresAt")
@@ -131,6 +140,11 @@ private struct GrantRow: Encodable {
         approvers = json["Approvers"]?.text
         maxDurationSeconds = json["MaxDurationSeconds"]?.integer(in: 1...Int.max)
         rotateAfter = json.isTrue("RotateAfter")
+    }
+
+    var scopeText: String {
+        if allows != nil, let policyName { return "policy \(policyName)" }
+        return pattern ?? role.map { "role \($0)" } ?? "everything"
     }
 
     var approvalText: String? {

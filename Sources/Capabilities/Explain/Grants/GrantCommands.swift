@@ -35,6 +35,9 @@ extension AccessCommands {
                 Change(principal: arn, policyName: grant.policyName, changed: changed),
                 "The policy \(grant.policyName) \(changed ? "now" : "already") allows \(grantee.displayName) to \(permissionText)\n"
             )
+            if grantee.kind == .role, grantee.name.lowercased() == AccessGrant.roleName {
+                FileHandles.printToStandardError("Warning: \(AccessGrant.sharedRoleWarning) Use --team or --person.")
+            }
             await grantee.client.warnIfNothingMatches(grant.pattern)
         }
     }

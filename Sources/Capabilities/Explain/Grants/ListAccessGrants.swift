@@ -6,7 +6,8 @@ internal import JSON
 internal import SignIn
 internal import State
 
-/// Lists what `conclave access grant` and `conclave sign-in grant` have given in the caller's account.
+/// Lists what `conclave access grant` and `conclave sign-in grant` have given in the caller's account, and whatever
+/// else the role that all people share allows.
 enum ListAccessGrants: Operation {
     static let name = "ListAccessGrants"
     static let cost = CostClass.query
@@ -50,6 +51,14 @@ enum ListAccessGrants: Operation {
             row.policyName = source.policyName
             rows.append(row)
         }
+        // An inline and a managed policy may have the same name. They share a row, since paging needs unique keys.
+        for (name, policies) in Dictionary(grouping: identities.grantRolePolicies, by: \.source.policyName) {
+            var row = GrantOutput(kind: "role", name: AccessGrant.roleName, right: "policy")
+            row.role = AccessGrant.roleName
+            row.policyName = name
+            row.allows = policies.flatMap { AllowStatement.all(in: $0.document).map(\.summary) }
+            if !row.allows.isEmpty { rows.append(row) }
+        }
         for (role, _) in identities.signInRoleNames.compactMap(identities.roleAndTrustPolicy) {
             for grant in role.signInGrants {
                 var row = GrantOutput(kind: grant.kind, name: grant.name, right: "sign-in")
@@ -67,6 +76,7 @@ extension GrantOutput {
     /// Orders people before roles, users and groups.
     fileprivate var sortKey: [UInt8] {
         let rank = ["team", "person", "domain", "role", "user", "group"].firstIndex(of: kind) ?? 0
-        return Array(["\(rank)", name, pattern ?? role ?? "", right, issuer ?? ""].joined(separator: "\0").utf8)
+        return Array(
+            ["\(rank)", name, pattern ?? role ?? "", right, issuer ?? policyName ?? ""].joined(separator: "\0").utf8)
     }
 }

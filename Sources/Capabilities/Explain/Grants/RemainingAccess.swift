@@ -86,9 +86,9 @@ struct RemainingAccess {
     }
 
     private mutating func collectStatements(
-        _ document: String?, _ location: String, where applies: (ReadAccessStatement) -> Bool
+        _ document: String?, _ location: String, where applies: (AllowStatement) -> Bool
     ) {
-        for statement in ReadAccessStatement.all(in: document ?? "") where applies(statement) {
+        for statement in AllowStatement.allowingReads(in: document ?? "") where applies(statement) {
             statements.append(
                 "statement \(statement.number) of \(location)"
                     + (statement.hasConditions ? ", if its conditions hold" : ""))

@@ -47,6 +47,9 @@ package struct AccessGrant: Codable, Equatable, Sendable {
     /// The role to which grants admit people.
     package static let roleName = "conclave-people"
 
+    package static let sharedRoleWarning =
+        "everybody who has a grant or approves requests gets the rights of the role \(roleName), without approval."
+
     /// Explains why ``AccountIdentities/grantsCount(inRole:)`` is false.
     package static let restrictedRoleNote =
         "Grants count only in the role \(roleName), because it has a Deny, a permissions boundary or an edited trust "

@@ -96,19 +96,29 @@ extension AccountIdentities {
     /// `AdministratorAccess`. Scans every role, user and group.
     package var policyGrants: [PolicyGrant] {
         let holders: [any PolicyHolding] = Array(roles.all) + Array(users.all) + Array(groups.all)
-        return holders.flatMap { holder -> [PolicyGrant] in
-            let documents =
-                holder.inlinePolicies.map { $0.document.text }
-                + holder.attachedPolicies.map { id in
-                    policyRecord(policyID: id).flatMap { policy in
-                        policy.versions.first { $0.number == policy.defaultVersion }?.document.text
-                    } ?? ""
-                }
-            return zip(sources(of: holder), documents).compactMap { source, document -> PolicyGrant? in
-                if source.arn == "arn:\(partition):iam::aws:policy/AdministratorAccess" { return (source, .admin, "*") }
-                return parseGrant(source.policyName, document).map { (source, $0.access, $0.pattern.text) }
+        return holders.flatMap { documents(of: $0).compactMap(policyGrant) }
+    }
+
+    /// The policies of the ``grantRole`` that are not among the ``policyGrants``.
+    package var grantRolePolicies: [(source: PolicySource, document: String)] {
+        guard let role = roles[SortKey(ignoringCase: AccessGrant.roleName)] else { return [] }
+        return documents(of: role).filter { policyGrant($0.source, $0.document) == nil }
+    }
+
+    private func documents(of holder: any PolicyHolding) -> [(source: PolicySource, document: String)] {
+        let documents =
+            holder.inlinePolicies.map { $0.document.text }
+            + holder.attachedPolicies.map { id in
+                policyRecord(policyID: id).flatMap { policy in
+                    policy.versions.first { $0.number == policy.defaultVersion }?.document.text
+                } ?? ""
             }
-        }
+        return zip(sources(of: holder), documents).map { ($0, $1) }
+    }
+
+    private func policyGrant(_ source: PolicySource, _ document: String) -> PolicyGrant? {
+        if source.arn == "arn:\(partition):iam::aws:policy/AdministratorAccess" { return (source, .admin, "*") }
+        return parseGrant(source.policyName, document).map { (source, $0.access, $0.pattern.text) }
     }
 
     /// - Returns: Nil unless the policy is exactly what `conclave access grant` writes.

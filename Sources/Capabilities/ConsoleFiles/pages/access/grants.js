@@ -18,8 +18,14 @@ function rightOf(grant) {
     grant.Approvers && badge("On request"),
     grant.RequireMfa && badge("Second factor"),
     grant.OtherIssuer && badge("No effect: other provider", "warn"),
+    grant.Kind === "role" && grant.Name === "conclave-people" && badge("Everybody with a grant, no approval", "warn"),
   ];
-  return [h(".row", h("span", RIGHTS[grant.Right] ?? "Sign in"), marks), approval && h("small", approval, grant.RotateAfter && ", then rotation")];
+  return [h(".row", h("span", RIGHTS[grant.Right] ?? (grant.Allows ? "Policy" : "Sign in")), marks), approval && h("small", approval, grant.RotateAfter && ", then rotation")];
+}
+
+function whatOf(grant) {
+  if (grant.Allows) return [`The policy ${grant.PolicyName}`, grant.Allows.map((text) => h("small", text))];
+  return grant.Role ? ["The role ", identityLink("role", grant.Role)] : scopeOf(grant);
 }
 
 /** Removes a grant, and returns the grantee's other grants that overlap it, as far as they are known. */
@@ -49,10 +55,10 @@ function revokeButton(grant) {
   return button("Revoke", () => ask(question), { of: `${accessText(grant)} from ${grant.Name}`, tone: "bad", needs });
 }
 
-/** A row with a `Role` comes from that role's trust policy, and is changed on the role's page. */
+/** A row with a `Role` comes from one of that role's policies, and is changed on the role's page. */
 const COLUMNS = {
   Who: ({ Kind, Name, PolicyName }) => [PolicyName ? identityLink(Kind, Name) : h("strong", Name), h("small", KINDS[Kind])],
-  What: (grant) => (grant.Role ? ["The role ", identityLink("role", grant.Role)] : scopeOf(grant)),
+  What: whatOf,
   Right: rightOf,
   Until: ({ ExpiresAt }) => (ExpiresAt ? ["Ends ", ago(ExpiresAt)] : h("span.quiet", "No end")),
   Actions: (grant) => !grant.Role && rowActions(revokeButton(grant)),
@@ -62,7 +68,7 @@ async function list() {
   const grants = await all(conclave, "ListAccessGrants", "Grants");
   const whenEmpty = "No grants yet. A grant lets a team, a person or a program read or write a folder.";
   return searchable("Search grants", {
-    find: (text) => grants.filter((grant) => matches(text, grant.Name, grant.Pattern, grant.Role, grant.Approvers)),
+    find: (text) => grants.filter((grant) => matches(text, grant.Name, grant.Pattern, grant.Role, grant.Approvers, grant.Allows?.join(" "))),
     draw: (rows, text) => h(".grants", table(rows, COLUMNS, text ? "No grant matches." : whenEmpty)),
     total: (rows) => count(rows.length, "grant"),
     pageSize: 50,

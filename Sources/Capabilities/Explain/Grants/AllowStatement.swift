@@ -1,17 +1,29 @@
 internal import Identities
 internal import JSON
 
-/// A statement that allows GetSecretValue. Only its text is examined, so a `Deny` or a condition may still prevent what
+/// An Allow statement of a policy. Only its text is examined, so a `Deny` or a condition may still prevent what
 /// it seems to allow.
-struct ReadAccessStatement {
+struct AllowStatement {
     /// The statement's one-based position in its policy.
     let number: Int
     private let json: JSONValue
 
-    static func all(in document: String) -> [ReadAccessStatement] {
+    static func all(in document: String) -> [AllowStatement] {
         let policy = try? JSONReader.read(document.utf8.span.bytes)
-        return values(policy?["Statement"]).enumerated().map { ReadAccessStatement(number: $0 + 1, json: $1) }
-            .filter(\.allowsReading)
+        return values(policy?["Statement"]).enumerated().map { AllowStatement(number: $0 + 1, json: $1) }
+            .filter { $0.json["Effect"]?.text == "Allow" }
+    }
+
+    /// The statements that allow GetSecretValue.
+    static func allowingReads(in document: String) -> [AllowStatement] { all(in: document).filter(\.allowsReading) }
+
+    /// The actions and resources, such as `ssm:GetParameter on *`.
+    var summary: String {
+        func list(_ element: String) -> String {
+            texts(element)?.joined(separator: ", ")
+                ?? "everything but \((texts("Not" + element) ?? []).joined(separator: ", "))"
+        }
+        return "\(list("Action")) on \(list("Resource"))\(hasConditions ? ", under conditions" : "")"
     }
 
     private static func values(_ value: JSONValue?) -> [JSONValue] {
@@ -24,7 +36,6 @@ struct ReadAccessStatement {
         func matchesGetSecretValue(_ action: String) -> Bool {
             Glob(action.lowercased()).overlaps(Glob("secretsmanager:getsecretvalue"))
         }
-        guard json["Effect"]?.text == "Allow" else { return false }
         return texts("Action")?.contains(where: matchesGetSecretValue) ?? !(texts("NotAction") ?? []).contains(
             where: matchesGetSecretValue)
     }
