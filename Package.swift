@@ -134,7 +134,7 @@ let package = Package(
             module("Crypto", on: ["COpenSSL", "Encodings"], spans + alwaysOptimized),
             module("TLS", on: ["Crypto", nioTLS], spans),
             module("JSON", on: ["Crypto", nioCore], alwaysOptimized),
-            module("HTTPServer", on: ["TLS", logging]),
+            module("HTTPServer", on: ["TLS", "Telemetry", logging]),
             module("LoopbackServer", on: [nioHTTP1, nioPosix], small),
             module("CommandLine", on: ["CYAML", "Crypto", "Files", "Telemetry", argumentParser, logging, nioCore], small + quickNotice),
             module("Processes", on: ["CLinux", "CommandLine", "JSON"], small),
@@ -175,7 +175,7 @@ let package = Package(
 
         // Replicated state, the request path and the operator's commands. The kernel names no capability.
         folder("Sources/Kernel", [
-            module("State", on: ["AuditRecords", "Keyring", "LMDB", "Requests", logging]),
+            module("State", on: ["AuditRecords", "Keyring", "LMDB", "Requests", "Telemetry", logging]),
             module("PeerLinks", on: ["Raft", "TLS", "Telemetry", logging]),
             module("ClusterIdentity", on: ["Access", "PeerLinks", "State"], small),
             module("Node", on: ["AuditTrail", "ClusterIdentity", "WriteAheadLog"], plantedFaults),

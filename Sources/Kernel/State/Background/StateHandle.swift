@@ -1,5 +1,6 @@
 internal import Keyring
 package import Requests
+internal import Telemetry
 
 /// Access to the replicated state for work outside API calls: leader tasks, admin requests and links to other clusters.
 ///
@@ -88,10 +89,21 @@ package struct StateHandle: Sendable {
         Mutation(account: account, at: time ?? now, keyTerm: store.keyring.currentTerm, command: command)
     }
 
-    /// Proposes a mutation unmodified, and returns its outcome.
+    /// Proposes a mutation, and returns its outcome. In a task that handles a request, the request's arrival limits how
+    /// late that may happen.
     package func submit(_ mutation: Mutation) async throws(ProposalFailure) -> Outcome {
-        try await withCheckedContinuation { continuation in log.propose(mutation) { continuation.resume(returning: $0) }
+        var mutation = mutation
+        let arrival = RequestArrival.current
+        if let arrival {
+            guard !arrival.hasStalled else { throw .unavailable }
+            mutation.receivedAt = arrival.timeoutStart
+        }
+        let outcome = try await withCheckedContinuation { continuation in
+            log.propose(mutation) { continuation.resume(returning: $0) }
         }.get()
+        if case .failed = outcome { return outcome }
+        arrival?.recordSuccessfulWrite()
+        return outcome
     }
 
     // MARK: Waiting
