@@ -168,11 +168,11 @@ def test_idle_connections_and_oversized_requests_are_dropped(start, pod):
     agent = start(pod)
     port = int(agent.lines["AWS_CONTAINER_CREDENTIALS_FULL_URI"].split(":")[2].split("/")[0])
     idle = [socket.create_connection(("127.0.0.1", port), timeout=20) for _ in range(80)]
-    # The last connections exceed the connection limit.
-    assert idle[-1].recv(1) == b""
-    # The first connections time out after ten seconds without a request.
-    assert idle[0].recv(1) == b""
+    # The first connections make room for later ones.
     assert agent.session() == "ASIA1"
+    assert idle[0].recv(1) == b""
+    # The others time out after ten seconds without a request.
+    assert idle[-1].recv(1) == b""
     huge = socket.create_connection(("127.0.0.1", port), timeout=20)
     huge.sendall(b"GET /credentials HTTP/1.1\r\nHost: localhost\r\nX: " + b"x" * 100_000 + b"\r\n\r\n")
     answer = b""

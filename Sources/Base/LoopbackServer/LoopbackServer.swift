@@ -9,7 +9,10 @@ internal import Synchronization
 package struct LoopbackServer: Sendable {
     package struct Limits: Sendable {
         package var backlog: CInt = 128
-        package var connections: ConnectionLimit?
+        /// Beyond this, a new connection evicts the oldest one without an accepted request, or else the oldest.
+        package var connectionsMax = 64
+        /// Whether closing the server also closes its connections.
+        package var closesConnections = false
         /// The timeout for a whole connection.
         package var timeout: TimeAmount?
         package var decoder = NIOHTTPDecoderLimitConfiguration()
@@ -19,23 +22,18 @@ package struct LoopbackServer: Sendable {
         package init() {}
     }
 
-    package enum ConnectionLimit: Sendable {
-        /// Closes new connections immediately.
-        case refuseNew(above: Int)
-        /// Closes the oldest connections, and all of them when the server closes.
-        case closeOldest(above: Int)
-    }
-
     package let channel: any Channel
     package let port: Int
 
     /// - Parameters:
     ///   - host: A loopback address.
     ///   - port: 0 for any free port.
+    ///   - onEviction: Called when a connection is closed to make room.
     ///   - onHead: Responds before the body is read, or returns nil to leave the request to `onRequest`.
     ///   - onRequest: Responds to a whole request, or returns nil to leave it waiting.
     package static func start(
         host: String = "127.0.0.1", port: Int = 0, limits: Limits = Limits(),
+        onEviction: @escaping @Sendable () -> Void = {},
         onHead: @escaping @Sendable (HTTPRequestHead) -> LoopbackResponse? = { _ in nil },
         onRequest: @escaping @Sendable (LoopbackRequest) -> LoopbackResponse? = { _ in nil }
     ) async throws -> LoopbackServer {
@@ -45,16 +43,24 @@ package struct LoopbackServer: Sendable {
             .serverChannelOption(.socketOption(.so_reuseaddr), value: port == 0 ? 0 : 1)
             .childChannelInitializer { channel in
                 channel.eventLoop.makeCompletedFuture {
-                    if let limit = limits.connections { try connections.admit(channel, limit: limit) }
+                    if let evicted = connections.add(channel, countMax: limits.connectionsMax) {
+                        evicted.close(promise: nil)
+                        onEviction()
+                    }
+                    func checkHead(_ head: HTTPRequestHead) -> LoopbackResponse? {
+                        let response = onHead(head)
+                        if response == nil { connections.markAccepted(channel) }
+                        return response
+                    }
                     let pipeline = channel.pipeline.syncOperations
                     try pipeline.configureHTTPServerPipeline(
                         withEncoderConfiguration: .init(), withDecoderLimitConfiguration: limits.decoder)
-                    try pipeline.addHandler(LoopbackHandler(limits: limits, onHead: onHead, onRequest: onRequest))
+                    try pipeline.addHandler(LoopbackHandler(limits: limits, onHead: checkHead, onRequest: onRequest))
                 }
             }
             .bind(host: host, port: port).get()
-        if case .closeOldest = limits.connections {
-            channel.closeFuture.whenComplete { _ in connections.close(allBut: 0) }
+        if limits.closesConnections {
+            channel.closeFuture.whenComplete { _ in connections.closeAll() }
         }
         guard let port = channel.localAddress?.port else { throw ChannelError.unknownLocalAddress }
         return LoopbackServer(channel: channel, port: port)
@@ -66,18 +72,27 @@ package struct LoopbackServer: Sendable {
 
 /// A server's open connections, oldest first.
 private final class OpenConnections: Sendable {
-    private let channels = Mutex<[any Channel]>([])
+    private let connections = Mutex<[(channel: any Channel, hasRequest: Bool)]>([])
 
-    func admit(_ channel: any Channel, limit: LoopbackServer.ConnectionLimit) throws {
-        try channels.withLock { channels in
-            if case .refuseNew(let count) = limit, channels.count >= count { throw ChannelError.ioOnClosedChannel }
-            channels.append(channel)
+    /// - Returns: The connection that must make room, if any.
+    func add(_ channel: any Channel, countMax: Int) -> (any Channel)? {
+        channel.closeFuture.whenComplete { _ in self.connections.withLock { $0.removeAll { $0.channel === channel } } }
+        return connections.withLock { connections in
+            defer { connections.append((channel, false)) }
+            guard connections.count >= countMax else { return nil }
+            return connections.remove(at: connections.firstIndex { !$0.hasRequest } ?? 0).channel
         }
-        channel.closeFuture.whenComplete { _ in self.channels.withLock { $0.removeAll { $0 === channel } } }
-        if case .closeOldest(let count) = limit { close(allBut: count) }
     }
 
-    func close(allBut count: Int) {
-        for channel in channels.withLock({ $0.dropLast(count) }) { channel.close(promise: nil) }
+    func markAccepted(_ channel: any Channel) {
+        connections.withLock { connections in
+            if let index = connections.firstIndex(where: { $0.channel === channel }) {
+                connections[index].hasRequest = true
+            }
+        }
+    }
+
+    func closeAll() {
+        for connection in connections.withLock({ $0 }) { connection.channel.close(promise: nil) }
     }
 }

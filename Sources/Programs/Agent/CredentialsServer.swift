@@ -15,7 +15,6 @@ struct CredentialsServer: Sendable {
     private static var limits: LoopbackServer.Limits {
         var limits = LoopbackServer.Limits()
         limits.backlog = 64
-        limits.connections = .refuseNew(above: 64)
         // SDKs wait at most two seconds.
         limits.timeout = .seconds(10)
         limits.decoder.maxHeaderListSize = 16_384
@@ -43,7 +42,7 @@ struct CredentialsServer: Sendable {
         let server: LoopbackServer
         do {
             server = try await LoopbackServer.start(
-                host: host, port: listener.port, limits: limits,
+                host: host, port: listener.port, limits: limits, onEviction: { refusalLog.recordEviction() },
                 onRequest: { respond(to: $0.head, authorizer, refusalLog) })
         } catch let error as IOError {
             throw CommandFailure(

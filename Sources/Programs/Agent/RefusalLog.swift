@@ -9,6 +9,11 @@ final class RefusalLog: Sendable {
 
     init(_ logger: Logger) { self.logger = logger }
 
+    func recordEviction() {
+        guard let suppressed = limiter.withLock({ $0.admit("eviction") }) else { return }
+        logger.warning("connection dropped", metadata: ["reason": "connection-limit", "suppressed": "\(suppressed)"])
+    }
+
     func record(_ refusal: CredentialsAuthorizer.Refusal) {
         guard let suppressed = limiter.withLock({ $0.admit(refusal.code) }) else { return }
         logger.info(

@@ -59,9 +59,9 @@ package struct PeerLinkLimits: Sendable {
 
     /// Connections that came in, known or not.
     package var incomingMax = 64
-    /// Of them, those that have not said who they are. The oldest gives way to a new one.
+    /// Of them, those that have not said who they are. The oldest of the address that has most gives way to a new one.
     package var unauthenticatedMax = 32
-    /// Connections under ``PeerTransport``'s additional protocols.
+    /// Connections under each of ``PeerTransport``'s additional protocols. They give way likewise, but only within their protocol.
     package var additionalMax = 16
     /// Requests without an answer, to one peer and from one peer.
     package var requestsMax = 1_024

@@ -1,6 +1,7 @@
 package import NIOCore
 import NIOPosix
 import TLS
+import Telemetry
 
 /// Listens on the peer port of a sealed node, which has no TLS key yet. It ends each handshake with an alert, so that
 /// peers can tell a sealed node from a dead one. The alert is not authenticated: it may change what a status shows, but
@@ -13,7 +14,7 @@ package struct SealedNodeListener: Sendable {
     private let channel: any Channel
 
     package init(host: String, port: Int, on eventLoop: any EventLoop) async throws {
-        let connectionCount = NIOLoopBoundBox.makeBoxSendingValue(0, eventLoop: eventLoop)
+        let connections = NIOLoopBoundBox.makeBoxSendingValue([any Channel](), eventLoop: eventLoop)
         channel = try await ServerBootstrap(group: eventLoop)
             .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
             .serverChannelInitializer { channel in
@@ -22,11 +23,14 @@ package struct SealedNodeListener: Sendable {
                 }
             }
             .childChannelInitializer { channel in
-                guard connectionCount.value < Self.connectionsMax else { return channel.close() }
-                connectionCount.value += 1
+                if connections.value.count >= Self.connectionsMax {
+                    let evicted = connections.value.evictConnection(for: .handshakeLimit) { $0 }
+                    evicted?.close(promise: nil)
+                }
+                connections.value.append(channel)
                 let timeout = channel.eventLoop.scheduleTask(in: .seconds(2)) { channel.close(promise: nil) }
                 channel.closeFuture.whenComplete { _ in
-                    connectionCount.value -= 1
+                    connections.value.removeAll { $0 === channel }
                     timeout.cancel()
                 }
                 return channel.eventLoop.makeCompletedFuture {

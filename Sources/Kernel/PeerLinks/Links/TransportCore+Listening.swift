@@ -3,6 +3,7 @@ import NIOCore
 import NIOPosix
 import Raft
 import TLS
+import Telemetry
 
 /// What comes in.
 extension TransportCore {
@@ -24,10 +25,11 @@ extension TransportCore {
     /// Sets up one accepted connection. Throwing closes it.
     private func accept(_ channel: any Channel) throws {
         guard !isStopped else { throw ConnectionNotTaken() }
-        let strangers = incoming.filter { $0.peer == nil }
+        var strangers = incoming.filter { $0.peer == nil }.compactMap(\.connection)
         if strangers.count >= limits.unauthenticatedMax || incoming.count >= limits.incomingMax {
             // Who knocks and says nothing must not keep a peer out. Peers are few: one connection each for each role.
-            guard let oldest = strangers.first?.connection else {
+            guard let oldest = strangers.evictConnection(for: .handshakeLimit, channel: \.channel) else {
+                DroppedConnections.shared.record(.peer, .connectionLimit, from: channel.remoteAddress?.ipAddress)
                 report(.crowdedOut, "connection refused", from: channel.remoteAddress)
                 throw ConnectionNotTaken()
             }
@@ -65,13 +67,16 @@ extension TransportCore {
         let channel = connection.channel
         incoming.removeAll { $0 === link }
         connection.handOver(channel.pipeline.syncOperations).assumeIsolated().whenFailure { _ in channel.close(promise: nil) }
-        guard let take = additionalProtocols[applicationProtocol], additional.count < limits.additionalMax else {
+        guard let take = additionalProtocols[applicationProtocol] else {
             report(.crowdedOut, "connection refused", from: channel.remoteAddress)
             return channel.close(promise: nil)
         }
-        let id = ObjectIdentifier(channel)
-        additional[id] = channel
-        channel.closeFuture.assumeIsolated().whenComplete { _ in self.additional[id] = nil }
+        if additional[applicationProtocol, default: []].count >= limits.additionalMax {
+            let evicted = additional[applicationProtocol]?.evictConnection(for: .connectionLimit) { $0 }
+            evicted?.close(promise: nil)
+        }
+        additional[applicationProtocol, default: []].append(channel)
+        channel.closeFuture.assumeIsolated().whenComplete { _ in self.additional[applicationProtocol]?.removeAll { $0 === channel } }
         take(channel).whenFailure { _ in channel.close(promise: nil) }
     }
 }

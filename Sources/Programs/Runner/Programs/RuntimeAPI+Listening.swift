@@ -7,7 +7,8 @@ extension RuntimeAPI {
     func listen() async throws -> LoopbackServer {
         var limits = LoopbackServer.Limits()
         // Idle connections must neither exhaust the runner's file descriptors nor lock the program out.
-        limits.connections = .closeOldest(above: 16)
+        limits.connectionsMax = 16
+        limits.closesConnections = true
         limits.bodyByteCountMax = FunctionOutcome.payloadBytesMax
         return try await LoopbackServer.start(
             limits: limits,
