@@ -13,7 +13,6 @@ from support.marks import LISTS_OPEN_FILES
 from support.node import new_name, new_token, new_value
 from support.operator import conclave
 from support.waiting import wait_for
-from support.wire import Closed
 
 pytestmark = pytest.mark.about("kernel")
 
@@ -41,14 +40,14 @@ def test_connection_flood_does_not_exhaust_file_descriptors(make_node, tmp_path)
     assert "connections-max is lowered" in node.log.read_text()
     held = []
     try:
-        # Open connections until the node accepts no more. Each sends a request, so that the node keeps it open.
+        # Open connections until the node keeps no more of them open.
         while len(held) < hard:
-            try:
-                held.append(node.connect())
-                assert held[-1].exchange(node.sign("GetRandomPassword", {}).render()).status == 200
-            except (Closed, OSError):
+            held.append(node.connect())
+            answer = held[-1].exchange(node.sign("GetRandomPassword", {}).render())
+            assert answer.status == 200
+            if answer.headers["connection"] == "close":
                 break
-        assert hard / 4 < len(held) < hard, "some clients are served, and not all"
+        assert hard / 4 < len(held) < hard, "some connections are kept, and not all"
         # More clients keep trying to connect.
         for _ in range(2 * hard):
             held.append(socket.create_connection(("127.0.0.1", node.port), timeout=10))

@@ -1,9 +1,9 @@
 internal import NIOCore
 
-/// Stops accepting connections while refused ones are waiting to be closed, so that a flood cannot exhaust the
+/// Stops accepting connections while evicted ones are waiting to be closed, so that a flood cannot exhaust the
 /// process's file descriptors.
 ///
-/// A connection over the limit is closed by its own event loop, and holds a descriptor until that loop gets to it. This
+/// An evicted connection is closed by its own event loop, and holds a descriptor until that loop gets to it. This
 /// handler sits in the server channel's pipeline and is confined to that channel's event loop.
 final class AcceptThrottle: ChannelDuplexHandler {
     typealias InboundIn = any Channel

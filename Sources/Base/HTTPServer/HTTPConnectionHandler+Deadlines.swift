@@ -1,5 +1,6 @@
 internal import NIOCore
 internal import TLS
+internal import Telemetry
 
 /// The way of time. One timer per connection, set anew only when a deadline comes nearer; a deadline that moved away costs nothing until
 /// the timer fires and sees it.
@@ -12,6 +13,25 @@ extension HTTPConnectionHandler {
         case head(UInt64)
         case body(UInt64)
         case close
+    }
+
+    /// Tells a slow reader from one that has stopped.
+    struct WriteProgress {
+        static let checkInterval = TimeAmount.seconds(2)
+
+        /// When the peer was last seen to take bytes.
+        var advancedAt: NIODeadline
+        var checkedAt: NIODeadline
+        /// What the channel held at `checkedAt`.
+        var unsentByteCount: Int
+    }
+
+    private var unsentByteCount: Int { (try? context?.channel.syncOptions?.getOption(.bufferedWritableBytes)) ?? 0 }
+
+    func restartWriteTimeout() {
+        guard let context else { return }
+        let now = timers.now(on: context.eventLoop)
+        writeProgress = WriteProgress(advancedAt: now, checkedAt: now, unsentByteCount: unsentByteCount)
     }
 
     private var currentWait: Wait {
@@ -57,7 +77,7 @@ extension HTTPConnectionHandler {
 
     private var nearestDeadline: NIODeadline? {
         let waitDeadline = timeout.map { waitingSince + $0 }
-        let flushDeadline = flushingSince.map { $0 + configuration.writeTimeout }
+        let flushDeadline = writeProgress.map { min($0.checkedAt + WriteProgress.checkInterval, $0.advancedAt + configuration.writeTimeout) }
         guard let waitDeadline, let flushDeadline else { return waitDeadline ?? flushDeadline }
         return min(waitDeadline, flushDeadline)
     }
@@ -66,7 +86,12 @@ extension HTTPConnectionHandler {
         timer = nil
         guard let context, phase < .closed else { return }
         let now = timers.now(on: context.eventLoop)
-        if let flushingSince, now >= flushingSince + configuration.writeTimeout { return close() }
+        if let last = writeProgress {
+            let unsentByteCount = unsentByteCount
+            let advancedAt = unsentByteCount < last.unsentByteCount ? now : last.advancedAt
+            guard now < advancedAt + configuration.writeTimeout else { return drop(for: .writeTimeout) }
+            writeProgress = WriteProgress(advancedAt: advancedAt, checkedAt: now, unsentByteCount: unsentByteCount)
+        }
         if let timeout, now >= waitingSince + timeout { expire() }
         updateDeadline()
     }

@@ -1,12 +1,13 @@
 internal import Encodings
 internal import NIOCore
 internal import TLS
+internal import Telemetry
 
 /// The way out: answers to bytes, and the end of the connection.
 extension HTTPConnectionHandler {
     /// Room for several answers in one buffer, used while more requests of the same read are being answered.
     private static let coalescedByteCount = 16_384
-    /// How many answers in a row, and of what size, go out to a peer that took the last one at once, before the next is followed again.
+    /// How many answers in a row, and how many bytes in all, go out to a peer that took the last one at once, before the next is followed again.
     /// To follow each costs as much as to write it. A peer that stops taking answers among these is met by the time-out for idle ones.
     private static let unfollowedFlushCountMax = 16
     private static let unfollowedByteCountMax = 16_384
@@ -22,7 +23,8 @@ extension HTTPConnectionHandler {
             response.wipe()
             response = responder.response(to: .internalFailure)
         }
-        let closes = slot.closes || answer.closesConnection || ((isDraining || isRetiring) && slots.isEmpty)
+        let closes = slot.closes || answer.closesConnection || ((isDraining || isRetiring || connection.isOverLimit) && slots.isEmpty)
+        if closes, connection.isOverLimit { recordDrop(for: .connectionLimit) }
         append(HTTPResponseEncoder.byteCountMax(of: response)) { output in
             encoder.encode(response, id: slot.id, closes: closes, isHead: slot.isHead, into: output)
         }
@@ -69,30 +71,38 @@ extension HTTPConnectionHandler {
     /// Sends everything that was written.
     func flush() {
         guard let output = pendingOutput.take() else { return }
-        unflushedByteCount = 0
+        let byteCount = exchange(&unflushedByteCount, with: 0)
         let isFollowed =
-            !isPeerPrompt || outstandingFlushCount > 0 || phase != .open || output.readableBytes > Self.unfollowedByteCountMax
+            !isPeerPrompt || outstandingFlushCount > 0 || phase != .open || unfollowedByteCount + byteCount > Self.unfollowedByteCountMax
             || unfollowedFlushCount == Self.unfollowedFlushCountMax
         if isFollowed {
-            follow(output)
+            follow(output, byteCount: byteCount)
         } else {
             unfollowedFlushCount += 1
+            unfollowedByteCount += byteCount
             context?.writeAndFlush(wrapOutboundOut(output), promise: nil)
         }
     }
 
     /// Sends `output`, and learns when the peer has taken it and everything before it.
-    private func follow(_ output: ByteBuffer) {
+    ///
+    /// - Parameter byteCount: All that was written since the last flush.
+    private func follow(_ output: ByteBuffer, byteCount: Int) {
         guard let context else { return }
         outstandingFlushCount += 1
         unfollowedFlushCount = 0
+        unfollowedByteCount = 0
         isPeerPrompt = false
         isFlushing = true
         let promise = context.eventLoop.makePromise(of: Void.self)
         promise.futureResult.assumeIsolated().whenComplete { self.flushed($0) }
         context.writeAndFlush(wrapOutboundOut(output), promise: promise)
         isFlushing = false
-        if outstandingFlushCount > 0, flushingSince == nil { flushingSince = timers.now(on: context.eventLoop) }
+        guard outstandingFlushCount > 0, phase < .closed else { return }
+        if writeProgress == nil { restartWriteTimeout() }
+        // The capacity of the channel's buffer is the next power of two.
+        let memory = reserveOrClose(1 << (Int.bitWidth - byteCount.leadingZeroBitCount))
+        promise.futureResult.whenComplete { _ in withExtendedLifetime(memory) {} }
     }
 
     private func flushed(_ result: Result<Void, any Error>) {
@@ -100,7 +110,7 @@ extension HTTPConnectionHandler {
         isPeerPrompt = isFlushing
         guard phase < .closed else { return }
         if case .failure = result { return close() }
-        flushingSince = outstandingFlushCount == 0 ? nil : context.map { timers.now(on: $0.eventLoop) }
+        if outstandingFlushCount == 0 { writeProgress = nil } else { restartWriteTimeout() }
         if phase == .flushing, outstandingFlushCount == 0 { closeOutput() }
         updateDeadline()
     }
@@ -112,7 +122,7 @@ extension HTTPConnectionHandler {
         upload = nil
         if !isParsing { input.removeAll() }
         flush()
-        if unfollowedFlushCount > 0 { follow(ByteBuffer()) }
+        if unfollowedFlushCount > 0 { follow(ByteBuffer(), byteCount: 0) }
         if phase == .flushing, outstandingFlushCount == 0 { closeOutput() }
         updateDeadline()
     }

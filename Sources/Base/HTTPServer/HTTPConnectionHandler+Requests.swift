@@ -6,13 +6,15 @@ internal import TLS
 extension HTTPConnectionHandler {
     /// Whether another request may be taken: the peer takes its answers, does not have too many of them to come, and is not slowed down.
     var hasRoom: Bool {
-        slots.count < configuration.inFlightMax && brake == nil && pacing != .waiting && (context?.channel.isWritable ?? false)
+        slots.count < (connection.isPipelinePaused ? 1 : configuration.inFlightMax) && brake == nil && pacing != .waiting
+            && (context?.channel.isWritable ?? false)
     }
 
     /// Whether more bytes may be read from the channel.
     var wantsBytes: Bool {
         switch phase {
-        case .open: hasRoom
+        // A paused pipeline reads until a request waits, so that clients that do not pipeline cost no change of the poll set.
+        case .open: hasRoom || connection.isPipelinePaused && input.isEmpty && upload == nil
         case .lingering: true
         case .lastAnswers, .flushing, .closed: false
         }
@@ -20,6 +22,9 @@ extension HTTPConnectionHandler {
 
     /// Takes bytes from the channel. Where they hold whole requests, those are parsed and answered where they lie.
     func receive(_ buffer: ByteBuffer) {
+        arrivals?.heartbeat(reader: self)
+        backlog.receivedByteCount += buffer.readableBytes
+        defer { if !input.isEmpty || buffer.readableBytes >= Self.largeReadByteCountMin { watchBacklog() } }
         // The buffer is ours alone (see the type), so changing what lies behind a pointer for reading surprises nobody.
         buffer.withUnsafeReadableBytes { readable in
             let bytes = UnsafeMutableRawBufferPointer(mutating: readable)
@@ -83,7 +88,10 @@ extension HTTPConnectionHandler {
                 let isComplete = rest.count >= upload.body.missingByteCount
                 if upload.body.reservation == nil, waitsForPacer(byteCount: upload.body.byteCount, isComplete: isComplete) { break }
                 consumed += upload.body.append(UnsafeRawBufferPointer(rest))
-                if upload.body.isComplete { paced(byteCount: upload.body.byteCount) { finishUpload(upload) } }
+                if upload.body.isComplete {
+                    recordArrival(followingByteCount: bytes.count - consumed)
+                    paced(byteCount: upload.body.byteCount) { finishUpload(upload) }
+                }
                 continue
             }
             switch parser.advance(over: rest, takesUpload: { responder.takesUpload(at: $0) }) {
@@ -98,6 +106,7 @@ extension HTTPConnectionHandler {
             case .complete(let byteCount):
                 if waitsForPacer(byteCount: byteCount, isComplete: true) { return consumed }
                 isMoreOutputLikely = byteCount < rest.count
+                recordArrival(followingByteCount: rest.count - byteCount)
                 paced(byteCount: byteCount) { answer(UnsafeMutableRawBufferPointer(rebasing: rest[..<byteCount])) }
                 consumed += byteCount
             case .refused(let refusal):
@@ -112,14 +121,17 @@ extension HTTPConnectionHandler {
     private func answer(_ bytes: UnsafeMutableRawBufferPointer) {
         let request = HTTPRequest(
             id: ids.next(), layout: parser.layout, isKeepAlive: parser.isKeepAlive, remoteAddress: remoteAddress, client: client,
-            bytes: UnsafeRawBufferPointer(bytes))
+            connection: connection, bytes: UnsafeRawBufferPointer(bytes))
         answer(request, thenWiping: bytes)
     }
 
     /// Hands a request to the responder, and makes ready for the next one.
     func answer(_ request: consuming HTTPRequest, thenWiping bytes: UnsafeMutableRawBufferPointer? = nil) {
         guard let context else { return }
+        if requestCount == 0 { handshakeCompleted.take()?() }
         requestCount += 1
+        connection.isPipelined = !slots.isEmpty
+        connection.isPipelinePaused = false
         let slot = Slot(id: request.id, closes: !request.isKeepAlive, isHead: request.methodIs("HEAD"))
         if slot.closes { phase = .lastAnswers }
         let answer = responder.respond(to: request, on: context.eventLoop)
@@ -158,14 +170,17 @@ extension HTTPConnectionHandler {
             let response = slowed(response, of: slot.id)
             if slots.isEmpty {
                 write(response, for: slot)
+            } else if let memory = reserveOrClose(response.body.capacity) {
+                slots.append(Slot(id: slot.id, closes: slot.closes, isHead: slot.isHead, response: response, memory: memory))
             } else {
-                slots.append(Slot(id: slot.id, closes: slot.closes, isHead: slot.isHead, response: response))
+                response.wipe()
             }
         case .later, .after, .resumeAfter: deliver(answer, to: keepPlace(slot))
         }
     }
 
     private func deliver(_ answer: PendingResponse, to number: UInt64) {
+        arrivals?.heartbeat()
         switch answer {
         case .now(let response): complete(number, with: .success(response))
         case .later(let future):
@@ -185,6 +200,7 @@ extension HTTPConnectionHandler {
 
     /// Takes an answer that was promised. The connection may be gone by now.
     private func complete(_ number: UInt64, with result: Result<HTTPResponse, any Error>) {
+        arrivals?.heartbeat()
         let response =
             switch result {
             case .success(let response): response
@@ -196,6 +212,10 @@ extension HTTPConnectionHandler {
         }
         let position = slots.index(slots.startIndex, offsetBy: Int(number - firstSlotNumber))
         slots[position].response = slowed(response, of: slots[position].id)
+        if number > firstSlotNumber {
+            guard let memory = reserveOrClose(response.body.capacity) else { return }
+            slots[position].memory = memory
+        }
         while let slot = slots.first, let response = slot.response {
             slots.removeFirst()
             firstSlotNumber += 1
@@ -226,6 +246,7 @@ extension HTTPConnectionHandler {
     /// Hands over what was written, and ends the connection when nothing is left to do on it.
     func settle() {
         guard !isParsing else { return }
+        clearBacklogIfHandled()
         flush()
         switch phase {
         case .open:
@@ -242,6 +263,7 @@ extension HTTPConnectionHandler {
     /// Forgets everything that waits. Answers that come later find no place and are wiped.
     func release() {
         phase = .closed
+        arrivals?.remove(self)
         timer?.cancel()
         timer = nil
         brake?.cancel()

@@ -20,7 +20,7 @@ extension HTTPConnectionHandler {
         let id = ids.next()
         let request = HTTPRequest(
             id: id, layout: parser.layout, isKeepAlive: parser.isKeepAlive, remoteAddress: remoteAddress,
-            client: client, bytes: head)
+            client: client, connection: connection, bytes: head)
         let reservation = responder.reserveUpload(request, bodyByteCount: bodyByteCount)
         let body = Upload(
             byteCount: bodyByteCount, budget: uploadBudget,
@@ -37,8 +37,7 @@ extension HTTPConnectionHandler {
         upload.head.withUnsafeBytes { head in
             let request = HTTPRequest(
                 id: upload.id, layout: layout, isKeepAlive: parser.isKeepAlive, remoteAddress: remoteAddress,
-                client: client, bytes: head,
-                upload.body)
+                client: client, connection: connection, bytes: head, upload.body)
             answer(request)
         }
     }

@@ -32,6 +32,8 @@ final class HTTPConnectionHandler: ChannelDuplexHandler {
         let closes: Bool
         let isHead: Bool
         var response: HTTPResponse?
+        /// Set while the response waits for earlier ones.
+        var memory: MemoryBudget.Reservation?
     }
 
     /// How many bytes are discarded while lingering before the peer is cut off.
@@ -41,10 +43,13 @@ final class HTTPConnectionHandler: ChannelDuplexHandler {
 
     let configuration: HTTPConnectionConfiguration
     let responder: any Responder
-    private let handshakeCompleted: () -> Void
+    /// Nil once it has been called.
+    var handshakeCompleted: (() -> Void)?
     var context: ChannelHandlerContext?
     var remoteAddress: SocketAddress?
     let client: DisconnectNotifier
+    let connection: ClientConnection
+    let memory: MemoryBudget
     var phase = Phase.open
     var isDraining = false
     /// Unlike one that drains, it waits for one more request.
@@ -64,6 +69,10 @@ final class HTTPConnectionHandler: ChannelDuplexHandler {
     var ids = RequestIDGenerator()
     var isContinueSent = false
     var discardedByteCount = 0
+
+    let arrivals: ArrivalMonitor?
+    var backlog = InputBacklog()
+    var isBacklogWatched = false
 
     var strangersInARow = 0
     /// Runs while no further request is taken from a connection that brought too many of strangers.
@@ -86,10 +95,12 @@ final class HTTPConnectionHandler: ChannelDuplexHandler {
     var isFlushing = false
     /// Flushes since then whose end nobody waits for.
     var unfollowedFlushCount = 0
+    var unfollowedByteCount = 0
 
     var wait = Wait.nothing
     var waitingSince = NIODeadline.uptimeNanoseconds(0)
-    var flushingSince: NIODeadline?
+    /// Set while a flush is outstanding.
+    var writeProgress: WriteProgress?
     let timers: ConnectionTimers
     var timer: ConnectionTimers.Timer?
 
@@ -99,14 +110,19 @@ final class HTTPConnectionHandler: ChannelDuplexHandler {
     ///   - isSecured: Whether a TLS handler lies below; time is counted from the end of its handshake then.
     ///   - timers: Shared by the server's connections on this event loop.
     ///   - pacer: Shared by the server's connections on this event loop.
-    ///   - handshakeCompleted: Called once at the end of that handshake.
+    ///   - arrivals: Likewise; nil if requests need no arrival time.
+    ///   - handshakeCompleted: Called once at the end of that handshake or, without TLS, at the first request.
     init(
         configuration: HTTPConnectionConfiguration, responder: any Responder, budget: InputBudget,
         uploadBudget: InputBudget = InputBudget(byteCountMax: 0), isSecured: Bool, client: DisconnectNotifier = DisconnectNotifier(),
-        timers: ConnectionTimers = ConnectionTimers(), pacer: LargeRequestPacer = LargeRequestPacer(), handshakeCompleted: @escaping () -> Void = {}
+        timers: ConnectionTimers = ConnectionTimers(), pacer: LargeRequestPacer = LargeRequestPacer(), arrivals: ArrivalMonitor? = nil,
+        connection: ClientConnection = ClientConnection(), memory: MemoryBudget = MemoryBudget(), handshakeCompleted: @escaping () -> Void = {}
     ) {
         self.timers = timers
         self.pacer = pacer
+        self.arrivals = arrivals
+        self.connection = connection
+        self.memory = memory
         self.client = client
         self.configuration = configuration
         self.responder = responder
@@ -121,6 +137,7 @@ final class HTTPConnectionHandler: ChannelDuplexHandler {
 
     func handlerAdded(context: ChannelHandlerContext) {
         self.context = context
+        arrivals?.add(self)
         input.share.onEviction = { [channel = context.channel] in channel.pipeline.fireUserInboundEventTriggered(EvictionEvent()) }
         if context.channel.isActive { begin(context) }
     }
@@ -156,7 +173,9 @@ final class HTTPConnectionHandler: ChannelDuplexHandler {
 
     /// A read that the channel wants, or that a handler above asks for, waits while there is no room for more requests.
     func read(context: ChannelHandlerContext) {
-        if wantsBytes { context.read() } else { isReadSuppressed = true }
+        if wantsBytes { return context.read() }
+        isReadSuppressed = true
+        watchBacklog()
     }
 
     func channelWritabilityChanged(context: ChannelHandlerContext) {
@@ -178,7 +197,7 @@ final class HTTPConnectionHandler: ChannelDuplexHandler {
         case is EvictionEvent: handleEviction()
         case TLSUserEvent.handshakeCompleted:
             isHandshaking = false
-            handshakeCompleted()
+            handshakeCompleted.take()?()
             updateDeadline()
         default: break
         }

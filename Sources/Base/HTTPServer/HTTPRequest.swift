@@ -18,6 +18,8 @@ public struct HTTPRequest: ~Copyable {
     package let remoteAddress: SocketAddress?
     /// Tells when the other end has gone. The responder may keep it.
     package let client: DisconnectNotifier
+    /// The responder may keep it.
+    package let connection: ClientConnection
     /// A body that is too long to lie with the other bytes, where the body is empty then. The responder may keep it.
     package let upload: Upload?
     @usableFromInline let bytes: UnsafeRawBufferPointer
@@ -25,13 +27,14 @@ public struct HTTPRequest: ~Copyable {
     /// - Parameter bytes: Valid, and changed by nobody, while the request exists.
     init(
         id: RequestID, layout: RequestLayout, isKeepAlive: Bool, remoteAddress: SocketAddress?, client: DisconnectNotifier = DisconnectNotifier(),
-        bytes: UnsafeRawBufferPointer, _ upload: Upload? = nil
+        connection: ClientConnection = ClientConnection(), bytes: UnsafeRawBufferPointer, _ upload: Upload? = nil
     ) {
         self.id = id
         self.layout = layout
         self.isKeepAlive = isKeepAlive
         self.remoteAddress = remoteAddress
         self.client = client
+        self.connection = connection
         self.bytes = bytes
         self.upload = upload
     }
@@ -80,6 +83,8 @@ public struct HTTPRequest: ~Copyable {
     package var path: String { text(layout.path) }
     /// The query as it was received, without the question mark. Makes a copy.
     package var query: String { text(layout.query) }
+    /// The size of the head and the body, without an upload.
+    package var byteCount: Int { bytes.count }
     /// Number of bytes of the decoded body.
     package var bodyByteCount: Int { layout.body.count }
 

@@ -1,7 +1,9 @@
+internal import Glibc
 package import Logging
 package import NIOCore
 internal import NIOPosix
 package import TLS
+internal import Telemetry
 
 /// A listener that answers HTTP/1.1 requests, over TLS or in the clear (the ops listener, tests). Safe from any thread.
 package final class HTTPServer: Sendable {
@@ -15,14 +17,12 @@ package final class HTTPServer: Sendable {
         package var backlog: Int32 = 1_024
         /// Number of event loops, each on a thread of its own, when the server makes them itself.
         package var eventLoopCount = System.coreCount
-        /// Most open connections. The process needs as many file descriptors, and a few more for those that are refused.
+        /// Most connections that are kept open. The process needs as many file descriptors, and up to 256 more for new clients.
         package var connectionsMax = 10_000
         /// So many connections with long polls do not count against ``connectionsMax``. They need file descriptors of their own.
         package var longPollConnections = 0
         /// Most connections that are in their TLS handshake: it costs us more than them (threat model N5).
         package var handshakesMax = 1_000
-        /// Most connections of one address. Nil for no such limit: a load balancer is one address.
-        package var connectionsPerAddressMax: Int?
         /// Most memory for requests that have not arrived as a whole, in bytes, over all connections. 10,000 of them could ask for 10 GB.
         package var inputBytesMax = 128 << 20
         /// The same for ``Upload``s, until their calls are answered: room for three of the longest.
@@ -32,6 +32,9 @@ package final class HTTPServer: Sendable {
         package init() {}
     }
 
+    /// Limits what the kernel buffers for a client that does not read; by default that is megabytes, which no budget counts.
+    private static let socketUnsentByteCountMax = 128 << 10
+
     /// Where the server listens.
     package let address: SocketAddress
     /// How many connections are open.
@@ -39,10 +42,15 @@ package final class HTTPServer: Sendable {
 
     private let channel: any Channel
     private let registry: ConnectionRegistry
+    private let tickers: [RepeatedTask]
     private let ownGroup: MultiThreadedEventLoopGroup?
     private let logger: Logger
 
-    private init(address: SocketAddress, channel: any Channel, registry: ConnectionRegistry, ownGroup: MultiThreadedEventLoopGroup?, logger: Logger) {
+    private init(
+        address: SocketAddress, channel: any Channel, registry: ConnectionRegistry, tickers: [RepeatedTask],
+        ownGroup: MultiThreadedEventLoopGroup?, logger: Logger
+    ) {
+        self.tickers = tickers
         self.address = address
         self.channel = channel
         self.registry = registry
@@ -62,14 +70,14 @@ package final class HTTPServer: Sendable {
         let registry = ConnectionRegistry(
             limits: ConnectionRegistry.Limits(
                 connectionsMax: configuration.connectionsMax, handshakesMax: configuration.handshakesMax,
-                connectionsPerAddressMax: configuration.connectionsPerAddressMax, longPollConnections: configuration.longPollConnections))
+                longPollConnections: configuration.longPollConnections), listener: configuration.connection.listener)
         let budget = InputBudget(byteCountMax: configuration.inputBytesMax)
         let uploadBudget = InputBudget(byteCountMax: configuration.uploadBytesMax)
         let ownGroup = group == nil ? MultiThreadedEventLoopGroup(numberOfThreads: configuration.eventLoopCount) : nil
         let loops = group ?? ownGroup ?? MultiThreadedEventLoopGroup.singleton
         let sharedByLoop = loops.makeIterator().map {
             NIOLoopBoundBox.makeBoxSendingValue(
-                (ConnectionTimers(stallCheckInterval: .seconds(1)), LargeRequestPacer()), eventLoop: $0)
+                (ConnectionTimers(stallCheckInterval: .seconds(1)), LargeRequestPacer(), ArrivalMonitor()), eventLoop: $0)
         }
         let bootstrap = ServerBootstrap(group: loops)
             .serverChannelOption(.backlog, value: configuration.backlog)
@@ -78,7 +86,9 @@ package final class HTTPServer: Sendable {
             .serverChannelOption(.tcpOption(.tcp_nodelay), value: 1)
             .serverChannelInitializer { channel in
                 channel.eventLoop.makeCompletedFuture {
-                    let gate = AcceptThrottle(connectionsMax: configuration.connectionsMax + configuration.longPollConnections)
+                    // Accepted sockets inherit it. Some sandboxes lack the option, and the server works without it.
+                    try? channel.syncOptions?.setOption(.tcpOption(.init(rawValue: TCP_NOTSENT_LOWAT)), value: socketUnsentByteCountMax)
+                    let gate = AcceptThrottle(connectionsMax: registry.limits.totalMax + configuration.longPollConnections)
                     try channel.pipeline.syncOperations.addHandlers(AcceptBackoffHandler(), gate)
                 }
             }
@@ -86,11 +96,14 @@ package final class HTTPServer: Sendable {
             .childChannelOption(.allowRemoteHalfClosure, value: true)
             .childChannelInitializer { channel in
                 channel.eventLoop.makeCompletedFuture {
-                    let (timers, pacer) = sharedByLoop.first { $0.eventLoop === channel.eventLoop }?.value ?? (ConnectionTimers(), LargeRequestPacer())
-                    try connect(channel, registry: registry, tls: tls, timers: timers) { client, handshakeCompleted in
+                    guard let (timers, pacer, arrivals) = sharedByLoop.first(where: { $0.eventLoop === channel.eventLoop })?.value else {
+                        preconditionFailure("a connection runs on one of the server's event loops")
+                    }
+                    try connect(channel, registry: registry, tls: tls, timers: timers, stalls: arrivals.stalls) { client, connection, handshakeCompleted in
                         HTTPConnectionHandler(
                             configuration: configuration.connection, responder: responder, budget: budget, uploadBudget: uploadBudget,
-                            isSecured: tls != nil, client: client, timers: timers, pacer: pacer, handshakeCompleted: handshakeCompleted)
+                            isSecured: tls != nil, client: client, timers: timers, pacer: pacer, arrivals: arrivals, connection: connection,
+                            memory: .shared, handshakeCompleted: handshakeCompleted)
                     }
                 }
             }
@@ -98,7 +111,13 @@ package final class HTTPServer: Sendable {
             let channel = try await bootstrap.bind(host: configuration.host, port: configuration.port).get()
             guard let address = channel.localAddress else { throw ChannelError.unknownLocalAddress }
             logger.info("listening", metadata: ["address": .stringConvertible(address), "tls": "\(tls != nil)"])
-            return HTTPServer(address: address, channel: channel, registry: registry, ownGroup: ownGroup, logger: logger)
+            let tickers = sharedByLoop.map { shared in
+                shared.eventLoop.scheduleRepeatedTask(initialDelay: .zero, delay: .nanoseconds(StallDetector.heartbeatIntervalNanoseconds)) { _ in
+                    let (_, _, arrivals) = shared.value
+                    arrivals.tick()
+                }
+            }
+            return HTTPServer(address: address, channel: channel, registry: registry, tickers: tickers, ownGroup: ownGroup, logger: logger)
         } catch {
             // The reason for not listening is what the caller needs to hear, not how the loops end.
             try? await ownGroup?.shutdownGracefully()
@@ -110,17 +129,21 @@ package final class HTTPServer: Sendable {
     ///
     /// - Parameter makeHandler: Given the client, and what to call at the end of the TLS handshake.
     private static func connect(
-        _ channel: any Channel, registry: ConnectionRegistry, tls: TLSContextBox?, timers: ConnectionTimers,
-        makeHandler: (DisconnectNotifier, @escaping () -> Void) -> HTTPConnectionHandler
+        _ channel: any Channel, registry: ConnectionRegistry, tls: TLSContextBox?, timers: ConnectionTimers, stalls: StallDetector,
+        makeHandler: (DisconnectNotifier, ClientConnection, @escaping () -> Void) -> HTTPConnectionHandler
     ) throws {
-        guard let number = registry.admit(channel, address: channel.remoteAddress?.ipAddress, isHandshaking: tls != nil) else {
-            throw HTTPServerFull()
-        }
+        guard let number = registry.add(channel, address: channel.remoteAddress?.addressText) else { throw HTTPServerStopping() }
         channel.closeFuture.whenComplete { _ in registry.remove(number) }
         let pipeline = channel.pipeline.syncOperations
-        if let tls { try pipeline.addHandler(TLSHandler(session: tls.current.makeServerSession(), timers: timers)) }
-        let client = DisconnectNotifier { registry.noteLongPoll(number) }
-        try pipeline.addHandler(makeHandler(client) { registry.handshakeCompleted(number) })
+        let connection = ClientConnection(stalls: stalls) { registry.admit(number, for: $0) }
+        let client = DisconnectNotifier { if registry.noteLongPoll(number) { connection.isOverLimit = false } }
+        let handler = makeHandler(client, connection) { registry.handshakeCompleted(number) }
+        if let tls {
+            let tlsHandler = try TLSHandler(session: tls.current.makeServerSession(), timers: timers)
+            tlsHandler.willReplyToHandshake = { handler.willReplyToHandshake() }
+            try pipeline.addHandler(tlsHandler)
+        }
+        try pipeline.addHandler(handler)
     }
 
     /// Ends the connections that are open now, and returns when they are closed. Each gets its next answer with `Connection: close`, so that no
@@ -156,6 +179,12 @@ package final class HTTPServer: Sendable {
         // The promise is only ever kept.
         try? await whenEmpty.futureResult.get()
         force.cancel()
+        for ticker in tickers {
+            let cancelled = loop.makePromise(of: Void.self)
+            ticker.cancel(promise: cancelled)
+            // Cancelling cannot fail.
+            try? await cancelled.futureResult.get()
+        }
         // Loops that do not end have been ended before.
         try? await ownGroup?.shutdownGracefully()
     }
@@ -165,4 +194,4 @@ package final class HTTPServer: Sendable {
 struct RetireConnectionEvent: Sendable {}
 
 /// Why an accepted connection is closed at once.
-private struct HTTPServerFull: Error {}
+private struct HTTPServerStopping: Error {}

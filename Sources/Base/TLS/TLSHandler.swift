@@ -46,6 +46,8 @@ package final class TLSHandler: ChannelDuplexHandler {
     private var state = State.idle
     /// The connection's session; its certificate, names and protocol are known once the handshake is done.
     package let session: TLSSession
+    /// Called before handshake messages are sent that the other side must answer.
+    package var willReplyToHandshake: (() -> Void)?
     private let handshakeTimeout: TimeAmount
     private let timers: ConnectionTimers
     private var handshakeDeadline: ConnectionTimers.Timer?
@@ -146,6 +148,7 @@ package final class TLSHandler: ChannelDuplexHandler {
     private func continueHandshake(_ context: ChannelHandlerContext) -> Bool {
         do throws(TLSError) {
             let isDone = try session.handshake()
+            if !isDone, session.ciphertextBytes > 0 { willReplyToHandshake?() }
             sendCiphertext(context)
             guard isDone, state == .handshaking else { return false }
         } catch {

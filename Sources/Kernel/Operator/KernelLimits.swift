@@ -26,10 +26,13 @@ enum KernelLimits {
                 .count(QueryForm.parametersMax, "Parameters of an IAM or STS call"),
                 .bytes(HTTPServer.Configuration().inputBytesMax, "All requests that are still arriving at a node"),
                 .bytes(HTTPServer.Configuration().uploadBytesMax, "All uploads that are still arriving at a node"),
+                .bytes(MemoryBudget.byteCountDefault, "All running calls and unsent responses of a node"),
+                .count(HTTPServer.Configuration().handshakesMax, "Unfinished TLS handshakes at a node"),
                 .duration(TLSHandler.handshakeTimeoutDefault, "Time for a TLS handshake"),
                 .duration(HTTPConnectionConfiguration().headTimeout, "Time to send the headers"),
                 .duration(HTTPConnectionConfiguration().bodyTimeout, "Time to send the body"),
-                .duration(HTTPConnectionConfiguration().writeTimeout, "Time to read the response"),
+                .duration(
+                    HTTPConnectionConfiguration().writeTimeout, "Time that a client may read nothing of a response"),
                 .duration(HTTPConnectionConfiguration().idleTimeout, "Time that a connection may be idle"),
             ]),
         LimitSection(

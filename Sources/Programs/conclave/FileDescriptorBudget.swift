@@ -7,9 +7,9 @@ internal import Logging
 /// A node stops if it cannot open its log. So descriptors are reserved for the log, the state, snapshots and peer
 /// links, and clients get only the remainder, however many connect.
 struct FileDescriptorBudget {
-    /// The most descriptors that a serving node needs besides client connections: 130 for the peer links of the largest
-    /// cluster and for unauthenticated connections to the peer port, 80 for the ops listener, a dozen for snapshots and
-    /// admin commands, and one per 64 MiB of log.
+    /// The most descriptors that a serving node needs besides client connections: 160 for the peer links of the largest
+    /// cluster and for unauthenticated connections to the peer port, 80 for the ops listener, 80 for snapshots and
+    /// admin commands, 260 for new clients of a full node, and one per 64 MiB of log.
     private static let reservedDescriptorsMax = 1_024
     private static let opsConnectionsLimit = 64
     /// Each event loop uses three descriptors: one to poll, one for its timer and one for wake-ups.

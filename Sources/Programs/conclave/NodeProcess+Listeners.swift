@@ -7,6 +7,7 @@ internal import Logging
 internal import NIOCore
 internal import NIOPosix
 internal import Operator
+internal import Telemetry
 
 extension NodeProcess {
     /// Starts a listener, and turns a bind or DNS failure into an error that names the address and its setting.
@@ -26,12 +27,24 @@ extension NodeProcess {
         }
     }
 
+    func logDroppedConnections() {
+        DroppedConnections.shared.setLog { [logger] tally in
+            logger.warning(
+                "connection dropped",
+                metadata: [
+                    "listener": "\(tally.listener.rawValue)", "reason": "\(tally.reason.rawValue)",
+                    "from": "\(tally.lastAddress ?? "-")", "total": "\(tally.count)",
+                ])
+        }
+    }
+
     func startOpsServer(_ responder: OpsResponder, _ budget: FileDescriptorBudget) async throws -> HTTPServer? {
         guard let address = settings.opsAddress else { return nil }
         var configuration = HTTPServer.Configuration()
         configuration.host = address.host
         configuration.port = address.port
         configuration.connectionsMax = budget.opsConnectionsMax
+        configuration.connection.listener = .ops
         let server = try await Self.startListener("ops-listen", address.host, address.port) {
             try await HTTPServer.start(
                 configuration, tls: nil, responder: responder, group: MultiThreadedEventLoopGroup.singleton,

@@ -44,6 +44,7 @@ struct NodeProcess {
         ProcessRestart.preallocateArguments()
         if let notice = Release.quickBuildNotice { logger.warning("\(notice)") }
         warnOfUnknownVariables()
+        logDroppedConnections()
         // Validate the certificate before the node joins or opens anything.
         if let files = settings.certificateFiles {
             _ = try NodeCertificate.load(certificateFile: files.certificate, keyFile: files.key)

@@ -1,5 +1,6 @@
 internal import API
 internal import CommandLine
+internal import HTTPServer
 internal import LMDB
 internal import NIOCore
 internal import Node
@@ -27,6 +28,7 @@ struct OpsPages: Sendable {
         page.add("conclave_build_info", .gauge, "1 for the version that runs.", [(labels: [("version", Release.version)], value: 1)])
         page.add("conclave_requests_total", .counter, "Requests of clients, by service, operation and outcome.", counters.requests)
         page.add("conclave_request_duration_seconds", "From a request to its answer, by service and operation.", counters.durations, isSparse: true)
+        addAdmission(to: &page)
         addConsensus(to: &page)
         addDisk(to: &page)
         addClockMetrics(to: &page)
@@ -38,6 +40,15 @@ struct OpsPages: Sendable {
         addKeys(to: &page)
         for capability in capabilities { capability.addMetrics(to: &page) }
         return page
+    }
+
+    private func addAdmission(to page: inout MetricsPage) {
+        page.add(
+            "conclave_connections_dropped_total", .counter, "Connections that the node has closed at a limit, by listener and reason.",
+            DroppedConnections.shared.tallies.map { (labels: [("listener", $0.listener.rawValue), ("reason", $0.reason.rawValue)], value: $0.count) })
+        page.add(
+            "conclave_caller_memory_bytes", .gauge, "Memory of running calls and unsent responses that counts against their callers' shares.",
+            MemoryBudget.shared.usedByteCount)
     }
 
     private func addConsensus(to page: inout MetricsPage) {

@@ -119,50 +119,28 @@ import Testing
         answers.answer("/never")
     }
 
-    @Test func `connections over the limit are closed at once, and room comes back`() async throws {
-        let server = try await start(FakeResponder()) { $0.connectionsMax = 2 }
-        let first = try await connect(to: server)
-        let second = try await connect(to: server)
-        try await first.ready.get()
-        try await second.ready.get()
-        let third = try await connect(to: server)
-        #expect(try await third.received.get().isEmpty)
-        try await first.send(get("/", "Connection: close\r\n"))
-        _ = try await first.received.get()
-        while server.connectionCount > 1 { await Task.yield() }
-        try await connect(to: server).ready.get()
+    @Test func `a new connection to a full server evicts the oldest unauthenticated one`() async throws {
+        let server = try await start(FakeResponder(), isSecured: false) { $0.connectionsMax = 2 }
+        var clients: [TestClient] = []
+        // Two more than the limit fit into the margin for new clients.
+        for _ in 0..<5 { clients.append(try await connect(to: server, isSecured: false)) }
+        #expect(try await clients[0].received.get().isEmpty)
+        for client in clients.dropFirst() {
+            try await client.send(get("/good", "Connection: close\r\n"))
+            #expect(try await client.received.get().hasSuffix("/good"))
+        }
         await server.shutdown(grace: .seconds(5))
     }
 
-    @Test func `silent connections fill the handshake limit and no more`() async throws {
+    @Test func `the oldest silent connection makes room at the handshake limit`() async throws {
         let server = try await start(FakeResponder()) { $0.handshakesMax = 3 }
-        let good = try await connect(to: server)
-        try await good.ready.get()
         var silent: [TestClient] = []
         for _ in 0..<3 { silent.append(try await connect(to: server, isSecured: false)) }
-        while server.connectionCount < 4 { await Task.yield() }
-        let refused = try await connect(to: server)
-        #expect(try await refused.received.get().isEmpty)
+        let good = try await connect(to: server)
         try await good.send(get("/good", "Connection: close\r\n"))
         #expect(try await good.received.get().hasSuffix("/good"))
-        for client in silent { try await client.channel.close().get() }
-        while server.connectionCount > 0 { await Task.yield() }
-        try await connect(to: server).ready.get()
-        await server.shutdown(grace: .seconds(5))
-    }
-
-    @Test func `one address gets no more than its share`() async throws {
-        let server = try await start(FakeResponder(), isSecured: false) { $0.connectionsPerAddressMax = 1 }
-        let first = try await connect(to: server, isSecured: false)
-        try await first.send(get("/1"))
-        while server.connectionCount < 1 { await Task.yield() }
-        #expect(try await connect(to: server, isSecured: false).received.get().isEmpty)
-        try await first.channel.close().get()
-        while server.connectionCount > 0 { await Task.yield() }
-        let second = try await connect(to: server, isSecured: false)
-        try await second.send(get("/2", "Connection: close\r\n"))
-        #expect(try await second.received.get().hasSuffix("/2"))
-        await server.shutdown(grace: .seconds(5))
+        #expect(try await silent[0].received.get().isEmpty)
+        await server.shutdown(grace: .zero)
     }
 
     @Test func `a port that is taken is an error`() async throws {

@@ -62,12 +62,14 @@ extension Call {
         return function.arn
     }
 
-    /// Proposes a cleanup command regardless of the caller's current permissions, and does not wait for it. The command
-    /// is left out of the call's audit record, which may reach the disk before the command is in the log.
+    /// Proposes a cleanup command regardless of the caller's current permissions and of the call's age, and does not
+    /// wait for it. The command is left out of the call's audit record, which may reach the disk before the command is
+    /// in the log.
     func proposeCleanup(_ command: FunctionCommand) {
         var cleanupState = state
         cleanupState.permit = nil
         cleanupState.audit = nil
+        cleanupState.arrival = nil
         _ = cleanupState.propose(.function(command))
     }
 

@@ -38,6 +38,9 @@ final class SignInSite: Site {
     private let acceptedAuthentication = Mutex<(settings: SignInSettings, method: ClientAuthentication)?>(nil)
     private let refusalCounts = Mutex<[FlowRefusal.Reason: Int]>([:])
 
+    /// How long a step may wait for the identity provider before the timeout of its write starts.
+    private static let providerSecondsMax = 45
+
     init(logger: Logger) { self.logger = logger }
 
     func everySecond() { redemptionLimiter.withLock { $0.removeExpiredUsage(at: .now) } }
@@ -46,8 +49,13 @@ final class SignInSite: Site {
         -> PendingResponse?
     {
         guard let route = Route(request.method, request.path) else { return nil }
+        let arrival = request.connection.arrival(preparationSeconds: Self.providerSecondsMax)
         let request = FlowRequest(request, knownHosts: context.knownHosts())
-        return .later(eventLoop.makeFutureWithTask { await self.response(to: request, route, context.services) })
+        return .later(
+            eventLoop.makeFutureWithTask {
+                guard let arrival else { return await self.response(to: request, route, context.services) }
+                return await arrival.handle { await self.response(to: request, route, context.services) }
+            })
     }
 
     func takeCodeRedemptionQuota(as requester: CodeRedemptionLimiter.Requester) -> CodeRedemptionLimiter.Charge? {

@@ -1,3 +1,4 @@
+package import HTTPServer
 internal import Synchronization
 
 /// Divides a node's threads and memory fairly among callers, with one ``FairQueue`` per ``CostClass``. Thread-safe.
@@ -30,6 +31,8 @@ package final class AdmissionControl: Sendable {
     private typealias Queue = FairQueue<Completion>
 
     package let throttledCallers = ThrottledCallers()
+    /// Counts running calls and unsent responses, of every cost class.
+    package let memory = MemoryBudget.shared
     private let queues = Mutex<[CostClass: Queue]>([:])
 
     init(watchersMax: Int) {

@@ -1,3 +1,4 @@
+internal import HTTPServer
 internal import NIOCore
 internal import NIOPosix
 package import State

@@ -1,12 +1,5 @@
 internal import Access
-
-/// Identifies the account and caller whose share of a queue a call counts against.
-struct CallerShare: Hashable, Sendable {
-    let account: String
-    /// Identical for all sessions of a role or user, so opening more sessions does not increase the share. A signed-in
-    /// person has one share across all roles.
-    let caller: String
-}
+internal import HTTPServer
 
 extension CallerShare {
     init(of principal: Principal) {

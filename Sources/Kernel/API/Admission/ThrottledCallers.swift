@@ -1,4 +1,5 @@
 internal import Access
+internal import HTTPServer
 package import State
 internal import Synchronization
 

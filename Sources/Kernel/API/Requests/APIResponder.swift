@@ -67,6 +67,12 @@ package final class APIResponder: Responder {
             }
             let quota = endpoint.cost == .watch ? services.longPollQuota : services.quota
             guard quota.tryAcquire(call.principal, at: call.now) else { throw .refused(.throttled) }
+            guard exchange.reserveMemory(forRequestOf: request.byteCount, in: services.admission) else {
+                throw .refused(.throttled)
+            }
+            if endpoint.cost == .query || endpoint.cost == .scan, endpoint.operation.isReadOnly {
+                request.connection.pausePipeline()
+            }
             services.lastUseRecorder.record(call)
             if let upload = request.upload { return parseUpload(upload, of: request, &call, exchange) }
             if let rest = endpoint.restOperation {
@@ -122,6 +128,7 @@ package final class APIResponder: Responder {
             let principal = try request.withBytes { bytes throws(AuthenticationFailure) in
                 try endpoint.verifier.verify(request.layout, in: bytes, now: now.millisecondsSince1970)
             }
+            if request.connection.caller == nil { request.connection.setCaller(CallerShare(of: principal)) }
             return Call(request, from: principal, to: endpoint, at: now, on: eventLoop, services)
         } catch {
             throw .unauthenticated(error)
@@ -214,7 +221,11 @@ package final class APIResponder: Responder {
     private func finish(_ result: Result<ByteBuffer, any Error>, _ exchange: Exchange, on eventLoop: any EventLoop)
         -> PendingResponse
     {
-        let result = store.isTrusted ? result : replacedWithDamageError(result)
+        var result = store.isTrusted ? result : replacedWithDamageError(result)
+        if case .success(let body) = result, !exchange.reserveMemory(forResponse: body, in: services.admission) {
+            HTTPResponse(status: 200, body: body).wipe()
+            result = .failure(APIError.throttled)
+        }
         if case .success(let body) = result, exchange.endpoint?.operation.isEmptyPoll(body) == true {
             // An empty poll may still have changed the state, by ending work that cannot be run.
             exchange.isEmptyPoll = exchange.audit?.isPendingInState != true
@@ -232,7 +243,7 @@ package final class APIResponder: Responder {
         // Release the record's memory for the next call while this one waits for the disk.
         exchange.audit = nil
         exchange.resource = .any
-        return .after(auditWrite) { [self] isWritten in
+        return .after(auditWrite) { [self, result] isWritten in
             if isWritten, hasPendingRecord { recorder.addReceipt(exchange) }
             if isWritten || !recorder.trail.isStrict { return response(result, exchange) }
             if case .success(let body) = result { HTTPResponse(status: 200, body: body).wipe() }
@@ -248,6 +259,8 @@ package final class APIResponder: Responder {
     }
 
     private func response(_ result: Result<ByteBuffer, any Error>, _ exchange: Exchange) -> HTTPResponse {
+        // The connection counts the response from here on.
+        exchange.memory = nil
         var response: HTTPResponse
         var error: String?
         switch result {

@@ -78,6 +78,7 @@ extension Call {
         var call = self
         var view = services.state.account(account, at: services.now(), on: eventLoop)
         view.isCurrent = state.isCurrent
+        view.arrival = state.arrival
         view.audit = state.audit
         view.audit?.setTime(to: view.now.millisecondsSince1970)
         call.state = view

@@ -113,7 +113,9 @@ private final class CallStorage: @unchecked Sendable {
         userAgent = request.header("user-agent")
         referer = request.header("referer")
         state = services.state.account(account, at: now, on: eventLoop)
-        staleRead = endpoint.operation.isReadOnly ? StaleRead(request, services.state.log) : nil
+        let isReadOnly = endpoint.operation.isReadOnly
+        staleRead = isReadOnly ? StaleRead(request, services.state.log) : nil
+        if !isReadOnly { state.arrival = request.connection.arrival(isMultiStep: endpoint.cost == .upload) }
         if staleRead != nil { state.isCurrent = true }
     }
 

@@ -12,6 +12,9 @@ final class Exchange: @unchecked Sendable {
     let startedAt = NIODeadline.now()
     /// The client's address.
     let remoteAddress: SocketAddress?
+    let connection: ClientConnection
+    /// Set while the call counts against its caller's share of memory.
+    @exclusivity(unchecked) var memory: MemoryBudget.Reservation?
     /// The requested operation. Set by routing.
     @exclusivity(unchecked) var endpoint: Endpoint?
     /// Set once the request is authenticated.
@@ -27,6 +30,7 @@ final class Exchange: @unchecked Sendable {
 
     init(_ request: borrowing HTTPRequest) {
         id = request.id
+        connection = request.connection
         remoteAddress = request.remoteAddress
     }
 

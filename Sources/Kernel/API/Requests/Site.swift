@@ -35,7 +35,10 @@ package final class SiteResponder: Responder {
     package func respond(to request: borrowing HTTPRequest, on eventLoop: any EventLoop) -> PendingResponse {
         if request.pathIs("/"), request.methodIs("POST") { return api.respond(to: request, on: eventLoop) }
         for site in sites {
-            if let answer = site.answer(request, in: context, on: eventLoop) { return answer }
+            guard let answer = site.answer(request, in: context, on: eventLoop) else { continue }
+            request.connection.memoryOwner = nil
+            request.connection.pausePipeline()
+            return answer
         }
         return api.respond(to: request, on: eventLoop)
     }

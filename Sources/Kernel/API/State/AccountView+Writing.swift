@@ -1,6 +1,7 @@
 internal import Keyring
 internal import NIOCore
 package import State
+internal import Telemetry
 
 /// Writes. The caller must check the outcome that `apply` returns.
 extension AccountView {
@@ -9,11 +10,13 @@ extension AccountView {
     ///
     /// - Parameter owner: The account that owns the affected resource, if it is not the caller's.
     package func propose(_ command: Command, in owner: AccountID? = nil) -> Reply<Outcome> {
+        if arrival?.hasStalled == true { return .later(eventLoop.makeFailedFuture(APIError.stalled)) }
         var mutation = Mutation(
             account: owner ?? account, at: now, keyTerm: replicatedState.store.keyring.currentTerm, permit: permit,
             command: command)
         mutation.origin = audit.map(MutationOrigin.init)
-        let write = ProposedWrite(mutation: mutation, audit: audit, promise: eventLoop.makePromise())
+        mutation.receivedAt = arrival?.timeoutStart
+        let write = ProposedWrite(mutation: mutation, audit: audit, arrival: arrival, promise: eventLoop.makePromise())
         if eventLoop.inEventLoop {
             replicatedState.batchers(of: eventLoop).writes.enqueue(write)
         } else {
@@ -21,4 +24,9 @@ extension AccountView {
         }
         return .later(write.promise.futureResult)
     }
+}
+
+extension APIError {
+    fileprivate static let stalled = APIError(
+        .serviceUnavailable, "The server was paused while this request waited, and has dropped it. Try again.")
 }

@@ -1,6 +1,7 @@
 package import AuditRecords
 package import NIOCore
 package import State
+package import Telemetry
 
 /// One account's view of the state, for reads and writes during one API call or one step of a task.
 ///
@@ -19,4 +20,6 @@ package struct AccountView: Sendable {
     /// The call's audit record, if the node keeps a trail. Decryptions and changes are added to it, and mutations carry
     /// it.
     package var audit: AuditRecordBuilder?
+    /// Limits how late the call may write. Nil for work that is harmless at any time.
+    package var arrival: RequestArrival?
 }

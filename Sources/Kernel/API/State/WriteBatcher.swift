@@ -3,19 +3,23 @@ internal import NIOCore
 internal import Requests
 internal import State
 internal import Synchronization
+internal import Telemetry
 
 /// A mutation, and the promise for its outcome.
 struct ProposedWrite: Sendable {
     let mutation: Mutation
     /// The audit record of the call that made this write.
     let audit: AuditRecordBuilder?
+    let arrival: RequestArrival?
     let promise: EventLoopPromise<Outcome>
 
     @Sendable func complete(_ result: Result<Outcome, ProposalFailure>) {
         switch result {
         case .success(let outcome):
             audit?.add { $0.add(outcome, of: mutation.command) }
-            if case .failed = outcome {} else { audit?.isPendingInState = true }
+            if case .failed = outcome { return promise.succeed(outcome) }
+            audit?.isPendingInState = true
+            arrival?.recordSuccessfulWrite()
             promise.succeed(outcome)
         case .failure(let failure): promise.fail(StateFailure.log(failure))
         }

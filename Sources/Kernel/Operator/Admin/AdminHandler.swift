@@ -74,8 +74,19 @@ package struct AdminHandler: Sendable {
     }
 
     private func answer(_ call: AdminCall) async -> Response {
+        guard let (time, stalls) = AdminServer.arrival else { return await run(call) }
+        // A command may prepare its first write for as long as its client waits.
+        let arrival = RequestArrival(
+            at: time, stalls: stalls, preparationSeconds: call.request.timeoutSeconds, isMultiStep: true)
+        return await arrival.handle { await run(call) }
+    }
+
+    private func run(_ call: AdminCall) async -> Response {
         do {
             return try await call.answer()
+        } catch ProposalFailure.unavailable where RequestArrival.current?.hasStalled == true {
+            AuditRecordBuilder.current?.add { $0 = $0.with(.unknown) }
+            return Response(error: "the node was paused while the command waited, and has stopped it; run it again")
         } catch ProposalFailure.stopping where node.member.lastView?.localStatus.conflictIndex != nil {
             return Response(
                 error:

@@ -4,6 +4,7 @@ package import FoundationEssentials
 internal import Glibc
 package import NIOCore
 internal import NIOPosix
+internal import Telemetry
 
 /// Listens on the socket in the data directory: see ``AdminRequest``.
 package struct AdminServer: Sendable {
@@ -15,20 +16,29 @@ package struct AdminServer: Sendable {
     /// A mutation with the longest value, in Base64.
     fileprivate static let lineByteCountMax = 1 << 20
 
+    /// When the request of the current ``Handler`` task arrived.
+    @TaskLocal static var arrival: (time: UInt64, stalls: StallDetector)?
+
     private let channel: any Channel
     private let path: String
 
-    /// - Parameter group: Loops for the connections.
+    /// - Parameter group: Supplies one loop for all connections.
     package static func start(
         at path: String, group: any EventLoopGroup, shortcut: Shortcut? = nil, handler: @escaping Handler
     ) async throws -> AdminServer {
         unlink(path)
         // A path longer than a socket's name may be is reached through its directory.
         let directory = try SocketDirectory(of: path)
-        let channel = try await ServerBootstrap(group: group)
+        let loop = group.next()
+        let acceptor = NIOLoopBoundBox.makeBoxSendingValue(AdminAcceptor(), eventLoop: loop)
+        let channel = try await ServerBootstrap(group: loop)
+            .serverChannelInitializer { channel in
+                loop.makeCompletedFuture { try channel.pipeline.syncOperations.addHandler(acceptor.value) }
+            }
             .childChannelInitializer { channel in
                 channel.eventLoop.makeCompletedFuture {
-                    try channel.pipeline.syncOperations.addHandler(AdminConnection(shortcut: shortcut, handler: handler))
+                    acceptor.value.addSilent(channel)
+                    try channel.pipeline.syncOperations.addHandler(AdminConnection(acceptor.value, shortcut: shortcut, handler: handler))
                 }
             }
             .bind(unixDomainSocketPath: directory.shortPath).get()
@@ -48,12 +58,19 @@ private final class AdminConnection: ChannelInboundHandler {
     typealias InboundIn = ByteBuffer
     typealias OutboundOut = ByteBuffer
 
+    private let acceptor: AdminAcceptor
+    private let receivedAt: UInt64
     private let shortcut: AdminServer.Shortcut?
     private let handler: AdminServer.Handler
     private var line = ByteBuffer()
     private var isAsked = false
 
-    init(shortcut: AdminServer.Shortcut?, handler: @escaping AdminServer.Handler) { (self.shortcut, self.handler) = (shortcut, handler) }
+    init(_ acceptor: AdminAcceptor, shortcut: AdminServer.Shortcut?, handler: @escaping AdminServer.Handler) {
+        self.acceptor = acceptor
+        receivedAt = acceptor.earliestArrival
+        self.shortcut = shortcut
+        self.handler = handler
+    }
 
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
         guard !isAsked else { return }
@@ -62,11 +79,13 @@ private final class AdminConnection: ChannelInboundHandler {
         guard line.readableBytes <= AdminServer.lineByteCountMax else { return context.close(promise: nil) }
         guard let end = line.readableBytesView.firstIndex(of: UInt8(ascii: "\n")) else { return }
         isAsked = true
+        acceptor.removeSilent(context.channel)
         let text = Data(line.readableBytesView[..<end])
         if let answer = shortcut?(text) { return write(answer, context) }
         let (handler, channel) = (handler, context.channel)
         let promise = context.eventLoop.makePromise(of: AdminHandler.Response.self)
-        promise.completeWithTask { await handler(text, channel) }
+        let arrival = (receivedAt, acceptor.stalls)
+        promise.completeWithTask { await AdminServer.$arrival.withValue(arrival) { await handler(text, channel) } }
         promise.futureResult.assumeIsolated().whenSuccess { [self] answer in write(answer, context) }
     }
 

@@ -4,6 +4,7 @@ package enum ClusterFindingCode: String, FindingCode {
     case noLeader = "no-leader"
     case noSpareNode = "no-spare-node"
     case callerThrottled = "caller-throttled"
+    case connectionsDropped = "connections-dropped"
     case clocksDisputed = "clocks-disputed"
     case keyRotationStuck = "key-rotation-stuck"
     case authorityRotationStuck = "authority-rotation-stuck"
@@ -41,6 +42,14 @@ package enum ClusterFindingCode: String, FindingCode {
                     The named caller has been [throttled](docs/use/clients.md#admission-control) for 10 seconds.
                     """,
                 fix: "Slow it down, or raise `requests-per-second-max` or `watchers-max`.")
+        case .connectionsDropped:
+            FindingEntry(
+                .warning,
+                meaning: """
+                    In the last 30 seconds, the node has [closed connections](docs/use/clients.md#connections) to make \
+                    room for other clients.
+                    """,
+                fix: "Fix or block the client that the log names, or raise `connections-max`.")
         case .clocksDisputed:
             FindingEntry(
                 .critical,

@@ -62,6 +62,7 @@ package final class FindingMonitor: Sendable {
                 TaskFindings(node: probe.id, registry: node.findings)
                     .findings(for: node.store.taskFailures.persistentFailures())
             },
+            Check(name: "Connections") { Finding.droppedConnections(onNode: probe.id) },
             Check(name: "Certificate") { certificate.findings(of: probe.id, at: probe.now()) },
         ]
         let capabilityChecks = capabilities.map { capability in

@@ -1,0 +1,68 @@
+internal import Glibc
+internal import NIOCore
+internal import Telemetry
+
+/// Bounds how long requests have waited in the sockets of one event loop, without a system call per request. Confined
+/// to that loop.
+///
+/// The loop polls its sockets between two ticks, so bytes that it reads arrived after the tick before last. The
+/// exceptions are measured: connections with a backlog at every tick, and all connections after a stall.
+final class ArrivalMonitor {
+    let stalls: StallDetector
+    /// Returns the number of bytes in a channel's receive buffer.
+    let unreadByteCount: (any Channel) -> Int
+    /// No unread byte arrived earlier, except those that a connection's ``InputBacklog`` covers.
+    private(set) var earliestArrival: UInt64
+    private var lastTick: UInt64
+    private var connections: [ObjectIdentifier: HTTPConnectionHandler] = [:]
+    private var backlogged: [ObjectIdentifier: HTTPConnectionHandler] = [:]
+
+    init(stalls: StallDetector = StallDetector(), unreadByteCount: @escaping (any Channel) -> Int = socketByteCount) {
+        self.stalls = stalls
+        self.unreadByteCount = unreadByteCount
+        lastTick = stalls.now()
+        earliestArrival = lastTick
+    }
+
+    func add(_ connection: HTTPConnectionHandler) { connections[ObjectIdentifier(connection)] = connection }
+
+    func remove(_ connection: HTTPConnectionHandler) {
+        connections[ObjectIdentifier(connection)] = nil
+        backlogged[ObjectIdentifier(connection)] = nil
+    }
+
+    /// Measures the connection's backlog at every tick, until it has none.
+    func watchBacklog(of connection: HTTPConnectionHandler) { backlogged[ObjectIdentifier(connection)] = connection }
+
+    /// Records that the loop runs. After a stall, marks the connections whose input has waited through it.
+    ///
+    /// - Parameter reader: A connection that has just taken bytes from its socket.
+    /// - Returns: The current time.
+    @discardableResult
+    func heartbeat(reader: HTTPConnectionHandler? = nil) -> UInt64 {
+        let (time, endsStall) = stalls.heartbeat()
+        guard endsStall else { return time }
+        for connection in connections.values where connection === reader || connection.hasUnhandledInput {
+            connection.backlog.markStalled(since: earliestArrival)
+            connection.watchBacklog()
+        }
+        (earliestArrival, lastTick) = (time, time)
+        return time
+    }
+
+    /// Call it every `StallDetector.heartbeatIntervalNanoseconds`.
+    func tick() {
+        let time = heartbeat()
+        backlogged = backlogged.filter { $0.value.measureBacklog() }
+        (earliestArrival, lastTick) = (lastTick, time)
+    }
+
+    private static func socketByteCount(of channel: any Channel) -> Int {
+        var count: CInt = 0
+        // This fails only for a closed socket, from which nothing more is read.
+        _ = try? channel.pipeline.syncOperations.withUnsafeTransportIfAvailable(of: NIOBSDSocket.Handle.self) {
+            ioctl($0, UInt(FIONREAD), &count)
+        }
+        return Int(count)
+    }
+}
