@@ -5,14 +5,15 @@ from __future__ import annotations
 import base64
 import json
 import random
-import resource
 import selectors
 import shlex
+import socket
+import ssl
 import threading
-from collections import Counter
+from collections import Counter, deque
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import ExitStack, contextmanager, suppress
+from contextlib import AbstractContextManager, ExitStack, contextmanager, suppress
 from dataclasses import dataclass
 
 import pytest
@@ -26,6 +27,7 @@ from support.keys import Identity, new_account_root, user
 from support.marks import LONG
 from support.metrics import metrics
 from support.node import Node, new_name
+from support.sockets import require_open_files
 from support.waiting import wait_for
 from support.wire import Answer, Closed, Connection
 
@@ -34,6 +36,11 @@ pytestmark = pytest.mark.about("kernel", "watch")
 THROTTLED = "ThrottlingException"
 TARGET_PREFIXES = {"conclave": "Conclave", "secretsmanager": "secretsmanager", "ssm": "AmazonSSM"}
 FLOOD_THREADS_MAX = 12
+PIPELINE_DEPTH = 64
+# The outcome of a connection whose answers are not examined.
+HELD = "held"
+
+Flood = Callable[[Node, bytes, int], AbstractContextManager[Counter[str]]]
 
 
 def request(node: Node, caller: Identity, operation: str, service: str = "conclave", **members: object) -> bytes:
@@ -72,6 +79,10 @@ def upload_request(node: Node, caller: Identity, byte_count: int) -> bytes:
 
 def outcome_of(answer: Answer) -> str:
     return "ok" if answer.status < 300 else answer.headers.get("x-amzn-errortype", "").split(":")[0] or answer.code
+
+
+def caller_memory(node: Node) -> float:
+    return metrics(node)["conclave_caller_memory_bytes"]
 
 
 def watcher_count(node: Node) -> float:
@@ -147,10 +158,7 @@ def flood(node: Node, call: bytes, connection_count: int) -> Iterator[Counter[st
                     else:
                         key.data.send(call)
 
-    _, files_max = resource.getrlimit(resource.RLIMIT_NOFILE)
-    resource.setrlimit(resource.RLIMIT_NOFILE, (files_max, files_max))
-    if files_max < 2 * connection_count:
-        pytest.skip(f"needs {2 * connection_count} open files: raise ulimit -Hn")
+    require_open_files(2 * connection_count)
     with ExitStack() as stack, ThreadPoolExecutor(thread_count) as pool:
         connections = []
         for _ in range(connection_count):
@@ -167,6 +175,69 @@ def flood(node: Node, call: bytes, connection_count: int) -> Iterator[Counter[st
         thread.result()
 
 
+def reading_at(bytes_per_second: int, is_ops_port: bool = False) -> Flood:
+    """Returns a flood that pipelines its call, and reads the answers at that rate on each connection."""
+
+    @contextmanager
+    def run(node: Node, call: bytes, connection_count: int) -> Iterator[Counter[str]]:
+        require_open_files(2 * connection_count)
+        context = node.tls_context()
+        ops_port = int((node.data / "ops-address").read_text().split(":")[1])
+        stop = threading.Event()
+        sockets = []
+
+        def read() -> None:
+            while bytes_per_second and not stop.wait(1):
+                for connection in sockets:
+                    with suppress(ssl.SSLError, ConnectionError):
+                        connection.recv(bytes_per_second)
+
+        with ExitStack() as stack, ThreadPoolExecutor(1) as pool:
+            for _ in range(connection_count):
+                connection = stack.enter_context(
+                    socket.create_connection(("127.0.0.1", ops_port))
+                    if is_ops_port
+                    else node.connect(context=context, timeout=120, receive_buffer=16_384).socket
+                )
+                with suppress(ssl.SSLError, ConnectionError):
+                    connection.sendall(call * PIPELINE_DEPTH)
+                connection.setblocking(False)
+                sockets.append(connection)
+            reader = pool.submit(read)
+            try:
+                yield Counter({HELD: connection_count})
+                assert 0 < caller_memory(node) < 128 * MIB
+            finally:
+                stop.set()
+        reader.result()
+        wait_for(lambda: caller_memory(node) == 0, 60, "the memory to be released")
+
+    return run
+
+
+@contextmanager
+def silence(node: Node, _: bytes, connection_count: int) -> Iterator[Counter[str]]:
+    """Opens connections that send nothing, and keeps replacing them faster than they time out."""
+    require_open_files(2 * connection_count)
+    sockets = deque(node.connect_plain().socket for _ in range(connection_count))
+    stop = threading.Event()
+
+    def replace() -> None:
+        while not stop.wait(0.002):
+            sockets.append(node.connect_plain().socket)
+            sockets.popleft().close()
+
+    with ThreadPoolExecutor(1) as pool:
+        replacer = pool.submit(replace)
+        try:
+            yield Counter({HELD: connection_count})
+        finally:
+            stop.set()
+    for connection in sockets:
+        connection.close()
+    replacer.result()
+
+
 @dataclass
 class Load:
     """A kind of flood. `make` builds the call from the node, the flooding caller and a secret's ARN.
@@ -178,6 +249,7 @@ class Load:
     connection_count: int
     rights: tuple[str, ...] = ()
     outcome: str | None = "ok"
+    run: Flood = flood
 
 
 def missing_rights(node: Node, caller: Identity, secret: str) -> bytes:
@@ -221,6 +293,21 @@ def audit_search(node: Node, caller: Identity, _: str) -> bytes:
     return request(node, caller, "SearchAuditRecords", action="*" * 256, limit=2_000)
 
 
+def read_secret(node: Node, caller: Identity, secret: str) -> bytes:
+    return request(node, caller, "GetSecretValue", "secretsmanager", SecretId=secret)
+
+
+def read_batch(node: Node, caller: Identity, _: str) -> bytes:
+    client = node.client()
+    names = [client.create_secret(Name=new_name(), SecretString="v" * 65_536)["Name"] for _ in range(20)]
+    return request(node, caller, "BatchGetSecretValue", "secretsmanager", SecretIdList=names)
+
+
+def get_page(path: str) -> Callable[[Node, Identity, str], bytes]:
+    return lambda node, *_: f"GET {path} HTTP/1.1\r\nHost: {node.host}\r\n\r\n".encode()
+
+
+READ_RIGHTS = ("secretsmanager:GetSecretValue", "secretsmanager:BatchGetSecretValue")
 LOADS = {
     "query": Load(missing_rights, 90),
     "query-many-connections": Load(missing_rights, 1_000),
@@ -235,11 +322,14 @@ LOADS = {
     "status": Load(lambda node, caller, _: request(node, caller, "GetStatus"), 1_200, ("conclave:GetStatus",)),
     "scan": Load(audit_search, 400, ("conclave:SearchAuditRecords",)),
     "upload": Load(lambda node, caller, _: upload_request(node, caller, 49 * MIB), 12, ("lambda:UpdateFunctionCode",)),
-    "light": Load(
-        lambda node, caller, secret: request(node, caller, "GetSecretValue", "secretsmanager", SecretId=secret),
-        500,
-        ("secretsmanager:GetSecretValue",),
-    ),
+    "light": Load(read_secret, 500, READ_RIGHTS),
+    "never-reads": Load(read_secret, 300, READ_RIGHTS, HELD, reading_at(0)),
+    "never-reads-batches": Load(read_batch, 50, READ_RIGHTS, HELD, reading_at(0)),
+    "never-reads-console": Load(get_page("/console/environments/environments.js"), 1_000, (), HELD, reading_at(0)),
+    "never-reads-metrics": Load(get_page("/metrics"), 100, (), HELD, reading_at(0, is_ops_port=True)),
+    "reads-slowly": Load(read_secret, 300, READ_RIGHTS, HELD, reading_at(16_384)),
+    "reads-batches-slowly": Load(read_batch, 50, READ_RIGHTS, HELD, reading_at(16_384)),
+    "silent": Load(lambda *_: b"", 5_000, (), HELD, silence),
 }
 
 
@@ -250,7 +340,7 @@ def test_flood_by_one_caller_does_not_block_others(make_node, name):
     load = LOADS[name]
     bystanders = [Bystander(node), Bystander(node, of=new_account_root(node))]
     call = load.make(node, user(node, *load.rights), bystanders[0].secret)
-    with flood(node, call, load.connection_count) as outcomes:
+    with load.run(node, call, load.connection_count) as outcomes:
 
         def is_under_way() -> bool:
             assert node.is_running, node.log_tail()
@@ -264,6 +354,25 @@ def test_flood_by_one_caller_does_not_block_others(make_node, name):
         outcomes
     )
     node.still_serves()
+
+
+@LONG
+def test_slow_reader_is_served_and_one_that_stops_is_paused_then_closed(make_node):
+    node = make_node(options=AUDITED).start()
+    call = read_batch(node, user(node, *READ_RIGHTS), "")
+    with node.connect(receive_buffer=16_384) as slow, node.connect(receive_buffer=16_384) as stopped:
+        slow.send(call * 2)
+        wait_for(lambda: caller_memory(node), 30, "the first answer to wait")
+        stopped.send(call * PIPELINE_DEPTH)
+
+        def read_a_little() -> float:
+            slow.buffer += slow.socket.recv(16_384)
+            assert caller_memory(node) < 8 * MIB
+            return metrics(node)['conclave_connections_dropped_total{listener="api",reason="write-timeout"}']
+
+        assert wait_for(read_a_little, 60, "the write timeout", every=1) == 1
+        assert [len(slow.read_answer().json["SecretValues"]) for _ in range(2)] == [20, 20]
+        assert stopped.is_closed_within(20)
 
 
 # ---------------------------------------------------------------- caller shares, auditing and the finding
