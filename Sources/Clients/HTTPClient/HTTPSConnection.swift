@@ -149,6 +149,23 @@ package struct HTTPSConnection: Sendable {
         try await send(.POST, uri, headers: headers, body: body)
     }
 
+    /// Posts to a server whose status confirms the delivery. The response may have only the start of its body, since a
+    /// body that is long, slow or truncated is no failure here.
+    ///
+    /// - Parameter body: Wiped after sending, so its storage must not be shared.
+    package func postAndClose(_ uri: String, headers: [(name: String, value: String)], body: ByteBuffer)
+        async throws(ClientFailure) -> ClientResponse
+    {
+        // This fails only on a closed channel, which the request then reports.
+        try? await channel.eventLoop.submit { [channel] in
+            let pipeline = channel.pipeline.syncOperations
+            let aggregator = try pipeline.handler(type: NIOHTTPClientResponseAggregator.self)
+            try pipeline.addHandler(BodyPrefixHandler(), position: .before(aggregator))
+        }.get()
+        defer { channel.close(promise: nil) }
+        return try await post(uri, headers: headers, body: body)
+    }
+
     /// - Parameter uri: Percent-encoded.
     package func get(_ uri: String, headers: [(name: String, value: String)]) async throws(ClientFailure)
         -> ClientResponse

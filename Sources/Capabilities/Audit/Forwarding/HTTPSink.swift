@@ -26,10 +26,8 @@ struct HTTPSink: AuditSink {
         if let authorizationFile { headers.append(("authorization", try Self.authorization(in: authorizationFile))) }
         let connection = try await HTTPSConnection.open(url.endpoint, tls: tls)
         let lines = events.flatMap { [$0.json] + $0.eventBridgeEvents }.map(\.asOneLine)
-        // If the request fails, the connection closes itself.
-        let answer = try await connection.post(
+        let answer = try await connection.postAndClose(
             url.target, headers: headers, body: ByteBuffer(string: lines.joined(separator: "\n") + "\n"))
-        await connection.close()
         guard (200..<300).contains(answer.status) else {
             throw CommandFailure(description: "it answers with status \(answer.status)")
         }
