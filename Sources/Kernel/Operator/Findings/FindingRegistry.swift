@@ -33,7 +33,9 @@ package final class FindingRegistry: Sendable {
     }
 
     /// The findings of all checks whose grace period is over.
-    var activeFindings: [Finding] { trackersByCheck.withLock { $0.values.map(\.activeFindings) }.flatMap { $0 } }
+    package var activeFindings: [Finding] {
+        trackersByCheck.withLock { $0.values.map(\.activeFindings) }.flatMap { $0 }
+    }
 
     /// The identities of all findings, including those still in their grace period.
     var observedIdentities: [Finding.Identity] { trackersByCheck.withLock { $0.values.flatMap(\.observedIdentities) } }

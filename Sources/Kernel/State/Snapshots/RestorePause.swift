@@ -15,6 +15,20 @@ enum RestorePause {
     static let resumedKey = ShortBytes { $0.write(raw: "resumedAt".utf8.span.bytes) }
 }
 
+extension FileReader {
+    /// Reads the pause from a state file that cannot be opened.
+    ///
+    /// - Throws: `FileDamage` if the pause's table is damaged.
+    package func areRotationsPaused() throws -> Bool {
+        let pauseKey = RestorePause.key
+        var isPaused = false
+        try forEachRow(of: TableDescription.cluster.name) { key, _ in
+            if key.array == pauseKey.span.bytes.array { isPaused = true }
+        }
+        return isPaused
+    }
+}
+
 /// The scheduled deletions that must wait after a restore.
 package struct DeletionHold: Sendable {
     /// The extra days that overdue deletions wait after the operator resumes.
