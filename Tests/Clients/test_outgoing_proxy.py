@@ -290,6 +290,22 @@ def test_notifications_give_the_proxy_a_name_that_the_node_cannot_resolve(networ
         assert receiver.events("test") and network.proxy.connect_targets == [receiver.host]
 
 
+def test_notifications_use_the_proxy_although_dns_is_silent(network: CorporateNetwork, make_node) -> None:
+    name_server = network.stack.enter_context(socket.socket(type=socket.SOCK_DGRAM))
+    name_server.bind(("127.0.0.1", 53))
+    configuration = network.folder / "resolv.conf"
+    configuration.write_text("nameserver 127.0.0.1\noptions timeout:12 attempts:2\n")
+    script = f'mount --bind "{configuration}" /etc/resolv.conf && exec "$0" "$@"'
+    node = make_node().start(
+        environment={"HTTPS_PROXY": network.proxy.url}, through=["unshare", "--mount", "sh", "-c", script]
+    )
+    with running_receiver(network.folder, network.issue(), network.root) as receiver:
+        receiver.host = f"{OUTSIDE}:{network.expose(receiver.server_address[1])}"
+        receiver.add_to(node)
+        notify(node, "test", "ops")
+        assert receiver.events("test") and b"outside" in name_server.recv(512, socket.MSG_DONTWAIT)
+
+
 def test_kms_seal_and_audit_sink_use_the_proxy_but_syslog_does_not(
     network: CorporateNetwork, cluster: ExposedNode, make_node
 ) -> None:

@@ -1,6 +1,7 @@
 package import API
 package import ArgumentParser
 internal import AuditRecords
+internal import Node
 package import Operator
 internal import Processes
 package import State
@@ -16,21 +17,40 @@ package final class NotificationsCapability: SimpleCapability {
     package static var commands: [any ParsableCommand.Type] { [NotifyCommands.self] }
     package static var operatorCommands: [any ParsableCommand.Type] { [] }
     package static var adminRoutes: [AdminRoute<NotificationsCapability>] {
-        [AdminRoute(NotifyRequest.self) { try await $1.answer(with: $0.sender) }]
+        [AdminRoute(NotifyRequest.self) { try await $1.answer(on: $0.node, with: $0.sender) }]
     }
 
+    private let node: NodeContext
     private let sender: Sender
-    private let outageTask = Mutex<Task<Void, Never>?>(nil)
+    private let receivers: ReceiverCache
+    private let tasks = Mutex<[Task<Void, Never>]>([])
 
-    package init(on node: NodeContext) { sender = Sender(node: node) }
+    package init(on node: NodeContext) {
+        self.node = node
+        sender = Sender(keyring: node.store.keyring, region: node.store.scope.region, logger: node.logger)
+        receivers = ReceiverCache(in: node.directory, keyring: node.store.keyring)
+    }
 
     package func makeComponents() -> [any Component] { [] }
 
     package func serve(_ services: Services) -> [any LeaderTask] {
         let timing = services.allowsShortSchedules ? Timing.short : Timing()
-        let dispatcher = Dispatcher(source: OutageSource(node: sender.node), sender: sender, timing: timing)
-        outageTask.withLock { $0 = Task { await dispatcher.run() } }
-        return [ClusterAnnouncer(sender: sender, timing: timing)]
+        let refreshTask = Task { [node, receivers] in
+            await PeriodicTask("copy the receivers of notifications", node.store, node.logger).run(
+                every: timing.pollInterval
+            ) {
+                try await runBlocking { try receivers.refresh(from: node.store) }
+            }
+        }
+        let outageTask = Task { await makeDispatcher(OutageSource(node: node), timing).run() }
+        tasks.withLock { $0 = [refreshTask, outageTask] }
+        return [ClusterAnnouncer { [self] in makeDispatcher(ClusterSource(node: node, handle: $0), timing) }]
+    }
+
+    private func makeDispatcher(_ source: any NotificationSource, _ timing: Timing) -> Dispatcher {
+        Dispatcher(
+            source: source, receivers: receivers, sender: sender, timing: timing, taskFailures: node.store.taskFailures,
+            clock: { [node] in node.member.node.clock.now })
     }
 
     package func addMetrics(to page: inout MetricsPage) {
@@ -40,14 +60,12 @@ package final class NotificationsCapability: SimpleCapability {
             [([("result", "ok")], counts.succeeded), ([("result", "failed")], counts.failed)])
     }
 
-    package func findings() async throws -> [Finding] {
-        // Reads the receivers, so that an unreadable row fails the check instead of silently stopping all messages.
-        try await runBlocking { [sender] in try sender.node.store.receivers().isEmpty ? [] : sender.findings }
-    }
+    package func findings() -> [Finding] { sender.findings }
 
     package func close() async {
-        let task = outageTask.withLock { $0.take() }
-        task?.cancel()
-        await task?.value
+        for task in tasks.withLock({ exchange(&$0, with: []) }) {
+            task.cancel()
+            await task.value
+        }
     }
 }

@@ -3,6 +3,7 @@ internal import Operator
 /// The codes of the findings that this capability reports.
 enum NotificationsFindingCode: String, FindingCode {
     case notificationsFailing = "notifications-failing"
+    case notificationRefused = "notification-refused"
 
     static let topic = "Notifications"
 
@@ -16,6 +17,14 @@ enum NotificationsFindingCode: String, FindingCode {
                     receiver asks to wait for more than a minute.
                     """,
                 fix: "Fix the cause, and try it with `conclave notify test`. The message is sent again by itself.")
+        case .notificationRefused:
+            FindingEntry(
+                .warning,
+                meaning: """
+                    Within the last hour, a working receiver has \
+                    [refused an event](docs/run/notifications.md#when-delivery-fails), which was redacted or dropped.
+                    """,
+                fix: "Check the filters of the receiver, and of any firewall before it.")
         }
     }
 }

@@ -8,6 +8,7 @@ internal import Logging
 internal import NIOCore
 internal import NIOPosix
 internal import Node
+internal import Notifications
 internal import Operator
 internal import Processes
 internal import State
@@ -58,7 +59,11 @@ extension NodeProcess {
             processEvents.stop(.closed)
             return true
         }
-        let repair = try NodeRepair(damageRecord, in: directory, configuration, findings: findings, logger: logger)
+        let announcer = DamageAnnouncer(
+            in: directory, keyring: keyring, region: region, allowsShortSchedules: settings.allowsShortSchedules,
+            logger: logger)
+        let repair = try NodeRepair(
+            damageRecord, in: directory, configuration, findings: findings, announcer: announcer, logger: logger)
         return try await withAdminListeners(repair.responder) { line, _ in
             await repair.answer(line)
         } during: {

@@ -11,6 +11,7 @@ internal import Logging
 internal import NIOCore
 internal import NIOPosix
 internal import Node
+internal import Notifications
 internal import Operator
 internal import Processes
 internal import State
@@ -18,8 +19,8 @@ internal import Synchronization
 internal import Telemetry
 internal import struct Raft.NodeID
 
-/// Runs a node whose state is damaged until the state is repaired. It answers admin requests and health checks, but
-/// serves no clients.
+/// Runs a node whose state is damaged until the state is repaired. It answers admin requests and health checks, and
+/// sends notifications, but serves no clients.
 final class NodeRepair: Sendable {
     private static let pollInterval = Swift.Duration.milliseconds(250)
     /// The delay after a failed attempt for which a peer had to create a snapshot.
@@ -36,6 +37,7 @@ final class NodeRepair: Sendable {
     private let configuration: ClusterMember.Configuration
     private let damageRecord: DamageRecord
     private let findings: FindingRegistry
+    private let announcer: DamageAnnouncer
     private let logger: Logger
     private let isOnlyMember: Bool
     private let blockedReason = Mutex<String?>(nil)
@@ -45,7 +47,7 @@ final class NodeRepair: Sendable {
 
     init(
         _ damageRecord: DamageRecord, in directory: DataDirectory, _ configuration: ClusterMember.Configuration,
-        findings: FindingRegistry, logger: Logger
+        findings: FindingRegistry, announcer: DamageAnnouncer, logger: Logger
     )
         throws
     {
@@ -53,6 +55,7 @@ final class NodeRepair: Sendable {
         self.directory = directory
         self.configuration = configuration
         self.findings = findings
+        self.announcer = announcer
         self.logger = logger
         isOnlyMember = try !KnownNodesFile.read(directory.knownNodesFile).contains {
             $0.state == .active && $0.id != configuration.node.id
@@ -74,11 +77,14 @@ final class NodeRepair: Sendable {
             await links.close()
         }
         links.withLock { $0 = repair.links }
+        let announceTask = Task { await announcer.run { await self.findingsToAnnounce() } }
         let source = await recover(by: repair, processEvents) { [directory] in
             try directory.openStore(keyring: keyring, region: region, schema: Conclave.schema, at: $0)
         }
+        announceTask.cancel()
         closeLinksTask.cancel()
         await closeLinksTask.value
+        await announceTask.value
         guard let source else { return nil }
         try activateNewState(from: source)
         findings.update([], by: "repair", at: WallClock.now)
@@ -87,6 +93,11 @@ final class NodeRepair: Sendable {
             AuditFields(.act, KernelAuditAction.stateRepaired, ["source": "\(source)", "cause": damageRecord.cause])
                 .with(.ok),
             at: WallClock.milliseconds)
+    }
+
+    /// Returns nothing while a sound peer answers, since the sound nodes then announce the damage.
+    private func findingsToAnnounce() async -> [Finding] {
+        await peers().contains { $0.problem == nil } ? [] : [stateDamagedFinding]
     }
 
     /// Prefers a peer's state. If no peer can help, tries the node's own state file and log, once.
@@ -129,7 +140,7 @@ final class NodeRepair: Sendable {
                     nextAttempt = .now + (error.needsBackoff ? Self.backoff : Self.pollInterval)
                 }
             }
-            findings.update([stateDamagedFinding], by: "repair", at: WallClock.now)
+            findings.update([stateDamagedFinding] + announcer.findings, by: "repair", at: WallClock.now)
             try? await Task.sleep(for: Self.pollInterval)
         }
         return nil
@@ -207,7 +218,8 @@ final class NodeRepair: Sendable {
     func answer(_ line: Data) async -> AdminHandler.Response {
         let id = configuration.node.id.raw
         switch ClusterRequest(line: line) {
-        case .findings: return AdminHandler.Response(json: StatusReport(findings: [stateDamagedFinding]))
+        case .findings:
+            return AdminHandler.Response(json: StatusReport(findings: [stateDamagedFinding] + announcer.findings))
         case .verify:
             let peers = await peers().map {
                 ($0.peer.raw, $0.problem.map { "it \($0)" } ?? "it answers, so run the command there")

@@ -44,6 +44,14 @@ struct MessageBodyTests {
         #expect(try decision.body(for: .slack, from: origin).hasSuffix(#"for 90m. Reason: `&lt;!here&gt;`."}"#))
     }
 
+    @Test(arguments: ["a", "é", "障", "😀", "か\u{3099}", "🇯🇵"] as [Character])
+    func textIsShortenedBetweenCharacters(character: Character) {
+        for limit in 16...40 {
+            let half = String(repeating: character, count: limit / 2 / character.utf8.count)
+            #expect(String(repeating: character, count: 50).shortened(toByteCount: limit) == "\(half)…\(half)")
+        }
+    }
+
     @Test func usersTextCanNeitherMentionNorLink() {
         let line = ChatLine(parts: [.untrusted("` <!channel> @here #general\nhttps://a.example & [x](y)")])
         let visible = String(line.slackText.unicodeScalars.map { $0 == "\u{200B}" ? "|" : Character($0) })

@@ -40,6 +40,10 @@ def notify(node: Node, *arguments: object) -> Any:
     return json.loads(done.stdout)
 
 
+def response(status: int, body: bytes = b"", headers: bytes = b"") -> bytes:
+    return b"HTTP/1.1 %d -\r\n%scontent-length: %d\r\n\r\n%s" % (status, headers, len(body), body)
+
+
 class Receiver(socketserver.ThreadingTCPServer):
     """Records every attempt, and answers with `status` and `extra_headers`. Hangs while `answering` is not set."""
 
@@ -56,6 +60,12 @@ class Receiver(socketserver.ThreadingTCPServer):
         self.context.load_cert_chain(*certificate)
         self.status = 200
         self.extra_headers = b""
+        # Replaces the whole response.
+        self.raw_response: bytes | None = None
+        # A body that contains this gets a 403.
+        self.refused_text: bytes | None = None
+        # Otherwise the server closes the connection after its response, without close_notify.
+        self.keeps_connection = False
         self.answering = threading.Event()
         self.answering.set()
         self.posts: list[Post] = []
@@ -68,9 +78,13 @@ class Receiver(socketserver.ThreadingTCPServer):
                     return
                 headers = dict(parse_headers(stream))
                 post = Post(line.split()[1].decode(), headers, stream.read(int(headers["content-length"])), self.status)
+            if self.refused_text and self.refused_text in post.body:
+                post.status = 403
             self.posts.append(post)
             self.answering.wait()
-            connection.sendall(b"HTTP/1.1 %d -\r\n%scontent-length: 0\r\n\r\n" % (post.status, self.extra_headers))
+            connection.sendall(self.raw_response or response(post.status, headers=self.extra_headers))
+            if self.keeps_connection:
+                connection.recv(1)
 
     def add_to(self, node: Node, name: str = "ops", kind: str = "webhook") -> dict:
         self.url_file.write_text(f"https://{self.host}{self.path}\n")

@@ -91,9 +91,8 @@ enum NotifyRequest: AdminRequest {
         return endpoint
     }
 
-    func answer(with sender: Sender) async throws -> AdminHandler.Response {
+    func answer(on node: NodeContext, with sender: Sender) async throws -> AdminHandler.Response {
         try validate()
-        let node = sender.node
         let handle = try node.services().stateHandle
         try await handle.catchUpUnlessStalled()
         let receivers = try node.store.receivers()

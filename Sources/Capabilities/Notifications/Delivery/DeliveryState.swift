@@ -8,6 +8,16 @@ struct DeliveryState: Codable, Equatable, Sendable {
         let endedAt: Int64
     }
 
+    /// An event that was redacted or dropped, because the receiver refused it.
+    struct Refusal: Codable, Equatable, Sendable {
+        /// The event's type, and the finding's code or the request's ID.
+        let event: String
+        let reason: String
+        let isDropped: Bool
+        /// In milliseconds since 1970.
+        let refusedAt: Int64
+    }
+
     /// The findings whose beginning is announced, and whose end is not.
     var openFindings: [FindingSummary] = []
     /// The most recently announced ends and lowered counts, to recognize flapping.
@@ -16,4 +26,6 @@ struct DeliveryState: Codable, Equatable, Sendable {
     var requestKeys: [String]?
     /// The message that the receiver has not accepted yet. The other members already include its events.
     var pendingMessage: Message?
+    /// Kept for ``Timing/refusalRetention``, so that its finding survives a change of leader.
+    var lastRefusal: Refusal?
 }

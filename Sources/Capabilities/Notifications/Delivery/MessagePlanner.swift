@@ -36,6 +36,7 @@ struct MessagePlanner: Sendable {
 
     /// Takes a new observation. If a message is due and none is pending, makes it the state's pending message.
     mutating func update(with observation: Observation, at now: Instant, time: Timestamp) {
+        expireRefusal(at: time)
         evictStaleSubjects(for: observation, at: now)
         let findings = limitingSubjects(of: observation)
         lowerCounts(to: observation.isComplete ? findings : [], at: now, time: time)
@@ -74,6 +75,13 @@ struct MessagePlanner: Sendable {
         lastMessageAt = now
     }
 
+    /// Announces a dropped beginning again later, if its finding lasts.
+    mutating func reschedule(_ event: Event, droppedAt now: Instant) {
+        guard event.type == .findingBegan, let key = event.finding?.key else { return }
+        state.openFindings.removeAll { $0.key == key }
+        presentSince[key] = now + timing.refusalRetention
+    }
+
     /// Returns the settled findings that are new, or worse than announced; critical ones first.
     private func beginnings(among findings: [FindingSummary], at now: Instant, time: Timestamp) -> [FindingSummary] {
         let announced = Dictionary(state.openFindings.map { ($0.key, $0) }) { first, _ in first }
@@ -88,6 +96,12 @@ struct MessagePlanner: Sendable {
             if recentlyEnded.contains(finding.key) { finding.flapping = true }
             return finding
         }.sorted { $0.severity < $1.severity }
+    }
+
+    private mutating func expireRefusal(at time: Timestamp) {
+        guard let refusal = state.lastRefusal else { return }
+        let age = Duration.milliseconds(abs(time.millisecondsSince1970 - refusal.refusedAt))
+        if age >= timing.refusalRetention { state.lastRefusal = nil }
     }
 
     private func endDelay(of finding: FindingSummary) -> Duration {

@@ -2,6 +2,7 @@ internal import Crypto
 internal import Encodings
 internal import HTTPClient
 internal import Keyring
+internal import Logging
 internal import NIOCore
 internal import Operator
 internal import State
@@ -10,34 +11,35 @@ internal import TLS
 internal import Telemetry
 internal import Webhooks
 
-/// Why a receiver has not accepted a message. It quotes neither the URL's path nor the receiver's answer.
-struct DeliveryFailure: Error, CustomStringConvertible {
-    let description: String
-    var retryAfter: Duration?
-}
-
 /// Posts messages, and keeps the node's statistics about that. Thread-safe.
 final class Sender: Sendable {
-    private struct WeakStreak { weak var value: FailureStreak? }
+    private struct WeakHealth { weak var value: ReceiverHealth? }
 
     /// The timeout for a whole attempt, from DNS lookup to the last byte.
     static let timeoutSeconds: Int64 = 20
-    private static let retryAfterSecondsMax = 3_600
+    /// Limits the DNS lookup that precedes a connection through a proxy. Two silent name servers take 20 seconds.
+    private static let lookupTimeout = Duration.seconds(3)
     private static let unknownCAAdvice = "add the receiver again, with its CA in --ca-file"
 
-    let node: NodeContext
+    let logger: Logger
     let attemptCounts = Mutex((succeeded: 0, failed: 0))
+    private let keyring: Keyring
+    private let origin: Origin
     /// Weak, so that a finding ends when its receiver is removed or the leadership ends.
-    private let streaks = Mutex<[WeakStreak]>([])
+    private let healths = Mutex<[WeakHealth]>([])
 
-    init(node: NodeContext) { self.node = node }
+    init(keyring: Keyring, region: String, logger: Logger) {
+        self.keyring = keyring
+        self.logger = logger
+        origin = Origin(cluster: keyring.clusterID, region: region)
+    }
 
-    var findings: [Finding] { streaks.withLock { $0.compactMap { $0.value?.finding } } }
+    var findings: [Finding] { healths.withLock { $0.flatMap { $0.value?.findings ?? [] } } }
 
-    func makeFailureStreak() -> FailureStreak {
-        let streak = FailureStreak()
-        streaks.withLock { $0 = $0.filter { $0.value != nil } + [WeakStreak(value: streak)] }
-        return streak
+    func makeHealth(of receiver: Receiver) -> ReceiverHealth {
+        let health = ReceiverHealth(receiverName: receiver.name)
+        healths.withLock { $0 = $0.filter { $0.value != nil } + [WeakHealth(value: health)] }
+        return health
     }
 
     /// Makes one attempt.
@@ -46,33 +48,31 @@ final class Sender: Sendable {
         defer { attempt.cancel() }
         let failure: DeliveryFailure? =
             switch await NodeContext.withTimeout(.seconds(Self.timeoutSeconds), { await attempt.result }) {
-            case .success(let response)?: Self.failure(in: response, from: receiver.host)
-            case .failure(let error)?: DeliveryFailure(description: "\(error)")
+            case .success(let response)?: DeliveryFailure(response, from: receiver.host, kind: receiver.kind)
+            case .failure(let error)?: error as? DeliveryFailure ?? DeliveryFailure(description: "\(error)")
             case nil:
-                DeliveryFailure(description: "no answer from \(receiver.host) within \(Self.timeoutSeconds) seconds")
+                DeliveryFailure(
+                    description: "no answer from \(receiver.host) within \(Self.timeoutSeconds) seconds",
+                    isRefusal: true)
             }
         attemptCounts.withLock { if failure == nil { $0.succeeded += 1 } else { $0.failed += 1 } }
         if let failure { throw failure }
     }
 
     private func post(_ message: Message, to receiver: Receiver) async throws -> ClientResponse {
-        let store = node.store
-        let secrets = try receiver.unwrap(with: store.keyring)
+        let secrets = try receiver.unwrap(with: keyring)
         guard let url = HTTPSURL(secrets.url) else { throw DeliveryFailure(description: "its URL is not valid") }
-        let body = try message.body(
-            for: receiver.kind, from: Origin(cluster: store.keyring.clusterID, region: store.scope.region))
+        let body = try message.body(for: receiver.kind, from: origin)
         let connection = try await Self.connect(
             to: url.endpoint, context: try TLSContext.apiClient(trusting: receiver.caCertificates))
         let headers = StandardWebhook.headers(
             to: url.endpoint, id: message.id, time: WallClock.seconds, body: body, key: HMACKey(secrets.signingKey))
+        if Task.isCancelled { await connection.close() }
         do {
-            try Task.checkCancellation()
-            let response = try await connection.post(url.target, headers: headers, body: ByteBuffer(string: body))
-            await connection.close()
-            return response
+            return try await connection.postAndClose(url.target, headers: headers, body: ByteBuffer(string: body))
         } catch {
-            await connection.close()
-            throw error
+            // A firewall may refuse a message by resetting the connection.
+            throw DeliveryFailure(description: error.description, isRefusal: true)
         }
     }
 
@@ -93,16 +93,11 @@ final class Sender: Sendable {
         } catch { throw proxyFailure ?? error }
     }
 
-    /// Throws if the host has only forbidden addresses. A name that does not resolve passes, since a proxy may know it.
+    /// Throws if the host has only forbidden addresses. A name that does not resolve in time passes, since a proxy may
+    /// know it.
     static func refuseForbidden(host: String) async throws {
-        do { _ = try await AddressGuard.allowedAddresses(of: host) } catch AddressGuard.Failure.unresolved {}
-    }
-
-    private static func failure(in response: ClientResponse, from host: String) -> DeliveryFailure? {
-        guard !(200..<300).contains(response.status) else { return nil }
-        let note = (300..<400).contains(response.status) ? ", and no redirect is followed" : ""
-        return DeliveryFailure(
-            description: "\(host) answers with status \(response.status)\(note)",
-            retryAfter: response.retryAfter.flatMap { Int($0) }.map { .seconds(min(max($0, 0), retryAfterSecondsMax)) })
+        let lookup = Task { try await AddressGuard.allowedAddresses(of: host) }
+        let result = await NodeContext.withTimeout(lookupTimeout) { await lookup.result }
+        do { _ = try result?.get() } catch AddressGuard.Failure.unresolved {}
     }
 }

@@ -36,6 +36,7 @@ extension Message {
                 ChatLine("Not listed: " + counts.map { "\($0.value) \($0.key)" }.sorted().joined(separator: ", ") + ".")
             )
         }
+        if isProbe == true { lines.append(ChatLine("The test was sent because the previous message was refused.")) }
         if events.contains(where: { $0.type == .findingBegan }) {
             lines.append(ChatLine("Run 'conclave status' for causes and fixes."))
         }

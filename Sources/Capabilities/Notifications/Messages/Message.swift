@@ -9,6 +9,8 @@ struct Message: Codable, Equatable, Sendable {
     /// When the message was composed.
     let timestamp: String
     let events: [Event]
+    /// True for the test message of a ``RefusalPolicy``; otherwise nil.
+    var isProbe: Bool?
 }
 
 /// One item of a message. Its JSON form is what a webhook receives.
@@ -25,6 +27,20 @@ struct Event: Codable, Equatable, Sendable {
     let type: Kind
     var finding: FindingSummary?
     var request: RequestSummary?
+
+    /// The event without any text that a user may have chosen.
+    var redacted: Event {
+        let placeholder = "redacted"
+        var event = self
+        if finding?.count == nil { event.finding?.subject = placeholder }
+        event.request = request.map {
+            RequestSummary(
+                id: $0.id, account: $0.account, person: placeholder, right: $0.right, pattern: placeholder,
+                reason: placeholder, durationSeconds: $0.durationSeconds, approvers: placeholder,
+                decidedBy: $0.decidedBy == nil ? nil : placeholder, url: $0.url)
+        }
+        return event
+    }
 }
 
 /// The part of a finding that may leave the cluster. It has neither text nor advice, since those can quote a function's
@@ -41,7 +57,7 @@ struct FindingSummary: Codable, Equatable, Sendable {
 
     let code: String
     let severity: Finding.Severity
-    let subject: String
+    var subject: String
     var expires: String?
     /// The number of unlisted findings that the summary stands for; nil if it is a single finding.
     var count: Int?
@@ -60,7 +76,13 @@ extension String {
     /// Replaces the middle of a longer text with an ellipsis. The end is kept, since it tells ARNs apart.
     func shortened(toByteCount limit: Int) -> String {
         guard utf8.count > limit else { return self }
-        return String(decoding: utf8.prefix(limit / 2), as: UTF8.self) + "…"
-            + String(decoding: utf8.suffix(limit / 2), as: UTF8.self)
+        func countFittingHalf(_ characters: some Sequence<Character>) -> Int {
+            var byteCount = 0
+            return characters.prefix { character in
+                byteCount += character.utf8.count
+                return byteCount <= limit / 2
+            }.count
+        }
+        return "\(prefix(countFittingHalf(self)))…\(suffix(countFittingHalf(reversed())))"
     }
 }

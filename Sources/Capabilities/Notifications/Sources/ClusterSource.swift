@@ -9,25 +9,30 @@ internal import State
 struct ClusterSource: NotificationSource {
     /// Leaves room below the log's limit for one entry.
     private static let stateByteCountMax = 240 << 10
+    private static let catchUpTimeout = Duration.seconds(10)
+    private static let requestsTimeout = Duration.seconds(5)
 
+    let topic = "notifications"
     let node: NodeContext
     let handle: StateHandle
+    private let collector = FindingCollector()
+    private let requestsGuard = TimeoutGuard()
 
-    func observe() async throws -> Observation? {
-        let report = try await node.statusReport()
-        // A node without a leader announces that itself.
-        let outageCodes = Observation.outageCodes.map(\.rawValue)
-        var observation = Observation(report.findings.filter { !outageCodes.contains($0.code) })
-        observation.isComplete = report.cluster != nil
+    func observe(hasOpenFindings: Bool) async -> Observation? {
+        var observation = Observation(withLeader: await collector.report(of: node))
         // An unreadable request must not keep the findings from being announced.
-        observation.requests = try? await runBlocking { try RequestNotice.all(in: handle.store, at: handle.now) }
+        await PeriodicTask("announce access requests", handle, node.logger).runOnce {
+            observation.requests = try await requestsGuard.run(timeout: Self.requestsTimeout) {
+                try await runBlocking { try RequestNotice.all(in: handle.store, at: handle.now) }
+            }
+        }
         return observation
     }
 
     func loadState(of receiver: Receiver) async throws -> DeliveryState {
-        // A full disk must be announced too, even at the risk of repeating the previous leader's last message.
-        do { try await handle.catchUpUnlessStalled() } catch .diskFull {}
-        return try handle.store.deliveryState(of: receiver)
+        // A leader that cannot catch up must announce why, even if it repeats the previous leader's messages.
+        await NodeContext.withTimeout(Self.catchUpTimeout) { try await handle.catchUpUnlessStalled() }
+        return try await runBlocking { try handle.store.deliveryState(of: receiver) }
     }
 
     func save(_ state: DeliveryState, of receiver: Receiver) async throws {
@@ -35,17 +40,14 @@ struct ClusterSource: NotificationSource {
         guard json.count <= Self.stateByteCountMax else {
             throw CommandFailure(description: "too many findings or requests are open")
         }
-        _ = try await handle.propose(
-            Command(NotificationCommand.saveDeliveryState(name: receiver.name, id: receiver.id, json: json)))
+        let command = NotificationCommand.saveDeliveryState(name: receiver.name, id: receiver.id, json: json)
+        try await handle.propose(Command(command)).throwIfRefused()
     }
 }
 
 /// Runs the ``Dispatcher`` of a ``ClusterSource`` during a leadership.
 struct ClusterAnnouncer: LeaderTask {
-    let sender: Sender
-    let timing: Timing
+    let makeDispatcher: @Sendable (StateHandle) -> Dispatcher
 
-    func run(with state: StateHandle) async {
-        await Dispatcher(source: ClusterSource(node: sender.node, handle: state), sender: sender, timing: timing).run()
-    }
+    func run(with state: StateHandle) async { await makeDispatcher(state).run() }
 }

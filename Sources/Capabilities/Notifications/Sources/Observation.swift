@@ -4,7 +4,7 @@ internal import State
 /// A snapshot of the findings and access requests to announce.
 struct Observation: Sendable {
     /// The findings that mean that the cluster has no leader.
-    static let outageCodes: [ClusterFindingCode] = [.noMajority, .noLeader]
+    private static let outageCodes: [ClusterFindingCode] = [.noMajority, .noLeader]
     /// The findings that mean that a node's own findings are unknown.
     private static let unavailableNodeCodes = Set(
         [NodeFindingCode.nodeUnreachable, .nodeSealed, .nodeStarting].map(\.rawValue))
@@ -32,6 +32,23 @@ struct Observation: Sendable {
         }
         truncatedCodes = Set(self.findings.filter { $0.count != nil }.map(\.code))
         unavailableNodes = findings.filter { Self.unavailableNodeCodes.contains($0.code) }.map(\.subject)
+    }
+
+    /// Omits the lack of a leader, since a node without one announces that itself.
+    init(withLeader report: StatusReport) {
+        self.init(report.findings.filter { !Self.outageCodes.map(\.rawValue).contains($0.code) })
+        isComplete = report.cluster != nil
+    }
+
+    /// Keeps only the critical findings. Warnings wait for the next leader.
+    init(withoutLeader report: StatusReport, seenBy node: UInt64) {
+        self.init(
+            report.findings.filter { $0.severity == .critical }.map { finding in
+                guard let code = Self.outageCodes.first(where: { $0.rawValue == finding.code }) else { return finding }
+                // The subject names the node, since one that is cut off cannot know whether the others have a leader.
+                return Finding(code, subject: "cluster, as node \(node) sees it", text: "", advice: "")
+            })
+        isComplete = false
     }
 
     /// Whether the absence of a finding means that it has ended. It may instead be cut from a long list, or be known
