@@ -131,6 +131,10 @@ def test_a_deleted_log_is_written_again_and_edits_are_kept(make_node):
     (node.data / "files-repaired").unlink()
     wait_for_no_finding(node, "file-repaired")
     ledger.write(node)
+
+    (node.data / "log").rename(node.data / "moved")
+    shutil.copytree(node.data / "moved", node.data / "log")
+    assert "moved, deleted or replaced" in verify(node)[1]["reason"]
     node.kill()
     ledger.check(node.start())
 
@@ -173,6 +177,9 @@ def test_a_node_that_may_lack_entries_does_not_vote_until_it_has_them(cluster, t
         node.start(same_port=True, wait=False)
     assert wait_for_finding(sound, "log-damaged", "node 1")["severity"] == "critical"
     assert cluster.current_leader() is None
+    damaged.kill()
+    refused = conclave("cluster", "recover", "--accept-data-loss", "--data-dir", damaged.data)
+    assert refused.returncode == 1 and "node 2 may have more" in refused.stderr
     start_all(cluster)
     damaged.wait_until_serving()
     ledger.check(damaged)

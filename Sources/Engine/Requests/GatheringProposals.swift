@@ -22,7 +22,7 @@ struct GatheringProposals<Element: Sendable>: Sendable {
     }
 
     /// Those that the batch had no room for; nothing came in between.
-    mutating func putBack(_ ids: ArraySlice<Element>) { waiting = ids + waiting }
+    mutating func putBack(_ proposals: ArraySlice<Element>) { waiting = proposals + waiting }
 
     /// A batch is on its way whose last proposal has this ticket.
     mutating func began(through last: Ticket) { batches.append(last) }

@@ -126,7 +126,10 @@ package final class Node: ReplicatedLog {
         leaderTasks = NIOLoopBound(LeaderTasks(), eventLoop: eventLoop)
         post.deliver(to: driver)
         driver.onHalt = listener.halted
-        driver.onLogDamage = { store.suspectDamage() }
+        driver.onLogDamage = {
+            defer { store.suspectDamage() }
+            return store.isTrusted
+        }
         driver.onStanding = { [weak self, tasks = leaderTasks.value] in
             if let self { tasks.reconcile(self) }
         }

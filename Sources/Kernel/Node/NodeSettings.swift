@@ -29,7 +29,7 @@ package struct NodeSettings: Sendable {
     /// How long a write or a read is tried, over changes of leaders, in milliseconds.
     package var requestMilliseconds: UInt64 = 15_000
     /// The driver runs many times a second, so a gap this long means that the process or its machine was frozen.
-    var stallMin = Interval.milliseconds(2_000)
+    var stallThreshold = Interval.milliseconds(2_000)
     package var proposalsMax = 16_384
     package var proposalBytesMax = 64 << 20
     package var readsMax = 10_000

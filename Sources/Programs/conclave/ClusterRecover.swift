@@ -96,11 +96,14 @@ struct RecoveryPlan {
     /// Why this node must not be made the only member; nil if recovery is allowed.
     var blockedReason: String? {
         let membership = survey.membership
-        // A node whose log is damaged has no vote.
-        let liveNodes = reachableNodes + (survey.isDamaged ? [] : [node])
-        if membership.allVoters == [node], !survey.isDamaged {
-            return "node \(node) is the only member already; start it"
+        // A node whose log is damaged has no vote, and any other voter may have the writes that it lacks.
+        if survey.isDamaged {
+            guard !reachableNodes.isEmpty else { return nil }
+            return "this node's log is damaged, and \(Self.list(reachableNodes)) may have more. "
+                + "Stop all nodes, and recover the one that has the latest entry"
         }
+        if membership.allVoters == [node] { return "node \(node) is the only member already; start it" }
+        let liveNodes = reachableNodes + [node]
         func hasMajority(_ voters: [NodeID]) -> Bool {
             voters.isEmpty || voters.filter(liveNodes.contains).count * 2 > voters.count
         }
@@ -108,6 +111,7 @@ struct RecoveryPlan {
         let (answer, they) = reachableNodes.count == 1 ? ("answers", "it is") : ("answer", "they are")
         return
             "\(Self.list(reachableNodes)) \(answer). Together with this node \(they) a majority. Do not recover: start this node, and nothing is lost"
+            + ". Nodes that report log-damaged cannot vote, so stop those before you ask again"
     }
 
     struct Report: Encodable {

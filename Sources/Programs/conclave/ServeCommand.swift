@@ -1,5 +1,4 @@
 internal import ArgumentParser
-internal import Node
 
 /// `conclave serve`: runs a node until SIGTERM or SIGINT.
 struct ServeCommand: AsyncParsableCommand {
@@ -17,10 +16,9 @@ struct ServeCommand: AsyncParsableCommand {
     @OptionGroup var flags: ServeFlags
 
     func run() async throws {
-        var settings = try ServeSettings(try flags.source())
-        settings.configurationFile = flags.configurationPath.map { [flags] path in
-            .readOnly(path) { _ = try ServeSettings(try flags.source()) }
-        }
+        let source = try flags.source()
+        var settings = try ServeSettings(source)
+        settings.startupFiles = flags.startupFiles(of: source)
         try await NodeProcess(settings).run()
     }
 }

@@ -22,6 +22,8 @@ package final class Keyring: Sendable {
     private let availableTerms: Mutex<ClosedRange<UInt32>>
     /// Held while the file is written. Using keys does not take this lock.
     private let changeLock = Mutex(())
+    /// The hash of the file's bytes when its keys were unwrapped. Tells damaged memory from a damaged file.
+    private let fileHash: Mutex<Digest>
     private let termInUse = Atomic<UInt32>(0)
 
     /// A domain key with values precomputed from it.
@@ -103,7 +105,10 @@ package final class Keyring: Sendable {
         clusterID = keys.file.clusterID
         keySetPerThread = PerThread(keys)
         availableTerms = Mutex(keys.terms)
+        fileHash = Mutex(Self.hash(keys.file.encode()))
     }
+
+    private static func hash(_ bytes: [UInt8]) -> Digest { SHA256.hash(bytes.span.bytes) }
 
     /// Returns a snapshot of the current keys that later changes to this keyring do not affect.
     package func copy() -> Keyring {
@@ -132,8 +137,10 @@ package final class Keyring: Sendable {
     /// Rewrites the keyring's file unless it has exactly these keys and seals. Returns whether it did.
     package func repairFile(at path: String) throws(KeyringError) -> Bool {
         try changeLock.withLock { _ throws(KeyringError) in
-            if (try? PrivateFile.read(path).withUnsafeBytes { [UInt8]($0) }) == encoded { return false }
-            try write(to: path)
+            let (bytes, expectedHash) = (encoded, fileHash.withLock { $0 })
+            if (try? SHA256.hash(PrivateFile.read(path).bytes)) == expectedHash { return false }
+            guard Self.hash(bytes) == expectedHash else { throw .file("its copy in memory is damaged too") }
+            try PrivateFile.write(bytes.span.bytes, to: path)
             return true
         }
     }
@@ -144,6 +151,7 @@ package final class Keyring: Sendable {
     private func publish(_ keys: KeySet) {
         keySetPerThread.forEach { $0 = keys }
         availableTerms.withLock { $0 = keys.terms }
+        fileHash.withLock { $0 = Self.hash(keys.file.encode()) }
     }
 
     /// Encrypts with the keys of `term` from now on. The replicated state decides when, since every node must have the

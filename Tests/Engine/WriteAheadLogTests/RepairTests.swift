@@ -107,6 +107,21 @@ struct RepairTests {
         }
     }
 
+    @Test("a block that the disk cannot read is repaired like other damage", arguments: 0..<20 as Range<UInt64>)
+    func unreadableBlock(seed: UInt64) throws {
+        var lives = try makeLives(seed)
+        let state = try Self.settle(&lives)
+        lives.disk.crash(.powerLosingAll, rng: &lives.random)
+        let directory = BadBlockDirectory(
+            base: lives.disk.open(), badName: lives.log.segments[lives.random.below(lives.log.segments.count)].name,
+            badOffset: SegmentHeader.byteCount + Int(seed % 2) * SegmentHeader.blockByteCount)
+        let first = try WriteAheadLog.open(
+            directory, identity: LogLives.identity, settings: lives.settings, appliedState: state, nonces: { seed })
+        #expect(first.recovered.wasRewritten)
+        lives.disk.crash(.powerLosingAll, rng: &lives.random)
+        try Self.check(try Self.open(lives.disk, &lives, state), lives, state)
+    }
+
     @Test("a crash at any call of a repair leaves the old log or the new one", arguments: 0..<4 as Range<UInt64>)
     func crashDuringRepair(seed: UInt64) throws {
         var lives = try makeLives(seed)
@@ -116,7 +131,9 @@ struct RepairTests {
         for calls in 0... {
             let disk = lives.disk.copy()
             disk.fail(nil, skipping: calls)
-            let isFinished = (try? Self.open(disk, &lives, state)) != nil
+            let failures = disk.counts.failures
+            _ = try? Self.open(disk, &lives, state)
+            let isFinished = disk.counts.failures == failures
             disk.cancelPlannedFaults()
             disk.crash(.powerTearing512, rng: &lives.random)
             let opened = try Self.open(disk, &lives, state)
@@ -135,7 +152,12 @@ struct RepairTests {
             ofStateAt: EntryID(term: state.last.term, index: state.last.index.next),
             membership: MembershipRecord(index: .zero, membership: state.membership))
         #expect(try !Self.open(lives.disk.copy(), &lives, later).recovered.fits(stateAt: later.last))
-        lives.disk.zeroSector(0, of: try #require(lives.log.segments.last).name)
+        let twice = lives.disk.copy()
+        let newest = try #require(lives.log.segments.last).name
+        twice.flipBit(0, of: newest, at: StatusSlot.offsets[0] + 9)
+        twice.zeroSector(SegmentHeader.byteCount / 512, of: newest)
+        #expect(throws: LogProblem.self) { _ = try Self.open(twice, &lives, state) }
+        lives.disk.zeroSector(0, of: newest)
         #expect(throws: LogProblem.self) { _ = try Self.open(lives.disk, &lives, state) }
     }
 

@@ -26,7 +26,7 @@ struct LateProposalTests {
 
     @Test("a write that waited through a stall is dropped, and the next is served")
     func stall() async throws {
-        let cluster = try TestCluster { $0.stallMin = .milliseconds(2_000) }
+        let cluster = try TestCluster { $0.stallThreshold = .milliseconds(2_000) }
         let node = try await cluster.start(1, founding: [1])
         _ = try await cluster.leader(among: [node])
         let result = await withCheckedContinuation { continuation in

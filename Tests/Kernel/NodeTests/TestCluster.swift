@@ -66,7 +66,7 @@ final class TestCluster: Sendable {
         settings.raft.heartbeatInterval = .milliseconds(50)
         settings.raft.diskStallTimeout = .milliseconds(60_000)
         settings.requestMilliseconds = 60_000
-        settings.stallMin = .milliseconds(60_000)
+        settings.stallThreshold = .milliseconds(60_000)
         settings.segmentByteCount = 1 << 20
         configure(&settings)
         var quiet = Logger(label: "node-\(id)")

@@ -14,8 +14,8 @@ internal import Telemetry
 /// A close's number is its time in milliseconds, unless an earlier close had a higher number.
 package struct CloseMarker: Sendable {
     private static let magic = "conclave-closing-1"
-    /// Held across each read-modify-write of the file.
-    private static let lock = Mutex(())
+    /// The line that this process last wrote. Locked across each read-modify-write of the file.
+    private static let lastWritten = Mutex<String?>(nil)
     private let path: String
 
     package init(of directory: DataDirectory) { path = directory.path + "/closing" }
@@ -34,14 +34,14 @@ package struct CloseMarker: Sendable {
         return (words[1] != "open", number)
     }
 
-    /// Rewrites an unreadable file as the node found it at its start. A node that was closed since then is stopping, so
-    /// the file is left alone at shutdown.
+    /// Rewrites an unreadable file as this process last wrote it, or else found it.
     var startupFile: StartupFile {
         let atStart = state
-        return StartupFile(path, isVerifiedAtStartAndStop: false) {
-            try Self.lock.withLock { _ in
-                guard readableState == nil, !atStart.isClosed else { return false }
-                try TextFile.write("\(Self.magic) open \(atStart.number)\n", to: path)
+        return StartupFile(path) {
+            try Self.lastWritten.withLock { line in
+                guard readableState == nil else { return false }
+                let lineAtStart = Self.line(atStart.isClosed ? "closed" : "open", atStart.number)
+                try TextFile.write(line ?? lineAtStart, to: path)
                 return true
             }
         }
@@ -55,15 +55,23 @@ package struct CloseMarker: Sendable {
     /// Lowers the number stored for an open node. A number from a clock that ran ahead would otherwise override future
     /// closes.
     func lowerNumber(to number: UInt64) throws(CommandFailure) {
-        try Self.lock.withLock { _ throws(CommandFailure) in
+        try Self.lastWritten.withLock { line throws(CommandFailure) in
             let (isClosed, storedNumber) = state
-            if !isClosed, storedNumber > number { try TextFile.write("\(Self.magic) open \(number)\n", to: path) }
+            if !isClosed, storedNumber > number { line = try writeLine("open", number) }
         }
     }
 
     private func write(_ status: String, _ number: UInt64) throws(CommandFailure) {
-        try Self.lock.withLock { _ throws(CommandFailure) in
-            try TextFile.write("\(Self.magic) \(status) \(max(number, state.number))\n", to: path)
+        try Self.lastWritten.withLock { line throws(CommandFailure) in
+            line = try writeLine(status, max(number, state.number))
         }
     }
+
+    private func writeLine(_ status: String, _ number: UInt64) throws(CommandFailure) -> String {
+        let line = Self.line(status, number)
+        try TextFile.write(line, to: path)
+        return line
+    }
+
+    private static func line(_ status: String, _ number: UInt64) -> String { "\(magic) \(status) \(number)\n" }
 }

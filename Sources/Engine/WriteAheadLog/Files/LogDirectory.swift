@@ -63,4 +63,7 @@ package enum FileFault: Error, Hashable, Sendable {
     case noSpace
     /// The system's error number, as of Linux.
     case io(errno: Int32)
+
+    /// `EIO`: a bad sector, or a block that fails the file system's own checksum.
+    static let unreadable = FileFault.io(errno: 5)
 }

@@ -24,6 +24,10 @@ package final class PosixLogDirectory: LogDirectory {
     package func names() throws(FileFault) -> [String] {
         guard let stream = opendir(path) else { throw .last }
         defer { closedir(stream) }
+        // Another directory may have taken the path, while writes still go to this one.
+        var (listed, held) = (stat(), stat())
+        guard fstat(dirfd(stream), &listed) == 0, fstat(descriptor, &held) == 0 else { throw .last }
+        guard (listed.st_dev, listed.st_ino) == (held.st_dev, held.st_ino) else { throw .missing }
         var names: [String] = []
         errno = 0
         while let entry = readdir(stream) {

@@ -73,7 +73,7 @@ package final class WriteAheadLog<Directory: LogDirectory>: LogView {
             let log = makeLog()
             return (log, try log.recover(requiring: appliedState?.last))
         } catch {
-            guard let appliedState, [.damaged, .missingSegment, .unreadableBeginning].contains(error.kind) else { throw error }
+            guard let appliedState, [.damaged, .missingSegment, .unreadableBeginning, .io(.unreadable)].contains(error.kind) else { throw error }
             let wasRewritten = try makeLog().salvage(after: appliedState)
             let log = makeLog()
             var recovered = try log.recover()

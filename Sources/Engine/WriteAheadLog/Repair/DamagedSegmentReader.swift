@@ -1,12 +1,12 @@
 import Raft
 
-/// Reads the records of a segment, and continues behind damage (`spec/raft.md` C13 b).
+/// Reads the records of a segment, and continues past damage (`spec/raft.md` C13 b).
 struct DamagedSegmentReader {
     /// Where the next record begins.
     private(set) var offset = SegmentHeader.byteCount
     private var bytes: [UInt8]
     private var chain: UInt32
-    /// That of the last record. It never falls within a segment, which tells a misplaced copy of earlier records.
+    /// The last record's synced offset. It never falls within a segment, which reveals a misplaced copy of earlier records.
     private var syncedBefore = 0
     private let header: SegmentHeader
     private let settings: LogSettings
@@ -16,6 +16,11 @@ struct DamagedSegmentReader {
         self.header = header
         self.settings = settings
         chain = header.chain
+    }
+
+    /// The bytes of the next record, or only those of its header if that is unreadable.
+    var nextRecordRange: Range<Int> {
+        offset..<offset + (bytes.withUnsafeBytes(chainedRecord)?.byteCount ?? Record.headerByteCount)
     }
 
     /// Returns the next record, without an operation if its payload is damaged; nil if its header is unreadable.

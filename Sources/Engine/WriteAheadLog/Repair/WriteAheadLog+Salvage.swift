@@ -10,11 +10,9 @@ extension WriteAheadLog {
         guard let newest = found.last, !newest.isFollowed else { return false }
         var salvaged = SalvagedLog(base: appliedState)
         for (number, segment) in found.enumerated() {
-            let file = segment.file
-            let bytes = try files { () throws(FileFault) in try file.read(at: 0, byteCount: file.byteCount) }
             let end = number + 1 < found.count ? found[number + 1].header.previousEnd : nil
             salvaged.beginSegment(with: segment.header.state)
-            salvageRecords(of: segment, bytes, end: end, into: &salvaged)
+            try salvageRecords(of: segment, end: end, into: &salvaged)
         }
         guard let (header, entries) = salvaged.repaired(settings) else { return false }
         // The files of an incomplete log may hold the only copy of a write.
@@ -33,7 +31,7 @@ extension WriteAheadLog {
                     sequence == found.last?.header.previousSequence ?? sequence
                 else { continue }
                 let file = try directory.open(name)
-                var bytes = try file.read(at: 0, byteCount: min(file.byteCount, SegmentHeader.byteCount))
+                var bytes = try file.readAroundErrors(min(file.byteCount, SegmentHeader.byteCount)).bytes
                 guard let header = SegmentHeader(correcting: &bytes), header.name == name, header.identity == identity
                 else { break }
                 let slot = bytes.withUnsafeBytes { StatusSlot.newest(in: $0, nonce: header.nonce) }
@@ -44,14 +42,26 @@ extension WriteAheadLog {
     }
 
     /// - Parameter end: Where the segment's records end; nil for the newest segment.
-    private func salvageRecords(
-        of segment: FoundSegment<Directory.File>, _ bytes: consuming [UInt8], end: Int?,
-        into salvaged: inout SalvagedLog
-    ) {
+    private func salvageRecords(of segment: FoundSegment<Directory.File>, end: Int?, into salvaged: inout SalvagedLog)
+        throws(LogProblem)
+    {
+        let file = segment.file
+        let (bytes, unreadable) = try files { () throws(FileFault) in try file.readAroundErrors(file.byteCount) }
         let nonce = segment.header.nonce
         let slots = bytes.withUnsafeBytes { StatusSlot.readable(in: $0, nonce: nonce) }
         for slot in slots { salvaged.merge(slot.hardState) }
-        let hasCopyOfVote = end != nil || slots.count == StatusSlot.offsets.count
+        let writtenSlotCount = StatusSlot.offsets.count { offset in
+            bytes[offset..<offset + 8].contains { $0 != 0 } || unreadable.contains { $0.contains(offset) }
+        }
+        func skipPossibleVote() throws(LogProblem) {
+            guard end == nil, slots.count < StatusSlot.offsets.count else { return }
+            // An empty slot was most likely never written.
+            if slots.count == writtenSlotCount { return salvaged.mayLackVote = true }
+            throw LogProblem(
+                .unreadableBeginning,
+                "the log segment '\(segment.name)' is damaged in both places that hold the node's vote; "
+                    + "remove the node from the cluster and let it join again under a new id")
+        }
         let records = bytes.withUnsafeBytes { wholeRecords(from: SegmentHeader.byteCount, in: $0, nonce: nonce) }
         let syncedEnd = end ?? max(segment.slot?.syncedEnd ?? 0, records.syncedEnd)
 
@@ -59,7 +69,8 @@ extension WriteAheadLog {
         // The state applies only what is synced, so its last entry proves that its write and all earlier ones were.
         var isInAppliedWrite = salvaged.hasBase == false
         while reader.offset < end ?? .max {
-            let isSynced = reader.offset < syncedEnd
+            // A block that the disk cannot read is no torn write.
+            let isSynced = reader.offset < syncedEnd || unreadable.contains { $0.overlaps(reader.nextRecordRange) }
             if let (record, operation) = reader.next(isSynced: isSynced || isInAppliedWrite) {
                 let hadBase = salvaged.hasBase == true
                 switch (record.kind, operation) {
@@ -67,7 +78,7 @@ extension WriteAheadLog {
                 case (_, let operation?): salvaged.apply(operation)
                 case (.noop, nil), (.command, nil), (.membership, nil):
                     salvaged.skipEntry(EntryID(term: Term(record.term), index: LogIndex(record.index)))
-                case (.hardState, nil): if !hasCopyOfVote { salvaged.mayLackVote = true }
+                case (.hardState, nil): try skipPossibleVote()
                 default: salvaged.skipUnknownRecords()
                 }
                 isInAppliedWrite = salvaged.hasBase == false || !record.endsWrite && (isInAppliedWrite || !hadBase)
@@ -77,9 +88,27 @@ extension WriteAheadLog {
                 // Without any sign of damage, a log that ends before the state is an older copy.
                 guard isSynced || hasLaterRecords || salvaged.hasBase != false else { return }
                 salvaged.skipUnknownRecords()
-                if !hasCopyOfVote { salvaged.mayLackVote = true }
+                try skipPossibleVote()
                 guard hasLaterRecords else { return }
             }
         }
+    }
+}
+
+extension LogFile {
+    /// Reads the beginning of the file, with zeros in place of the blocks that the disk cannot read.
+    fileprivate func readAroundErrors(_ byteCount: Int) throws(FileFault) -> (bytes: [UInt8], unreadable: [Range<Int>])
+    {
+        if let bytes = try? read(at: 0, byteCount: byteCount) { return (bytes, []) }
+        var (bytes, unreadable) = ([UInt8](), [Range<Int>]())
+        for offset in stride(from: 0, to: byteCount, by: SegmentHeader.blockByteCount) {
+            let block = offset..<min(byteCount, offset + SegmentHeader.blockByteCount)
+            do { bytes += try read(at: offset, byteCount: block.count) } catch {
+                guard error == .unreadable else { throw error }
+                bytes += repeatElement(0, count: block.count)
+                unreadable.append(block)
+            }
+        }
+        return (bytes, unreadable)
     }
 }

@@ -6,8 +6,15 @@ package struct LogVerification: Sendable {
 
     /// The sequences of the segments that remain; nil before the first step.
     fileprivate var sequences: [UInt64]?
-    /// The next record of the first of them; nil before its header is verified.
-    fileprivate var next: (offset: Int, chain: UInt32)?
+    /// What to verify next in the first of them.
+    fileprivate var next = Part.header
+
+    fileprivate enum Part {
+        case header
+        case records(offset: Int, chain: UInt32)
+        /// A start reads the unused space too.
+        case unused(offset: Int)
+    }
 
     package init() {}
 }
@@ -17,25 +24,25 @@ extension WriteAheadLog {
     private static var verificationStepByteCount: Int { 1 << 20 }
 
     /// Takes the next step of a verification.
-    package func advance(_ previous: LogVerification) throws(LogFault) -> LogVerification {
+    ///
+    /// - Throws: A fault that says nothing about the files' content, such as a lack of descriptors.
+    package func advance(_ previous: LogVerification) throws -> LogVerification {
         if let fault { throw fault }
         var verification = previous
-        guard let sequence = verification.sequences?.first else {
-            let names = ((try? directory.names()) ?? []).filter { SegmentHeader.sequence(inName: $0) != nil }
+        if let sequence = verification.sequences?.first {
+            do {
+                // A compaction may have dropped the segment since the last step.
+                let position = segments.firstIndex { $0.sequence == sequence }
+                let next = try position.flatMap { try verify(previous.next, ofSegmentAt: $0) }
+                verification.next = next ?? .header
+                if next == nil { verification.sequences?.removeFirst() }
+            } catch let damage as DamagedSegment {
+                verification.damagedFile = damage.name
+            }
+        } else {
+            let names = try directory.names().filter { SegmentHeader.sequence(inName: $0) != nil }
             verification.damagedFile = Set(names).symmetricDifference(segments.map(\.name)).min()
             verification.sequences = segments.map(\.sequence)
-            verification.isFinished = verification.damagedFile != nil
-            return verification
-        }
-        do throws(DamagedSegment) {
-            // A compaction may have dropped the segment since the last step.
-            let position = segments.firstIndex { $0.sequence == sequence }
-            verification.next = try position.flatMap { position throws(DamagedSegment) in
-                try verifyRecords(ofSegmentAt: position, from: previous.next)
-            }
-            if verification.next == nil { verification.sequences?.removeFirst() }
-        } catch {
-            verification.damagedFile = error.name
         }
         verification.isFinished = verification.damagedFile != nil || verification.sequences == []
         return verification
@@ -46,32 +53,36 @@ extension WriteAheadLog {
     }
 
     /// - Returns: Where to continue; nil at the end of the segment.
-    private func verifyRecords(ofSegmentAt position: Int, from next: (offset: Int, chain: UInt32)?)
-        throws(DamagedSegment) -> (offset: Int, chain: UInt32)?
-    {
+    private func verify(_ part: LogVerification.Part, ofSegmentAt position: Int) throws -> LogVerification.Part? {
         let segment = segments[position]
-        guard let next else {
+        switch part {
+        case .header:
             segment.file.dropCache()
-            return (SegmentHeader.byteCount, try storedHeader(of: segment).chain)
-        }
-        let end = position + 1 < segments.count ? try storedHeader(of: segments[position + 1]).previousEnd : bufferStart
-        guard next.offset < end else { return nil }
-        let bytes = try storedBytes(of: segment, next.offset..<min(end, next.offset + Self.verificationStepByteCount))
-        var (count, chain) = (0, next.chain)
-        bytes.withUnsafeBytes { bytes in
-            while let record = Record.read(
-                at: count, in: bytes, nonce: segment.nonce, startingAt: next.offset, settings),
-                record.follows(chain, at: count, in: bytes, nonce: segment.nonce)
-            {
-                count += record.byteCount
-                chain = record.chain
+            return .records(offset: SegmentHeader.byteCount, chain: try storedHeader(of: segment).chain)
+        case .records(let offset, var chain):
+            let isNewest = position == segments.count - 1
+            let end = isNewest ? bufferStart : try storedHeader(of: segments[position + 1]).previousEnd
+            let bytes = try storedBytes(of: segment, (offset..<end).prefix(Self.verificationStepByteCount))
+            var count = 0
+            bytes.withUnsafeBytes { bytes in
+                while let record = Record.read(
+                    at: count, in: bytes, nonce: segment.nonce, startingAt: offset, settings),
+                    record.follows(chain, at: count, in: bytes, nonce: segment.nonce)
+                {
+                    count += record.byteCount
+                    chain = record.chain
+                }
             }
+            guard offset + count < end else { return .unused(offset: end) }
+            guard count > 0 else { throw DamagedSegment(name: segment.name) }
+            return .records(offset: offset + count, chain: chain)
+        case .unused(let offset):
+            let range = (offset..<segment.file.byteCount).prefix(Self.verificationStepByteCount)
+            return try storedBytes(of: segment, range).isEmpty ? nil : .unused(offset: range.upperBound)
         }
-        guard count > 0 else { throw DamagedSegment(name: segment.name) }
-        return next.offset + count < end ? (next.offset + count, chain) : nil
     }
 
-    private func storedHeader(of segment: Segment) throws(DamagedSegment) -> SegmentHeader {
+    private func storedHeader(of segment: Segment) throws -> SegmentHeader {
         let bytes = try storedBytes(of: segment, 0..<SegmentHeader.byteCount)
         guard case .header(let header) = bytes.withUnsafeBytes(SegmentHeader.read), header.nonce == segment.nonce else {
             throw DamagedSegment(name: segment.name)
@@ -80,10 +91,13 @@ extension WriteAheadLog {
     }
 
     /// Opens the file by its name, as a start would, since it may have been replaced.
-    private func storedBytes(of segment: Segment, _ range: Range<Int>) throws(DamagedSegment) -> [UInt8] {
-        guard let file = try? directory.open(segment.name), file.byteCount == segment.file.byteCount,
-            let bytes = try? file.read(at: range.lowerBound, byteCount: range.count)
-        else { throw DamagedSegment(name: segment.name) }
-        return bytes
+    private func storedBytes(of segment: Segment, _ range: Range<Int>) throws -> [UInt8] {
+        do throws(FileFault) {
+            let file = try directory.open(segment.name)
+            guard file.byteCount == segment.file.byteCount else { throw .beyondEnd }
+            return range.isEmpty ? [] : try file.read(at: range.lowerBound, byteCount: range.count)
+        } catch {
+            throw [.missing, .beyondEnd, .unreadable].contains(error) ? DamagedSegment(name: segment.name) : error
+        }
     }
 }

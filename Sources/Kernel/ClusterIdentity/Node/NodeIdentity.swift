@@ -89,10 +89,10 @@ package struct NodeIdentity: Sendable {
         return identity
     }
 
-    /// Whether the certificate and its authority have valid signatures. The file has no checksum over them.
-    package var isSignedByItsAuthority: Bool {
+    /// Whether the key matches the certificate, and that and its authority have valid signatures. The file has no checksum over them.
+    package var isIntact: Bool {
         guard let certificate = try? Certificate(pem: certificatePEM), let authorities = try? Certificate.bundle(pem: authorityPEM) else { return false }
-        return authorities.contains { certificate.isIssued(by: $0) && $0.isIssued(by: $0) }
+        return isConsistent && authorities.contains { certificate.isIssued(by: $0) && $0.isIssued(by: $0) }
     }
 
     /// Whether the certificate is for this node of this cluster and for this key.

@@ -13,7 +13,7 @@ extension RaftDriver {
             for read in batch.reads { read.client(.failure(.stopping)) }
             return
         }
-        if !batch.proposals.isEmpty { readClock() }
+        if !batch.proposals.isEmpty { checkForStall() }
         attempts.add(batch.proposals)
         proposeQueued()
         submitReads(batch.reads)
@@ -52,11 +52,11 @@ extension RaftDriver {
     /// Returns the time. After a stall it drops the proposals that waited through it, since their clients may have
     /// repeated them elsewhere (`spec/raft.md` C14).
     @discardableResult
-    func readClock() -> Instant {
+    func checkForStall() -> Instant {
         let now = BootClock.now
-        if now.elapsed(since: lastRanAt) >= stallMin {
+        if now.elapsed(since: lastRanAt) >= stallThreshold {
             // Spares the requests that other threads have received since the stall ended.
-            let receivedBefore = Instant(nanoseconds: now.nanoseconds - stallMin.nanoseconds / 2)
+            let receivedBefore = Instant(nanoseconds: now.nanoseconds - stallThreshold.nanoseconds / 2)
             attempts.drop(through: receivedBefore + requestTimeout)
         }
         lastRanAt = now
@@ -66,7 +66,7 @@ extension RaftDriver {
     /// Retries the refused requests, if a leader is known.
     func retryRefusedRequests() {
         guard core.leader != nil else { return }
-        readClock()
+        checkForStall()
         attempts.requeueRetries()
         proposeQueued()
         submitReads(reads.takeRetries())
@@ -74,7 +74,7 @@ extension RaftDriver {
 
     /// Called periodically. Retries waiting requests, and fails those that are past their deadline.
     func retryAndExpireRequests() {
-        let now = readClock()
+        let now = checkForStall()
         for (id, isInFlight) in attempts.takeExpired(at: now) { book.fail(id, .unavailable, isInFlight: isInFlight) }
         for read in reads.takeExpired(at: now) { read.client(.failure(.unavailable)) }
         attempts.unblockNextBatch()

@@ -30,8 +30,8 @@ final class RaftDriver {
     var onHalt: (HaltReason) -> Void = { _ in }
     /// Told when this node's role, term or leader has changed.
     var onStanding: () -> Void = {}
-    /// Asks for a verification, which repairs the log.
-    var onLogDamage: () -> Void = {}
+    /// Asks for a verification, which repairs the log. Returns whether the state may replace entries.
+    var onLogDamage: () -> Bool = { false }
 
     /// Messages that promise a write, in the order of the writes.
     private var heldMessages: [OutgoingMessage] = []
@@ -50,8 +50,8 @@ final class RaftDriver {
     var reads = PendingReads<RequestInbox.ReadCompletion>()
     var attempts = OpenAttempts()
     let requestTimeout: Interval
-    let stallMin: Interval
-    /// See ``readClock()``.
+    let stallThreshold: Interval
+    /// See ``checkForStall()``.
     var lastRanAt = BootClock.now
     var commands: [Ticket: EventLoopPromise<CommandResult.Outcome>] = [:]
     private var lastTicket: UInt64 = 0
@@ -69,7 +69,7 @@ final class RaftDriver {
         snapshots: SnapshotDepot, eventLoop: any EventLoop, settings: NodeSettings, logger: Logger
     ) {
         requestTimeout = .milliseconds(settings.requestMilliseconds)
-        stallMin = settings.stallMin
+        stallThreshold = settings.stallThreshold
         id = core.id
         self.core = core
         self.log = log
@@ -116,7 +116,7 @@ final class RaftDriver {
 
     func step(_ input: Input) {
         guard !isStopped else { return }
-        core.step(input, now: readClock(), log: log.tail, rng: &rng, into: &effects)
+        core.step(input, now: checkForStall(), log: log.tail, rng: &rng, into: &effects)
         perform()
         proposeQueued()
         planTimer()
@@ -194,9 +194,9 @@ final class RaftDriver {
             step(.logFetched)
         case .unreadable(let index):
             // If the state has the entry, a follower that needs it gets a snapshot instead.
-            step(.cutLog(through: index))
+            logger.error("an entry of the log is unreadable", metadata: ["index": "\(index)"])
+            if onLogDamage() { step(.cutLog(through: index)) }
             guard core.firstIndex > index else { return logSays(.failed(.unreadable(index: index.raw))) }
-            onLogDamage()
             logSays(.fetched)
         case .failed(let fault):
             logger.critical("the log failed: the node stops", metadata: ["error": "\(fault)"])

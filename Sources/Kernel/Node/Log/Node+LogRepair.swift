@@ -3,21 +3,23 @@ internal import Raft
 internal import WriteAheadLog
 
 extension Node {
-    /// Verifies the log, and rewrites it if it is damaged (`spec/raft.md` C13 f). Blocks. Verify the state first, since
-    /// it replaces the older entries.
+    /// Verifies the log, and rewrites it if it is damaged (`spec/raft.md` C13 f). Blocks.
     ///
+    /// - Parameter isStateVerified: Whether the state may replace older entries.
     /// - Returns: Whether the log was rewritten.
-    package func repairLog() throws -> Bool {
-        var verification = LogVerification()
-        while !verification.isFinished {
-            verification = try onLogThread { [verification] in try $0.advance(verification) }
+    func repairLog(isStateVerified: Bool) throws -> Bool {
+        guard let damagedFile = try findDamagedLogFile() else { return false }
+        guard isStateVerified else {
+            throw NodeProblem(description: "its file '\(damagedFile)' is damaged, and the state is not verified")
         }
-        guard let damagedFile = verification.damagedFile else { return false }
-        let firstNeeded = try eventLoop.submit { [self] in
-            cutLog(through: commitIndex)
-            return LogIndex(firstIndex)
-        }.wait()
-        do { try onLogThread { try $0.rewrite(from: firstNeeded) } } catch let fault as LogFault {
+        do {
+            let lastDropped = try onLogThread { try $0.prepareRewrite() }
+            let firstNeeded = try eventLoop.submit { [self] in
+                cutLog(through: lastDropped.raw)
+                return LogIndex(firstIndex)
+            }.wait()
+            try onLogThread { try $0.rewrite(from: firstNeeded) }
+        } catch let fault as LogFault {
             let cause =
                 switch fault {
                 case .noSpace: "the disk has no room for a new one"
@@ -28,6 +30,19 @@ extension Node {
             throw NodeProblem(description: "its file '\(damagedFile)' is damaged or missing, and \(cause)")
         }
         return true
+    }
+
+    private func findDamagedLogFile() throws -> String? {
+        var verification = LogVerification()
+        do {
+            while !verification.isFinished {
+                verification = try onLogThread { [verification] in try $0.advance(verification) }
+            }
+        } catch let fault as FileFault {
+            throw NodeProblem(
+                description: fault == .missing ? "it was moved, deleted or replaced" : "it cannot be read (\(fault))")
+        }
+        return verification.damagedFile
     }
 
     private func onLogThread<Value: Sendable>(

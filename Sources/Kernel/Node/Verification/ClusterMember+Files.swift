@@ -11,6 +11,8 @@ extension ClusterMember {
 
     package var incarnation: Incarnation { node.settings.incarnation }
 
+    package func repairLog() throws -> Bool { try node.repairLog(isStateVerified: verifier.lastResult == .passed) }
+
     package func repairIdentityFile() throws -> Bool {
         try withPeerDesk { desk in
             let (identity, keyring) = (desk.identity, desk.store.keyring)
@@ -20,7 +22,7 @@ extension ClusterMember {
                 guard stored == nil else { return false }
                 throw NodeProblem(description: "it is damaged, and the node rewrites it after a change of its keys")
             }
-            guard identity.isSignedByItsAuthority else {
+            guard identity.isIntact else {
                 throw NodeProblem(description: "its certificates are damaged; remove the node and join again")
             }
             if stored?.credential.certificatePEM == identity.credential.certificatePEM { return false }

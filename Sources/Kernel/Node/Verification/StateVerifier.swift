@@ -27,7 +27,7 @@ final class StateVerifier: Sendable {
     /// fail to read repeatedly.
     private static let minVerifyInterval = Duration.seconds(5)
     private static let retryDelay = Duration.seconds(60)
-    private static let fileRetryDelay = Duration.seconds(10)
+    private static let fileRetryDelay = Duration.seconds(5)
 
     let files: FileVerifier
     private let store: StateStore
@@ -91,11 +91,16 @@ final class StateVerifier: Sendable {
     private func run(every interval: Duration) {
         var nextScheduledAt = ContinuousClock.now + interval
         var nextSuspicionCheckAt = ContinuousClock.now
+        var fileRetryDelay = Self.fileRetryDelay
         while true {
             var wakeAt =
                 isDamageSuspected.load(ordering: .relaxed)
                 ? min(nextScheduledAt, nextSuspicionCheckAt) : nextScheduledAt
-            if !files.problems.isEmpty { wakeAt = min(wakeAt, .now + Self.fileRetryDelay) }
+            if files.problems.isEmpty {
+                fileRetryDelay = Self.fileRetryDelay
+            } else {
+                wakeAt = min(wakeAt, .now + fileRetryDelay)
+            }
             let (completions, isEnded) = requests.takeAll(waiting: max(0, Int((wakeAt - .now) / .milliseconds(1)) + 1))
             let start = ContinuousClock.now
             let isUrgent =
@@ -113,6 +118,8 @@ final class StateVerifier: Sendable {
                     ? .now + interval : max(nextSuspicionCheckAt, .now + min(interval, Self.retryDelay))
             } else if mayRepairFiles, !isEnded {
                 files.retry()
+                // Retrying the log is expensive.
+                fileRetryDelay = max(Self.fileRetryDelay, (.now - start) * 100)
             }
             let answer = VerificationAnswer(result: combinedResult, repairedFiles: repairedFiles)
             for completion in completions { completion(answer) }

@@ -8,9 +8,11 @@ extension NodeContext {
         var findings = member.fileVerifier.problems.filter { !$0.file.hasOwnFinding }.map { problem in
             Finding(
                 StateFindingCode.fileDamaged, subject: "\(problem.file.path) of node \(node)",
-                text: "On node \(node), \(problem). The node would not return after a restart.",
+                text: "On node \(node), \(problem). The node would fail to restart.",
                 advice: "Do not restart the node. Fix the cause, or replace the node. "
-                    + "Then run: conclave cluster verify --data-dir DIRECTORY")
+                    + "Then run: conclave cluster verify --data-dir DIRECTORY",
+                // Allows for one retry, since a file may be in the middle of its replacement.
+                gracePeriod: .seconds(6))
         }
         if let repairedAt = Self.modificationTime(of: directory.repairedFilesList) {
             let isRecent = now.millisecondsSince1970 - repairedAt.millisecondsSince1970 < 86_400_000
@@ -36,7 +38,7 @@ extension ClusterFindings {
             } else if rows.count == 1 {
                 "Stop the node. Then restore a backup, or continue without those writes: \(recover)"
             } else {
-                "Start the nodes that are down. If the undamaged nodes are no majority, stop all nodes, and continue "
+                "Start the nodes that are down. If the undamaged nodes are not a majority, stop all nodes, and continue "
                     + "from the one that has the latest entry: \(recover)"
             }
         return rows.filter { $0.role == .recovering }.map { row in

@@ -6,6 +6,7 @@ internal import Logging
 package import Node
 internal import Processes
 internal import State
+internal import Synchronization
 
 /// The kernel's files in the data directory, as `conclave cluster verify` checks and repairs them. A capability adds
 /// its own to the ``FileVerifier``.
@@ -35,7 +36,7 @@ extension NodeContext {
         [
             // A start repairs the log too.
             StartupFile(
-                directory.logDirectory, isVerifiedAtStartAndStop: false, repairIfDamaged: member.node.repairLog),
+                directory.logDirectory, isVerifiedAtStartAndStop: false, repairIfDamaged: member.repairLog),
             StartupFile(directory.keyringFile) { [self] in try store.keyring.repairFile(at: directory.keyringFile) },
             StartupFile(directory.incarnationFile) { [self] in
                 try IncarnationCounter.repair(path: directory.incarnationFile, current: member.incarnation)
@@ -73,13 +74,18 @@ extension NodeContext {
     private var certificateNamesFile: StartupFile? {
         let (directory, path) = (directory, directory.certificateNamesFile)
         guard let names = try? CertificateNames.read(directory, additionalNames: []) else { return nil }
-        let modifiedAt = Self.modificationTime(of: path)
-        return StartupFile(
-            path,
-            isIntact: {
-                try CertificateNames.read(directory, additionalNames: []) == names
-                    || Self.modificationTime(of: path) != modifiedAt
-            }, rewrite: { try TextFile.write(names.joined(separator: "\n") + "\n", to: path) })
+        let known = Mutex((names: names, modifiedAt: Self.modificationTime(of: path)))
+        return StartupFile(path) {
+            try known.withLock { known in
+                let stored = try? CertificateNames.read(directory, additionalNames: [])
+                let isIntact =
+                    stored != nil && (stored == known.names || Self.modificationTime(of: path) != known.modifiedAt)
+                if isIntact, let stored { known.names = stored }
+                if !isIntact { try TextFile.write(known.names.joined(separator: "\n") + "\n", to: path) }
+                known.modifiedAt = Self.modificationTime(of: path)
+                return !isIntact
+            }
+        }
     }
 
     /// An unreadable record of a past repair would make the next start repair the state again.

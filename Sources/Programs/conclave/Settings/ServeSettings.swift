@@ -62,8 +62,8 @@ struct ServeSettings: Sendable {
     var reserveFreeByteCount = NodeData.reserveFreeByteCountDefault
     /// `shutdown-grace-seconds`: how long requests in flight may take after SIGTERM, 0 to 3,600. Default 30.
     var shutdownGraceSeconds = 30
-    /// Verifies the file that `--config` names. Set only in a node that runs.
-    var configurationFile: StartupFile?
+    /// Verifies the operator's files. Set only in a node that runs.
+    var startupFiles: [StartupFile] = []
     /// The capabilities, each with its own settings.
     let capabilities: [ConfiguredCapability]
     /// The settings that the kernel and the capabilities both use.
