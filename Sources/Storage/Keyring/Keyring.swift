@@ -137,10 +137,11 @@ package final class Keyring: Sendable {
     /// Rewrites the keyring's file unless it has exactly these keys and seals. Returns whether it did.
     package func repairFile(at path: String) throws(KeyringError) -> Bool {
         try changeLock.withLock { _ throws(KeyringError) in
-            let (bytes, expectedHash) = (encoded, fileHash.withLock { $0 })
-            if (try? SHA256.hash(PrivateFile.read(path).bytes)) == expectedHash { return false }
-            guard Self.hash(bytes) == expectedHash else { throw .file("its copy in memory is damaged too") }
-            try PrivateFile.write(bytes.span.bytes, to: path)
+            let expectedHash = fileHash.withLock { $0 }
+            let stored = try? PrivateFile.read(path).withUnsafeBytes { [UInt8]($0) }
+            if stored.map(Self.hash) == expectedHash { return false }
+            guard Self.hash(encoded) == expectedHash else { throw .file("its copy in memory is damaged too") }
+            try write(to: path)
             return true
         }
     }
