@@ -4,7 +4,7 @@ extension Environment {
         /// The directory of the two files, `data.mdb` and `lock.mdb`; made (0700) if missing, its parent must exist.
         public var path: String
         /// Size of the memory map at opening, in bytes: address space, not memory or disk. A file that has grown beyond
-        /// it keeps its own size. The map is smaller if the process lacks the addresses.
+        /// it keeps its own size. The map is smaller if the process has too little address space.
         public var mapSizeBytes: Int = min(256 << 30, MapSize.addressSpaceShare)
         /// The size up to which ``Environment/write(_:)`` grows the map, in bytes (an x86-64 process has 128 TiB of
         /// addresses; one growth step needs the old and the new size at a time).

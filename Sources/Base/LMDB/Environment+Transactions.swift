@@ -109,7 +109,7 @@ extension Environment {
     /// Begins the write transaction by hand, for a thread that keeps it open over several steps.
     ///
     /// Blocks until no other writer is there. The transaction must be used and ended on this thread. When it fails with
-    /// ``LMDBError/Code/mapFull``, end it, call ``growMap(toAtLeast:)`` and repeat the work.
+    /// ``LMDBError/Code/mapFull``, end it, call ``growMap(after:)`` and repeat the work.
     ///
     /// - Precondition: This thread is not inside another transaction of this environment.
     public func beginWrite() throws(LMDBError) -> WriteTransaction {

@@ -81,7 +81,7 @@ struct OpsPages: Sendable {
     private func addState(to page: inout MetricsPage) {
         guard let statistics = try? store.environment.statistics() else { return }
         page.add("conclave_state_used_bytes", .gauge, "What the state takes on disk at most.", statistics.usedBytes)
-        page.add("conclave_state_map_bytes", .gauge, "Size of the state's memory map, which the state cannot outgrow.", statistics.mapSizeBytes)
+        page.add("conclave_state_map_bytes", .gauge, "Size of the state's memory map, which grows when it is full.", statistics.mapSizeBytes)
     }
 
     private func addKeys(to page: inout MetricsPage) {

@@ -239,7 +239,7 @@ struct ApplyLoop: ~Copyable {
             switch error.code {
             case .mapFull:
                 let statistics = try stateMachine.environment.statistics()
-                try stateMachine.environment.growMap(toAtLeast: statistics.mapSizeBytes * 2)
+                try stateMachine.environment.growMap(after: statistics.mapSizeBytes)
             case .diskFull:
                 hasStalled = true
                 try waitForSpace()
