@@ -1,7 +1,7 @@
 internal import COpenSSL
 internal import Glibc
 
-/// Diagnoses an OpenSSL whose configuration withholds algorithms that Conclave needs.
+/// Diagnoses an OpenSSL whose configuration Conclave cannot use.
 package enum OpenSSLLibrary {
     /// A sentence that says why no command can use OpenSSL, or nil if clients can.
     package static var clientProblem: String? {
@@ -15,11 +15,12 @@ package enum OpenSSLLibrary {
     /// A sentence that says why a node's keys cannot be used, or nil if they can.
     package static var nodeProblem: String? {
         if let clientProblem { return clientProblem }
-        guard let algorithm = missingNodeAlgorithm else { return nil }
-        return isFIPSMode
-            ? "OpenSSL is in FIPS mode and offers no \(algorithm), which a node's keys need; "
+        // Some FIPS providers have X25519, but their other restrictions would surface only after the node has started.
+        if isFIPSMode {
+            return "OpenSSL is in FIPS mode, which a node does not support, since its keys use X25519; "
                 + "run nodes and their commands without FIPS mode"
-            : "OpenSSL offers no \(algorithm), which a node's keys need; \(providerAdvice)"
+        }
+        return missingNodeAlgorithm.map { "OpenSSL does not provide \($0), which a node needs; \(providerAdvice)" }
     }
 
     /// Prints the problem as a command's error and exits, unless it is nil. For callers that cannot continue or throw,

@@ -45,8 +45,9 @@ public final class Environment: @unchecked Sendable {
     /// Also frees the reader slots of processes that died, and checks that the trees of an existing file lie within it.
     ///
     /// - Throws: ``LMDBError/Code/alreadyOpen``, ``LMDBError/Code/notADatabase``, ``LMDBError/Code/corrupted``,
-    ///   ``LMDBError/Code/versionMismatch``, or an `errno`.
+    ///   ``LMDBError/Code/versionMismatch``, ``LMDBError/Code/unsupportedLibrary``, or an `errno`.
     public init(_ configuration: Configuration) throws(LMDBError) {
+        guard LMDBLibrary.problem == nil else { throw LMDBError(.unsupportedLibrary, during: "open") }
         let missing = try DataDirectory.prepare(configuration.path)
         let registration = try EnvironmentRegistry.Registration(directory: configuration.path)
         let environment = try Self.open(configuration)
@@ -72,7 +73,7 @@ public final class Environment: @unchecked Sendable {
         var information = MDB_envinfo()
         mdb_env_info(environment, &information)
         mapSize = Atomic(information.me_mapsize)
-        // A file that has grown keeps its size; when the system cannot give it now, a write will ask again.
+        // Restores a grown map, up to its share of the address space. If that fails, a write grows it when needed.
         let wantedSize = min(recordedMapSize, MapSize.addressSpaceShare)
         if wantedSize > information.me_mapsize, wantedSize <= mapSizeBytesMax { _ = remap(to: wantedSize) }
     }

@@ -35,6 +35,8 @@ public struct LMDBError: Error, Equatable, Sendable, CustomStringConvertible {
         case notADatabase
         /// `MDB_VERSION_MISMATCH`: the file or the lock file is of another format version.
         case versionMismatch
+        /// The loaded liblmdb has a version that ``LMDBLibrary`` refuses.
+        case unsupportedLibrary
         /// `MDB_INCOMPATIBLE`: the table exists with other flags.
         case incompatibleTable
         /// `MDB_PANIC`: an earlier fatal error (a commit or a sync that the disk failed, a failed remap) ended this
@@ -124,6 +126,8 @@ extension LMDBError.Code {
         case .corrupted: "the data file is damaged"
         case .notADatabase: "data.mdb is not an LMDB file or its first pages are damaged"
         case .versionMismatch: "the files have another format version than this library"
+        case .unsupportedLibrary:
+            "LMDB \(LMDBLibrary.version) is not supported, since a node needs the file format of LMDB 0.9"
         case .incompatibleTable: "the table exists with other flags"
         case .panicked: "an earlier fatal error ended this environment"
         case .alreadyOpen: "this process has the directory open already"
@@ -147,6 +151,7 @@ extension LMDBError.Code {
         case .badReaderSlot: "do not use an environment across fork"
         case .corrupted, .notADatabase: "stop, keep the files for inspection, and restore from a backup or another node"
         case .versionMismatch: "use the version of liblmdb that wrote the files, or copy the data over with its tools"
+        case .unsupportedLibrary: "install a liblmdb from 0.9.14 to 0.9.89, or use the container image"
         case .incompatibleTable: "open the table under another name"
         case .panicked: "restart the process; the last committed state is intact"
         case .alreadyOpen: "share the one environment within the process"
