@@ -24,7 +24,7 @@ from .table import Table, say
 
 WRITES_PER_ROUND = 30
 # The same long-poll duration that Conclave's own clients use.
-WAIT_SECONDS = 9
+WAIT_SECONDS = 10
 # Time for a watch call to reach its node and start waiting.
 SETTLE_SECONDS = 0.02
 

@@ -8,7 +8,7 @@ package import NIOHTTP1
 /// Calls in each service's protocol.
 extension APIClient {
     static let callerIdentityForm = [(name: "Action", value: "GetCallerIdentity"), ("Version", "2011-06-15")]
-    /// How late the response to a long poll may be. Outlasts an election.
+    /// How late the response to a long poll may be, unless ``responseTimeout`` is set. Outlasts an election.
     private static let longPollGracePeriod = TimeAmount.seconds(3)
 
     /// Whether an operation is always safe to repeat. Callers give CreateSecret and PutSecretValue a
@@ -50,16 +50,17 @@ extension APIClient {
     }
 
     /// Calls a read of the Conclave service that waits for changes. Only the first attempt waits, so that a second hung
-    /// node is abandoned within seconds.
+    /// node is abandoned within seconds. An attempt that does not wait has the usual timeout, which a busy node needs.
     package func longPoll(_ operation: String, waitSeconds: Int64, _ write: (inout JSONWriter) -> Void)
         async throws(ClientFailure) -> SecretsAnswer
     {
         var waitSeconds = waitSeconds
+        let gracePeriod = responseTimeout ?? Self.longPollGracePeriod
         let response = try await send(to: "conclave", isIdempotent: true) {
             connection, credentials async throws(ClientFailure) in
             defer { waitSeconds = 0 }
             var connection = connection
-            if waitSeconds > 0 { connection.responseTimeout = .seconds(waitSeconds) + Self.longPollGracePeriod }
+            if waitSeconds > 0 { connection.responseTimeout = .seconds(waitSeconds) + gracePeriod }
             let body = HTTPSConnection.body { json in
                 write(&json)
                 json.member("WaitSeconds", waitSeconds)

@@ -5,10 +5,10 @@ package import Logging
 
 /// Long-polls WatchSecrets, advancing a cursor.
 package struct WatchClient: Sendable {
-    /// Only a missing response reveals a frozen node, whose kernel still answers TCP keepalives. This is the longest
-    /// wait that leaves time to fail over and restart a program within 15 seconds. An empty poll reuses its connection
-    /// and has no audit record.
-    private static let waitSeconds: Int64 = 9
+    /// Only a missing response reveals a frozen node, whose kernel still answers TCP keepalives. This wait leaves
+    /// time to fail over and restart a program within 15 seconds. A shorter one would cost the node a timer for each
+    /// call: see `Watcher.longWaitThreshold`.
+    private static let waitSeconds: Int64 = 10
     /// Minimum interval between two long polls that return no changes.
     private static let emptyPollInterval = Swift.Duration.milliseconds(500)
 
@@ -31,7 +31,17 @@ package struct WatchClient: Sendable {
     ///
     /// - Throws: ``ClientFailure`` if no node answers, or the cluster refuses the call.
     package mutating func next() async throws(ClientFailure) -> ChangePage {
-        let wait = isNodeAnswering ? Self.waitSeconds : 0
+        if isNodeAnswering {
+            let waitEnd = ContinuousClock.now + .seconds(Self.waitSeconds)
+            do throws(ClientFailure) { return try await poll(waitSeconds: Self.waitSeconds) } catch {
+                // A busy node can miss a long poll's short timeout, so ask again before reporting an outage.
+                guard error.isRetryable, error.busy == nil, .now > waitEnd, !Task.isCancelled else { throw error }
+            }
+        }
+        return try await poll(waitSeconds: 0)
+    }
+
+    private mutating func poll(waitSeconds wait: Int64) async throws(ClientFailure) -> ChangePage {
         let start = ContinuousClock.now
         isNodeAnswering = false
         let answer = try await client.longPoll("WatchSecrets", waitSeconds: wait) { json in
