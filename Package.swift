@@ -35,7 +35,7 @@ let strict: [SwiftSetting] = forFuzzer + warnings + [
 /// Targets that hand out spans over memory they own (`@_lifetime`).
 let spans: [SwiftSetting] = [.enableExperimentalFeature("Lifetimes")]
 
-/// Lets tests plant a mistake in the consensus core, which they must then notice. `Tests/modules.py` checks that no shipped code can.
+/// Lets tests plant a mistake in the consensus core or the region protocol, which they must then notice. `Tests/modules.py` checks that no shipped code can.
 let plantedFaults: [SwiftSetting] = [.define("CONCLAVE_MUTANTS", inTestBuilds)]
 
 /// Makes the executable of a test build say that it is one.
@@ -191,7 +191,7 @@ let package = Package(
             module("Seals", on: ["KMS"], unoptimized),
             module("Secrets", on: ["KMS"]),
             module("Rotation", on: ["IAM", "RotationClient", "Secrets"], small),
-            module("Replicas", on: ["ParameterStore", "Rotation"], small),
+            module("Replicas", on: ["ParameterStore", "Rotation"], small + plantedFaults),
             module("RegionLinks", on: ["Replicas"], small),
             module("Standby", on: ["RegionLinks"], small),
             module("Regions", on: ["Standby"], unoptimized),
@@ -321,7 +321,7 @@ let package = Package(
             tests("ImportTests", on: ["Import"]),
             tests("LoginTests", on: ["Login"]),
             tests("LauncherTests", on: ["Launcher"]),
-            tests("ConclaveTests", on: ["StateSupport", "conclave"]),
+            tests("ConclaveTests", on: ["SecretsSupport", "conclave"]),
         ]),
 
         folder("Tests/Proof", [
