@@ -80,9 +80,12 @@ def test_only_advice_for_a_secret_on_request_is_the_request(node, provider):
 
 
 @LONG
-def test_following_the_advice_helps_only_that_person(node, provider, team):
+@pytest.mark.parametrize("shared_role", [ROLE, "engineers"])
+def test_following_the_advice_helps_only_that_person(node, provider, team, shared_role):
     iam, kms = node.client(service="iam"), node.client(service="kms")
-    person, colleague = Person(node, provider, team), Person(node, provider, team)
+    if shared_role != ROLE:
+        assert administer(node, "grant", "--group", team, "--role", shared_role).returncode == 0
+    person, colleague = (Person(node, provider, team, signs_in=False).sign_in(shared_role) for _ in range(2))
     folder = new_folder(node, "db", "denied")
     secret, denied, parameter = f"{folder}/db", f"{folder}/denied", f"/{folder}/db"
     node.client(service="ssm").put_parameter(Name=parameter, Value="1", Type="String")
@@ -90,7 +93,7 @@ def test_following_the_advice_helps_only_that_person(node, provider, team):
     trust = {"Effect": "Allow", "Action": "sts:AssumeRole", "Principal": {"Service": "lambda.amazonaws.com"}}
     role = iam.create_role(RoleName=team, AssumeRolePolicyDocument=policy(trust))["Role"]["Arn"]
     near_miss = {"Effect": "Allow", "Action": "*", "Resource": f"arn:aws:secretsmanager:*:{ACCOUNT}:secret:public/*"}
-    iam.put_role_policy(RoleName=ROLE, PolicyName="public", PolicyDocument=policy(near_miss))
+    iam.put_role_policy(RoleName=shared_role, PolicyName="public", PolicyDocument=policy(near_miss))
     deny = {"Effect": "Deny", "Action": READ, "Principal": "*", "Resource": "*"}
     node.client().put_resource_policy(SecretId=denied, ResourcePolicy=policy(deny))
     put_grant(node, Team=team, Pattern=denied)
@@ -106,6 +109,8 @@ def test_following_the_advice_helps_only_that_person(node, provider, team):
             assert administer(node, *shlex.split(command[1].replace("ROLE", "own"))).returncode == 0
             iam.put_role_policy(RoleName="own", PolicyName="own", PolicyDocument=document)
             person.sign_in("own")
+        elif advice.startswith("Give the role engineers"):
+            iam.put_role_policy(RoleName=shared_role, PolicyName="advised", PolicyDocument=document)
         elif "trust policy" in advice:
             iam.update_assume_role_policy(RoleName=team, PolicyDocument=policy(trust, json.loads(document)))
         else:
@@ -129,6 +134,8 @@ def test_following_the_advice_helps_only_that_person(node, provider, team):
         follow(advice)
         other, own = (outcome(getattr(who.login.client(service), operation), **members) for who in (colleague, person))
         assert other.startswith("AccessDenied") and own == "ok", advice
+        if "/own/" in person.login.arn:
+            person.sign_in(shared_role)
 
 
 @LONG

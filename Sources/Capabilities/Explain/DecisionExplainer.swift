@@ -16,6 +16,8 @@ struct DecisionExplainer {
     let callerARN: String
     let conditionValue: RequestContext
 
+    /// People share their role, so advice for one of them must not widen it for the others.
+    private var isPerson: Bool { caller.person != nil || caller.isInSharedRole }
     private var isSameAccount: Bool { resource.name.account == caller.principal.account }
     private var applicableStatements: [Explanation.Statement] {
         explanation.statements.filter { if case .applies = $0.applicability { true } else { false } }
@@ -69,14 +71,14 @@ struct DecisionExplainer {
         case .tooCostly: return []
         case .explicitlyDenied:
             let denials = applicableStatements.filter { !$0.isAllow }.map {
-                caller.isInSharedRole
+                isPerson
                     ? "Exclude only this person from \(location(of: $0.reference)), with the condition "
                         + #""StringNotEquals":{"aws:userid":"\#(caller.principal.ownerID):\#(personName)"}."#
                     : "Remove \(location(of: $0.reference)), or exclude this request from it."
             }
             guard grants.isEmpty, caller.principal.kind != .root else { return denials }
             return denials
-                + (caller.isInSharedRole
+                + (isPerson
                     ? allowSuggestions(lacking: .identity).map { "Besides: \($0)" }
                     : ["Then add an Allow: no policy has one for this call."])
         case .implicitlyDenied(lacking: let kind):
@@ -88,13 +90,13 @@ struct DecisionExplainer {
 
     private func allowSuggestions(lacking kind: PolicyKind) -> [String] {
         let byGrant = kind == .identity ? grantSuggestions : []
-        return caller.isInSharedRole && !byGrant.isEmpty ? byGrant : byGrant + suggestions(lacking: kind)
+        return byGrant.isEmpty ? suggestions(lacking: kind) : byGrant
     }
 
     /// Suggests to a person the request, or else the narrowest grant, that would allow the call.
     private var grantSuggestions: [String] {
         let identities = caller.account.identities
-        guard caller.person != nil || caller.isInSharedRole, isSameAccount,
+        guard isPerson, isSameAccount,
             identities.grantRole == nil || identities.grantsCount(inRole: caller.principal.ownerID)
         else { return [] }
         let request = AccessRequest(
@@ -117,7 +119,7 @@ struct DecisionExplainer {
         return ["Grant it: conclave access grant --person \(name.asShellWord) --\(right) \(pattern.text.asShellWord)"]
     }
 
-    /// The person's `aws:SourceIdentity`, which tells apart the people in the shared role.
+    /// The person's `aws:SourceIdentity`, which tells apart the people in a role.
     private var personName: String { caller.sessionName ?? "PERSON" }
 
     /// Whether the secret's or role's policy admits the caller or the caller's account.
@@ -153,10 +155,8 @@ struct DecisionExplainer {
         let locationText = location(of: statement.reference).capitalizingFirstLetter
         switch statement.applicability {
         case .applies, .actionMismatch: return nil
-        // Extending a statement for the shared role would give the right to everybody who has a grant.
-        case .resourceMismatch where caller.isInSharedRole, .principalMismatch where caller.isInSharedRole: return nil
-        // A person may have hundreds of grants for other names.
-        case .resourceMismatch where locator.grantLabel(of: statement.reference) != nil: return nil
+        // Extending a statement would give the right to everybody in the person's role.
+        case .resourceMismatch where isPerson, .principalMismatch where isPerson: return nil
         case .resourceMismatch:
             return "\(locationText) allows the action on something else: let its Resource cover \(resource.text), too."
         // Do not suggest adding the caller to a key policy's statement: the default one allows everything, including
@@ -169,11 +169,11 @@ struct DecisionExplainer {
         }
     }
 
-    /// Suggests a whole policy where a new one can be added; otherwise a statement for the existing policy. For the
-    /// shared role, it is limited to the one person.
+    /// Suggests a whole policy where a new one can be added; otherwise a statement for the existing policy. For a
+    /// person, it applies to nobody else in their role.
     private func suggestion(for kind: PolicyKind) -> String {
         let condition =
-            caller.isInSharedRole && kind != .identity
+            isPerson && !(kind == .identity && caller.isInSharedRole)
             ? #","Condition":{"StringEquals":{"aws:SourceIdentity":"\#(personName)"}}"# : ""
         let statementPrefix = #"{"Effect":"Allow","Action":"\#(action.name)"\#(condition)"#
         func policy(_ statement: String) -> String { #"{"Version":"2012-10-17","Statement":[\#(statement)]}"# }
