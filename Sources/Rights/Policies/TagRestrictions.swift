@@ -1,4 +1,4 @@
-/// The statements that test a resource's tags. It finds out whether removing the tags could give anybody access.
+/// Decides whether removing a resource's tags could give any caller access, from the statements that test them.
 package struct TagRestrictions: Sendable {
     private let statements: [Statement]
 

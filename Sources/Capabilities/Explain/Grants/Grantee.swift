@@ -84,7 +84,7 @@ struct Grantee {
     func add(_ grant: SecretGrant) async throws -> Bool {
         if grant.matches(document: try await inlinePolicy(grant.policyName)) { return false }
         let isAttached = try await attachedPolicyARNs().contains(grant.managedARN)
-        let policyParameters = ["PolicyName": grant.policyName, "PolicyDocument": grant.document]
+        let policyParameters = ["PolicyName": grant.policyName, "PolicyDocument": grant.storedDocument]
         if !isAttached,
             try await callForGrantee("Put\(kind.rawValue)Policy", policyParameters, ignoring: "LimitExceeded") != nil
         {

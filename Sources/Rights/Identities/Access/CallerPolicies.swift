@@ -77,7 +77,7 @@ extension AccountIdentities {
         return try effectiveDocument(version.document, named: record.name).policy(for: .identity, arn: arn(of: record))
     }
 
-    /// Returns the document to evaluate: the stored one, unless that is a ``SecretGrant/legacyDocument``.
+    /// Returns the stored document, plus the condition that a ``SecretGrant/storedDocument`` omits.
     func effectiveDocument(_ document: PolicyDocument, named name: String) -> PolicyDocument {
         guard name.hasPrefix("conclave-write-ssm-"), let current = parseGrant(name, document.text)?.document,
             current != document.text

@@ -52,16 +52,17 @@ package struct SecretGrant {
     /// all of them.
     package var resourceARN: String { "arn:\(partition):\(service):*:\(account):\(pattern.resource)" }
 
+    /// The policy that is evaluated.
     package var document: String { document(of: statements) }
 
-    /// The document as release 0.10.0 writes it, in which writes of parameters have no condition.
-    private var legacyDocument: String {
-        guard access == .write, pattern.isForParameters else { return document }
-        return document(of: parameterStatements(adding: Self.guardedParameterActions + Self.labelActions))
+    /// The policy that is stored for a role, user or group. It omits the condition on writes of parameters, because
+    /// nodes and clients of release 0.10.0 recognize a grant by its exact text, which also counts towards quotas.
+    package var storedDocument: String {
+        access == .write && pattern.isForParameters ? document(of: parameterStatements(if: [])) : document
     }
 
-    /// Whether a stored policy is exactly this grant, as any release writes it.
-    package func matches(document text: String?) -> Bool { text == document || text == legacyDocument }
+    /// Whether a policy is exactly this grant, in either form.
+    package func matches(document text: String?) -> Bool { text == storedDocument || text == document }
 
     private func document(of statements: [Statement]) -> String {
         JSONWriter.text { json in
@@ -97,7 +98,9 @@ package struct SecretGrant {
 
     private var statements: [Statement] {
         guard access != .admin else { return [Statement(actions: ["*"], resource: "*")] }
-        return pattern.isForParameters ? parameterStatements : secretStatements
+        guard pattern.isForParameters else { return secretStatements }
+        return parameterStatements(
+            if: access == .write ? [("BoolIfExists", ["conclave:RemovesProtection": "false"])] : [])
     }
 
     private func allow(_ actions: [String], if conditions: Conditions = []) -> Statement {
@@ -134,23 +137,18 @@ package struct SecretGrant {
         ]
     }
 
-    private static let guardedParameterActions = ["PutParameter", "DeleteParameter", "DeleteParameters"]
-    private static let labelActions = ["LabelParameterVersion", "UnlabelParameterVersion"]
-
-    /// Write access excludes tagging, and each write or deletion that would let more callers read the name.
-    private var parameterStatements: [Statement] {
-        guard access == .write else { return parameterStatements(adding: []) }
-        // `IfExists` keeps the grant working on nodes of release 0.10.0, which lack the key.
-        return parameterStatements(adding: Self.labelActions) + [
-            allow(Self.guardedParameterActions, if: [("BoolIfExists", ["conclave:RemovesProtection": "false"])])
-        ]
-    }
-
-    private func parameterStatements(adding writeActions: [String]) -> [Statement] {
+    /// Write access excludes tagging, since tags may decide who reads.
+    private func parameterStatements(if conditions: Conditions) -> [Statement] {
         var actions = ["GetParameter", "GetParameters", "GetParameterHistory", "ListTagsForResource"]
         // The right to a path returns everything below it, which only a pattern that ends in `*` covers.
         if pattern.text.hasSuffix("*") { actions.append("GetParametersByPath") }
-        var statements = [allow(actions + writeActions)]
+        if access == .write {
+            actions += [
+                "PutParameter", "DeleteParameter", "DeleteParameters", "LabelParameterVersion",
+                "UnlabelParameterVersion",
+            ]
+        }
+        var statements = [allow(actions, if: conditions)]
         if pattern.coversFolderWithoutSlash {
             statements.append(
                 Statement(actions: ["ssm:GetParametersByPath"], resource: String(resourceARN.dropLast(2))))

@@ -221,12 +221,11 @@ struct SimulatedPrincipal {
             let name = "\(type(of: holder).kindName)_\(holder.name)_\(policy.name)"
             let document = account.effectiveDocument(policy.document, named: policy.name)
             result.append(
-                SimulationEvaluator.NamedPolicy(name, try document.policy(for: .identity), text: document.text))
+                SimulationEvaluator.NamedPolicy(name, try document.policy(for: .identity), text: policy.document.text))
         }
         for id in holder.attachedPolicies {
             let record = account.policyRecord(policyID: id)
-            let version = record?.versions.first { $0.number == record?.defaultVersion }
-            let text = version.map { account.effectiveDocument($0.document, named: record?.name ?? id).text }
+            let text = record?.versions.first { $0.number == record?.defaultVersion }?.document.text
             result.append(
                 SimulationEvaluator.NamedPolicy(
                     record?.name ?? id, try account.parsedPolicy(withID: id), text: text ?? ""))
