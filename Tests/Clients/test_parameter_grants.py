@@ -17,13 +17,15 @@ from support.identities import client_with_credentials
 from support.keys import outcome, user
 from support.marks import LONG
 from support.node import ACCOUNT, new_name
+from support.regions import AWAY
 from support.sign_in_roles import provider  # noqa: F401
-from support.standby_access import create_key
+from support.standby import standby  # noqa: F401
+from support.standby_access import create_key, create_user
 from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("parameterstore", "explain")
 
-# What release 0.10.0 stores for `--write 'ssm:/w/*'`.
+# What release 0.10.0 stores for `--write 'ssm:/w/*'`. Its nodes and clients recognize no other text as that grant.
 LEGACY_NAME = "conclave-write-ssm-w-" + hashlib.sha256(b"ssm:/w/*").hexdigest()[:16]
 LEGACY_DOCUMENT = (
     '{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Action":["ssm:GetParameter","ssm:GetParameters",'
@@ -63,6 +65,9 @@ def new_writer(node, provider, kind):
         iam.attach_user_policy(UserName=name, PolicyArn=iam.create_policy(**legacy)["Policy"]["Arn"])
     assert ("already" in access(node, "grant", "--user", name, "--write", "ssm:/w/*").stdout) == (kind != "user")
     assert name in access(node, "list").stdout
+    if kind == "user":
+        stored = iam.get_user_policy(UserName=name, PolicyName=LEGACY_NAME)["PolicyDocument"]
+        assert stored == json.loads(LEGACY_DOCUMENT)
     simulation = iam.simulate_principal_policy(
         PolicySourceArn=writer.arn,
         ActionNames=["ssm:PutParameter"],
@@ -162,6 +167,35 @@ def test_writer_cannot_drop_a_tag_that_keeps_a_reader_out(node, provider):
     iam.create_policy(PolicyName="for-sessions", PolicyDocument=deny)
     assert deletion_outcomes(node, ssm, Tags=tags) == {DENIED}
     assert overwrite(ssm, new_parameter(node, Tags=tags)) == "ok"
+
+
+def deny_by_tag(key, resource="*"):
+    condition = {"StringEquals": {f"aws:ResourceTag/{key}": "yes"}}
+    return {"Effect": "Deny", "Action": "ssm:Get*", "Resource": resource, "Condition": condition}
+
+
+@LONG
+def test_writer_cannot_drop_a_tag_that_their_session_policy_denies(node):
+    writer = user(node, "sts:GetFederationToken")
+    access(node, "grant", "--user", writer.credentials["UserName"], "--write", "ssm:/w/*")
+    session = client_with_credentials(node, writer.credentials, "sts").get_federation_token(
+        Name="job", Policy=policy({"Effect": "Allow", "Action": "*", "Resource": "*"}, deny_by_tag("hidden"))
+    )
+    ssm = client_with_credentials(node, session["Credentials"], "ssm")
+    assert deletion_outcomes(node, ssm, Tags=[{"Key": "other", "Value": "yes"}]) == {"ok"}
+    assert deletion_outcomes(node, ssm, Tags=[{"Key": "hidden", "Value": "yes"}]) == {DENIED}
+
+
+@LONG
+def test_writer_cannot_drop_a_tag_that_protects_the_replica(standby):
+    home = standby.home
+    writer = create_user(standby, "writer", deny_by_tag("hidden", f"arn:aws:ssm:{AWAY}:*:parameter/*"))
+    access(home, "grant", "--user", "writer", "--write", "ssm:/w/*")
+    ssm = client_with_credentials(home, writer, "ssm")
+    tags = [{"Key": "hidden", "Value": "yes"}]
+    assert deletion_outcomes(home, ssm, Tags=tags) == {"ok"}
+    standby.region_command(home, "standby", "add", AWAY)
+    assert deletion_outcomes(home, ssm, Tags=tags) == {DENIED}
 
 
 @LONG

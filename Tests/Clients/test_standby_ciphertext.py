@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 import base64
+from pathlib import Path
 
 import pytest
 
@@ -14,7 +15,8 @@ from support.identities import client_with_credentials
 from support.marks import LONG
 from support.node import Node
 from support.regions import ARRIVES_SECONDS, AWAY, HOME, Regions
-from support.standby import standby  # noqa: F401
+from support.release import previous_executable
+from support.standby import share_accounts, standby  # noqa: F401
 from support.standby_access import (
     ALLOW_ALL,
     create_key,
@@ -112,6 +114,71 @@ def test_kms_refuses_a_replicas_ciphertext_as_the_primary_does(standby: Regions)
     assert kms_errors(away, denied, *copies) == {None}
 
 
+@pytest.mark.parametrize("change", ["primary-alias-moves", "both-aliases-move", "alias-deleted", "rule-removed"])
+def test_kept_ciphertext_stays_bound_to_the_primarys_key(standby: Regions, change: str) -> None:
+    home, away = standby.home, standby.away
+    key, _ = (create_key(node, "alias/prod") for node in standby.nodes)
+    standby.region_command(home, "standby", "add", AWAY)
+    ssm, kms = home.client(service="ssm"), home.client(service="kms")
+    ssm.put_parameter(Name="/db", Value="1", Type="SecureString", KeyId="alias/prod")
+    wait_for_decryption(away, "/db", None)
+    blob, context = fetch_ciphertext(away, "/db")
+
+    if change == "rule-removed":
+        standby.region_command(home, "standby", "remove", AWAY)
+        wait_for(lambda: HOME not in standby.region_command(away, "standby", "list"), ARRIVES_SECONDS, "the removal")
+    elif change == "alias-deleted":
+        kms.delete_alias(AliasName="alias/prod")
+    else:
+        for node in standby.nodes if change == "both-aliases-move" else [home]:
+            node.client(service="kms").update_alias(AliasName="alias/prod", TargetKeyId=create_key(node))
+    ssm.delete_parameter(Name="/db")
+    wait_for_decryption(away, "/db", "ParameterNotFound")
+
+    def decrypt(user: dict) -> str | None:
+        client = client_with_credentials(away, user, "kms")
+        return error_code(client.decrypt, CiphertextBlob=blob, EncryptionContext=context)
+
+    deny = {**ALLOW_KMS, "Effect": "Deny", "Resource": f"arn:aws:kms:*:*:key/{key}"}
+    assert decrypt(create_user(standby, "denied", ALLOW_KMS, deny)) == DENIED
+    user = create_user(standby, "allowed", ALLOW_KMS)
+    assert decrypt(user) is None
+    kms.disable_key(KeyId=key)
+    wait_for(lambda: decrypt(user) == WITHHELD, ARRIVES_SECONDS, "the disabled key", every=0.5)
+
+
+@pytest.mark.parametrize("old_region", ["primary", "standby"])
+def test_key_states_replicate_with_a_region_of_the_last_release(tmp_path: Path, old_region: str) -> None:
+    regions = Regions(tmp_path, away_binary=previous_executable("--last"))
+    try:
+        share_accounts(regions)
+        primary, replica = regions.nodes if old_region == "standby" else reversed(regions.nodes)
+        key, _ = (create_key(node, "alias/prod") for node in (primary, replica))
+        ssm, kms = primary.client(service="ssm"), primary.client(service="kms")
+        # More disabled keys without an alias than one request holds.
+        for _ in range(257 if old_region == "standby" else 1):
+            kms.disable_key(KeyId=kms.create_key()["KeyMetadata"]["KeyId"])
+        regions.region_command(primary, "standby", "add", replica.region)
+        for name in ("/current", "/deleted"):
+            ssm.put_parameter(Name=name, Value="1", Type="SecureString", KeyId="alias/prod")
+            wait_for_decryption(replica, name, None)
+        ciphertexts = [fetch_ciphertext(replica, name) for name in ("/current", "/deleted")]
+        ssm.delete_parameter(Name="/deleted")
+        wait_for_decryption(replica, "/deleted", "ParameterNotFound")
+        kms.disable_key(KeyId=key)
+        wait_for_decryption(replica, "/current", "InvalidKeyId")
+        if old_region == "primary":
+            decrypt = replica.client(service="kms").decrypt
+            for blob, context in ciphertexts:
+                assert error_code(decrypt, CiphertextBlob=blob, EncryptionContext=context) == WITHHELD
+        kms.enable_key(KeyId=key)
+        wait_for_decryption(replica, "/current", None)
+    finally:
+        for node in regions.nodes:
+            node.kill()
+        regions.end()
+
+
 def test_detaching_a_rules_replica_needs_the_right_to_read_every_version(standby: Regions) -> None:
     home, away = standby.home, standby.away
     sm = home.client()
@@ -132,10 +199,9 @@ def test_detaching_a_rules_replica_needs_the_right_to_read_every_version(standby
     sm.put_resource_policy(SecretId="db", ResourcePolicy=own_policy)
     standby.region_command(home, "standby", "add", AWAY)
     wait_for_read(away, "db", None)
-    for value in "23":
-        sm.put_secret_value(SecretId="db", SecretString=value)
+    sm.put_secret_value(SecretId="db", SecretString="2")
     read = away.client().get_secret_value
-    wait_for(lambda: read(SecretId="db")["SecretString"] == "3", ARRIVES_SECONDS, "the third version")
+    wait_for(lambda: read(SecretId="db")["SecretString"] == "2", ARRIVES_SECONDS, "the second version")
 
     for name, user in users.items():
         client = client_with_credentials(away, user)

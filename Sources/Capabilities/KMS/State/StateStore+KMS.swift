@@ -59,7 +59,7 @@ extension StateStore {
     }
 
     /// Returns the matching keys of all accounts.
-    func keys(where isIncluded: (KeyRecord) -> Bool) throws -> [KeyRecord] {
+    package func keys(where isIncluded: (KeyRecord) -> Bool) throws -> [KeyRecord] {
         try environment.read { txn in
             try keyRows([KeyRowKind.key.rawValue], in: txn) { reader throws(DecodingFailure) in
                 let key = try reader.keyRecord()

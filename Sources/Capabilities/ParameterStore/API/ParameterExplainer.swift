@@ -58,9 +58,9 @@ final class ParameterExplainer: ResourceExplainer, DescribePermissionSource {
                     "The account \(account) has no parameter '\(name.displayName)' now. One of that name may have tags that change the answer."
                 return resource
             }
+            let removesProtection = try Action.deletions.contains(action) && record.isProtected(in: owner, store)
             resource.conditions = { key in
-                guard key == .known(.removesProtection) else { return record.tags.condition(ofParameter: key) }
-                return .flag(Action.deletions.contains(action) && record.isProtected(in: owner, scope))
+                key == .known(.removesProtection) ? .flag(removesProtection) : record.tags.condition(ofParameter: key)
             }
             resource.primaryRegion = try store.environment.read { txn in try store.primaryRegion(of: record, in: txn) }
             resource.encryptionKey = key(of: record.currentVersion, arn, for: action)

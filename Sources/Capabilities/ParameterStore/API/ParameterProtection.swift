@@ -11,20 +11,29 @@ internal import Synchronization
 extension ParameterRecord {
     var hasCustomerKey: Bool { currentVersion.value.generation != nil }
 
-    /// The default key is no protection, since it needs no permission.
-    func isProtected(in account: IdentityCache.Account, _ scope: ARNScope) -> Bool {
+    /// The default key is no protection, since it needs no permission. Tags also protect the parameter's replicas.
+    ///
+    /// - Parameter sessionPolicies: Those of the caller, which the account does not store.
+    func isProtected(in account: IdentityCache.Account, _ store: StateStore, sessionPolicies: [Policy] = []) throws
+        -> Bool
+    {
         if hasCustomerKey { return true }
-        guard !tags.isEmpty, let name = ResourceName(arn: id.arn(in: scope)) else { return false }
-        return account.restricts(
-            [.getParameter, .getParameters, .getParametersByPath, .getParameterHistory], on: name,
-            byTags: tags.condition(ofParameter:))
+        guard !tags.isEmpty, let name = ResourceName(arn: id.arn(in: store.scope)) else { return false }
+        let reads: [Action] = [.getParameter, .getParameters, .getParametersByPath, .getParameterHistory]
+        let session = TagRestrictions(in: sessionPolicies)
+        let names = try [name] + store.replicaRegions(of: self).map(name.inRegion)
+        return names.contains { name in
+            account.restricts(reads, on: name, byTags: tags.condition(ofParameter:))
+                || session.restricts(reads, on: name, tags: tags.condition(ofParameter:))
+        }
     }
 }
 
 extension Call {
     func isProtected(_ record: ParameterRecord) throws(APIError) -> Bool {
         guard let owner = try services.identities.currentAccount(account) else { throw .unrecognizedClient }
-        return record.isProtected(in: owner, services.scope)
+        let sessionPolicies = try services.authorizer.permissions(of: self).policies.session?.policies ?? []
+        return try store.runQuery { try record.isProtected(in: owner, $0, sessionPolicies: sessionPolicies) }
     }
 
     /// Whether a write takes the parameter off its KMS key, or makes a protected parameter expire sooner.

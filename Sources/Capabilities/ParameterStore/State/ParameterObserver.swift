@@ -8,8 +8,11 @@ package protocol ParameterObserver: Sendable {
     func primaryRegion(of number: UInt64, in store: StateStore, _ txn: borrowing some Transaction & ~Copyable) throws
         -> String?
 
-    /// Returns the region that replicates parameters of this name to this one, whether or not such a parameter exists.
+    /// Returns the region from which this one may have had a replica of that name. Nil after a takeover.
     func primaryRegion(ofName id: ParameterID, in store: StateStore, _ txn: borrowing ReadTransaction) throws -> String?
+
+    /// Returns the regions to which the parameter is replicated.
+    func replicaRegions(of number: UInt64, in store: StateStore, _ txn: borrowing ReadTransaction) throws -> [String]
 
     /// Whether a switch-over between regions refuses changes to the parameter for now.
     func isFenced(_ number: UInt64, in store: StateStore, _ txn: borrowing ReadTransaction) throws -> Bool
@@ -47,7 +50,13 @@ extension StateStore {
         return nil
     }
 
-    /// Returns nil unless this region is a standby for the name.
+    func replicaRegions(of record: ParameterRecord) throws -> [String] {
+        try parameterObservers.flatMap { observer in
+            try environment.read { txn in try observer.replicaRegions(of: record.parameterNumber, in: self, txn) }
+        }
+    }
+
+    /// Returns nil unless this region may have been a standby for the name.
     func primaryRegion(ofName id: ParameterID, in txn: borrowing ReadTransaction) throws -> String? {
         for observer in parameterObservers {
             if let region = try observer.primaryRegion(ofName: id, in: self, txn) { return region }

@@ -123,10 +123,11 @@ enum StopReplicationToReplica: SecretOperation {
             }.standbyPrimaryRegion
             guard let primaryRegion else { return try call.change(secret) { .region(.promote($0)) } }
             return try call.whenCurrent().flatMap { call throws(APIError) in
-                // Without these checks, detaching a rule's replica would bypass a Deny on the primary or its key.
-                try call.require(
-                    try ReplicationKeyPermission.decrypting(record, call.services), primaryRegion: primaryRegion)
-                return try call.require(secret, withDeprecated: true).flatMap { record throws(APIError) in
+                // A former primary also has versions without a label.
+                try call.require(secret, withDeprecated: true).flatMap { record throws(APIError) in
+                    // Without these checks, detaching a rule's replica would bypass a Deny on the primary or its key.
+                    try call.require(
+                        try ReplicationKeyPermission.decrypting(record, call.services), primaryRegion: primaryRegion)
                     try requireReadAccess(to: record, call)
                     return try call.change(secret) { .region(.promote($0)) }
                 }

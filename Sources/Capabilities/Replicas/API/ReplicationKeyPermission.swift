@@ -12,7 +12,7 @@ struct ReplicationKeyPermission {
     let secret: SecretARN
     let version: VersionID
 
-    /// The permissions to decrypt the secret's labelled versions. If none of them uses the secret's current KMS key,
+    /// The permissions to decrypt the versions in the record. If none of them uses the secret's current KMS key,
     /// the permission for that key is added, because future versions will use it.
     static func decrypting(_ secret: SecretRecord, _ services: Services) throws(APIError) -> [ReplicationKeyPermission]
     {

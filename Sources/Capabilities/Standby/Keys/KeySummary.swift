@@ -9,6 +9,7 @@ internal import State
 /// What a standby needs to compare its key with the primary's key of the same alias.
 struct KeySummary: Equatable, Sendable {
     var account: AccountID
+    /// For a disabled key without an alias, ``KeyHistory/stateName(ofKey:)``, which matches no key of the standby.
     var alias: String
     var keyID: String
     var isEnabled: Bool

@@ -16,6 +16,7 @@ struct RemoteKey: Equatable, Sendable {
     private static let disabledFormat: UInt8 = 2
 
     var account: AccountID
+    /// An alias, or a name of the ``KeyHistory``.
     var alias: String
     var target: RemoteAliasTarget
 
@@ -67,6 +68,10 @@ package final class RemoteKeyReader: RemoteKeySource {
     package init(store: StateStore) { self.store = store }
 
     package func everySecond() {}
+
+    func targets(everMatchedBy key: KeyID, in region: String) throws -> [RemoteAliasTarget] {
+        try KeyHistory(of: region, in: store).keys(matchedBy: key)
+    }
 
     func target(ofAlias alias: String, of account: AccountID, in region: String) throws -> RemoteAliasTarget? {
         let key = RemoteKey.rowKey(ofAlias: alias, of: account, in: region)

@@ -213,16 +213,16 @@ struct StandbyKeysChannel: DeliveryChannel {
         response.write(try store.keyRevision(for: region))
         let matches = try store.matches(for: request.keys, of: region)
         let reader = RemoteKeyReader(store: store)
-        let storesKeyStates = try store.level() >= .v0_11
         let remoteKeys = try zip(request.keys, matches).compactMap { key, match -> RemoteKey? in
-            let target = RemoteAliasTarget(
-                keyID: key.keyID, aliases: key.aliases, isDisabled: storesKeyStates && !key.isEnabled)
+            guard key.alias != KeyHistory.stateName(ofKey: key.keyID) else { return nil }
+            let target = RemoteAliasTarget(keyID: key.keyID, aliases: key.aliases)
             let storedTarget = try reader.target(ofAlias: key.alias, of: key.account, in: region)
             // A stored row is updated even without a match, since this region may create the alias again.
             guard target != storedTarget, match.keyID != nil || storedTarget != nil else { return nil }
             return RemoteKey(account: key.account, alias: key.alias, target: target)
         }
-        try await localCluster.storeRemoteKeys(remoteKeys, of: region, session: session)
+        let history = try KeyHistory(of: region, in: store).changedRows(for: request.keys, matches)
+        try await localCluster.storeRemoteKeys(history + remoteKeys, of: region, session: session)
         response.write(list: matches) {
             $0.write(optional: $1.keyID) { $0.write($1) }
             $0.write($1.comparison.rawValue)
@@ -255,10 +255,14 @@ private struct AliasTracker: Sendable {
         guard revision != self.revision else { return }
         var current: [Name: Target] = [:]
         names = []
+        let disabledKeys = Dictionary(grouping: try store.keys { $0.state != .enabled }.map(\.id), by: \.account)
         for account in try store.sharedAccounts(with: region) {
             var accountNames: [Name] = []
-            for (key, aliases) in try store.aliasesByKey(of: account) {
-                for alias in aliases {
+            var aliasesByKey = try store.aliasesByKey(of: account)
+            // The standby's ``KeyHistory`` also needs the keys that are disabled after losing their aliases.
+            for key in disabledKeys[account] ?? [] where aliasesByKey[key] == nil { aliasesByKey[key] = [] }
+            for (key, aliases) in aliasesByKey {
+                for alias in aliases.isEmpty ? [KeyHistory.stateName(ofKey: key.uuid)] : aliases {
                     let name = Name(account: account, alias: alias)
                     current[name] = Target(key: key, aliases: aliases)
                     accountNames.append(name)
@@ -282,7 +286,7 @@ private struct AliasTracker: Sendable {
             unsent.remove(name)
             guard let target = targets[name], let key = try store.key(.key(target.key))?.record else { continue }
             page.append((key.id, try store.summary(of: key, alias: name.alias, aliases: target.aliases, for: region)))
-            aliasCount += target.aliases.count
+            aliasCount += max(1, target.aliases.count)
         }
         return page
     }
@@ -299,7 +303,10 @@ extension LocalClusterContext {
     }
 
     fileprivate func storeRemoteKeys(_ keys: [RemoteKey], of region: String, session: UInt64?) async throws {
-        if !keys.isEmpty { try await proposeAndWait(.storeRemoteKeys(region: region, session: session, keys)) }
+        for start in stride(from: 0, to: keys.count, by: KeyComparisonRequest.keysMax) {
+            let batch = Array(keys[start...].prefix(KeyComparisonRequest.keysMax))
+            try await proposeAndWait(.storeRemoteKeys(region: region, session: session, batch))
+        }
     }
 }
 

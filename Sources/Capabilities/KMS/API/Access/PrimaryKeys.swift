@@ -18,7 +18,7 @@ package struct RemoteAliasTarget: Hashable, Sendable {
     package var keyID: String
     /// All aliases of the key in that region, sorted. Empty if the region has not reported them.
     package var aliases: [String]
-    /// Whether the key is disabled or pending deletion. Always false below ``FeatureLevel/v0_11``.
+    /// Whether the key is disabled or pending deletion. Only ``RemoteKeySource/targets(everMatchedBy:in:)`` sets it.
     package var isDisabled: Bool
 
     package init(keyID: String, aliases: [String], isDisabled: Bool = false) {
@@ -32,6 +32,9 @@ package struct RemoteAliasTarget: Hashable, Sendable {
 package protocol RemoteKeySource: Component {
     /// Returns nil if the region has not reported the alias.
     func target(ofAlias alias: String, of account: AccountID, in region: String) throws -> RemoteAliasTarget?
+
+    /// Returns the region's keys that have ever shared an alias with `key`. Empty below ``FeatureLevel/v0_11``.
+    func targets(everMatchedBy key: KeyID, in region: String) throws -> [RemoteAliasTarget]
 }
 
 /// Caches the lookup of the components that know about standby replicas, which is too slow for the read path.
@@ -53,13 +56,19 @@ extension Services {
     /// Returns the keys that have one of `key`'s aliases in `region`.
     ///
     /// - Parameter region: The region of a standby replica's primary. Nil for any other resource, and so is the result.
-    package func primaryKeys(matching key: LoadedKey, in region: String?) throws(APIError) -> PrimaryKeys? {
+    /// - Parameter includesHistory: Whether to add the keys that had one of its aliases earlier.
+    package func primaryKeys(matching key: LoadedKey, in region: String?, includesHistory: Bool = false)
+        throws(APIError) -> PrimaryKeys?
+    {
         guard let region else { return nil }
         let source = standbySources.remoteKeys
         let account = key.id.account
         let aliases = try key.aliases()
-        let targets = try state.store.runQuery { _ in
+        var targets = try state.store.runQuery { _ in
             try aliases.compactMap { try source?.target(ofAlias: $0, of: account, in: region) }
+        }
+        if includesHistory, let source {
+            targets += try state.store.runQuery { _ in try source.targets(everMatchedBy: key.id, in: region) }
         }
         let primaryScope = ARNScope(partition: scope.partition, region: region)
         return PrimaryKeys(

@@ -22,7 +22,7 @@ package struct ReplicaCiphertext {
         case withheld
         /// The replica has dropped the version, or has encrypted it again.
         case superseded
-        /// No replica has the name now, but a standby rule covers it.
+        /// No replica has the name now, but one may have had it.
         case replicaAbsent
     }
 
@@ -53,12 +53,13 @@ extension Services {
     {
         guard let source = standbySources.ciphertexts,
             let replica = try state.store.runQuery({ _ in try source.replica(of: ciphertext, context: context) }),
-            let primaryKeys = try primaryKeys(matching: key, in: replica.primaryRegion)
+            let primaryKeys = try primaryKeys(
+                matching: key, in: replica.primaryRegion, includesHistory: replica.status != .readable)
         else { return nil }
         switch replica.status {
         case .readable: return ReplicaRestriction(primaryKeys: primaryKeys, isWithheld: false)
         case .withheld: return ReplicaRestriction(primaryKeys: primaryKeys, isWithheld: true)
-        // Replicas use only keys with a counterpart, so this ciphertext is the standby's own.
+        // The key has never matched one of the primary, so it has encrypted no replica.
         case .replicaAbsent where primaryKeys.keys.isEmpty: return nil
         case .superseded, .replicaAbsent:
             return ReplicaRestriction(primaryKeys: primaryKeys, isWithheld: primaryKeys.hasDisabledKey)

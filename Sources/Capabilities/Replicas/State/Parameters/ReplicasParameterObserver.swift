@@ -19,16 +19,30 @@ package struct ReplicasParameterObserver: ParameterObserver {
     package func primaryRegion(ofName id: ParameterID, in store: StateStore, _ txn: borrowing ReadTransaction) throws
         -> String?
     {
+        let home = try store.accountsHome(in: txn)
+        let isHome = home?.region == store.scope.region && home?.isSuperseded == false
         func coversName(_ record: StandbyRecord) -> Bool {
             record.rules.contains { $0.covers(.parameter, named: id.name.path, in: id.account) }
         }
-        for record in try store.standbyRecords(.incoming, in: txn) where coversName(record) {
-            // After a takeover both regions have the rule, and the new primary is the accounts' home.
-            guard coversName(try store.standbyRecord(.outgoing, of: record.region, in: txn)),
-                let home = try store.accountsHome(in: txn), home.region == store.scope.region, !home.isSuperseded
-            else { return record.region }
+        var formerPrimary: String?
+        for region in try store.regions(in: txn).map(\.region.name) {
+            // After a takeover, the new primary is the accounts' home and replicates in the other direction.
+            let outgoing = try store.standbyRecord(.outgoing, of: region, in: txn)
+            if coversName(try store.standbyRecord(.incoming, of: region, in: txn)) {
+                if !(isHome && coversName(outgoing)) { return region }
+            } else if try store.hasKeyReport(.incoming, of: region, in: txn) {
+                // Replicas and key reports outlive their rule, and nothing records which names it covered.
+                let isReversed = try store.hasKeyReport(.outgoing, of: region, in: txn) || !outgoing.rules.isEmpty
+                if !(isHome && isReversed) { formerPrimary = formerPrimary ?? region }
+            }
         }
-        return nil
+        return formerPrimary
+    }
+
+    package func replicaRegions(of number: UInt64, in store: StateStore, _ txn: borrowing ReadTransaction) throws
+        -> [String]
+    {
+        try store.replication(of: number, in: txn)?.replicas.map(\.region) ?? []
     }
 
     package func isFenced(_ number: UInt64, in store: StateStore, _ txn: borrowing ReadTransaction) throws -> Bool {
@@ -62,6 +76,15 @@ package struct ReplicasParameterObserver: ParameterObserver {
     package func didRemove(number: UInt64, in transition: inout Transition, _ txn: inout WriteTransaction) throws {
         guard let row = try transition.store.replicationRow(of: number, in: txn) else { return }
         try transition.removeReplication(of: LocalResource(number: number, id: row.resource), in: &txn)
+    }
+}
+
+extension StateStore {
+    fileprivate func hasKeyReport(
+        _ direction: StandbyRecord.Direction, of region: String, in txn: borrowing ReadTransaction
+    ) throws -> Bool {
+        let key = KeyReport.rowKey(direction, of: region)
+        return try tables.regions.raw.contains(key.span.bytes, in: txn)
     }
 }
 
