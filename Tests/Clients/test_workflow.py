@@ -47,3 +47,10 @@ def test_publishing_waits_for_every_part_of_the_test_run() -> None:
         word for part in jobs["all"]["strategy"]["matrix"]["part"] for word in part.partition(" -- ")[0].split()
     }
     assert "all" in jobs["publish"]["needs"]
+
+
+def test_every_action_runs_on_node_24() -> None:
+    first_versions = {"checkout": 5, "cache": 5, "upload-artifact": 6, "download-artifact": 7, "setup-micromamba": 3}
+    text = "".join(file.read_text() for file in REPOSITORY.glob(".github/*/*.yaml"))
+    actions = re.findall(r"uses: [\w-]+/([\w-]+)@v(\d+)", text)
+    assert actions and all(int(version) >= first_versions[name] for name, version in actions)

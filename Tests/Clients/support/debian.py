@@ -15,11 +15,26 @@ import pytest
 from support.programs import programs_folder
 
 
-def unpack_packages(*packages: str) -> Path:
+def release_options(release: str) -> list[str]:
+    """Returns the options that make apt-get use another Debian release, without changing the system's package lists."""
+    folder = programs_folder() / f"apt-{release}"
+    (folder / "lists/partial").mkdir(parents=True, exist_ok=True)
+    query = ["apt-get", "indextargets", "--format", "$(REPO_URI)", "Label: Debian"]
+    mirrors = subprocess.check_output(query, text=True).split() or pytest.skip("apt knows no mirror of Debian")
+    keyring = "/usr/share/keyrings/debian-archive-keyring.gpg"
+    (folder / "sources.list").write_text(f"deb [signed-by={keyring}] {mirrors[0]} {release} main\n")
+    paths = {"Etc::SourceList": "sources.list", "Etc::SourceParts": "none", "State::Lists": "lists", "Cache": "."}
+    options = [f"-oDir::{name}={folder / path}" for name, path in paths.items()]
+    # If this fails, so does the download, which skips the test.
+    subprocess.run(["apt-get", "update", "-qq", *options])
+    return options
+
+
+def unpack_packages(*packages: str, release: str | None = None) -> Path:
     """Returns the directory that the packages are unpacked in. The first call downloads them; without apt, the test is
-    skipped.
+    skipped. `release` defaults to the system's.
     """
-    root = programs_folder() / "+".join(packages)
+    root = programs_folder() / "+".join([*packages, release] if release else packages)
     # Lock, since tests run in several processes.
     with open(f"{root}.lock", "w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
@@ -27,9 +42,10 @@ def unpack_packages(*packages: str) -> Path:
             if not shutil.which("apt-get"):
                 pytest.skip(f"no apt-get here, which would download {', '.join(packages)}")
             root.mkdir(exist_ok=True)
+            options = release_options(release) if release else []
             if (
                 subprocess.run(
-                    ["apt-get", "download", "-qq", *packages], cwd=root, stdout=subprocess.DEVNULL
+                    ["apt-get", "download", "-qq", *options, *packages], cwd=root, stdout=subprocess.DEVNULL
                 ).returncode
                 != 0
             ):
