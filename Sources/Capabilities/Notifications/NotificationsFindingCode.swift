@@ -24,7 +24,7 @@ enum NotificationsFindingCode: String, FindingCode {
                     Within the last hour, a working receiver has \
                     [refused an event](docs/run/notifications.md#when-delivery-fails), which was redacted or dropped.
                     """,
-                fix: "Check the filters of the receiver, and of any firewall before it.")
+                fix: "Check the filters of the receiver, and of any firewall in front of it.")
         }
     }
 }

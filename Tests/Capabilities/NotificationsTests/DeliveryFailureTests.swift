@@ -41,6 +41,7 @@ struct DeliveryFailureTests {
     @Test func throttlingAndOutagesAreNoRefusals() {
         #expect((300..<600).filter { failure($0, "ok")?.isRefusal != true } == [408, 410, 429, 503])
         #expect(failure(200, "\(Self.teamsError) 429 with ContextId", .teams)?.isRefusal == false)
+        #expect((300..<600).filter { failure($0, "")?.mayBeTransient == true } == Array(500..<600))
         #expect(failure(410, "")?.retryAfter == .seconds(3_600))
     }
 

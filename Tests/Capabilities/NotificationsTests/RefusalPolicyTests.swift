@@ -54,6 +54,17 @@ struct RefusalPolicyTests {
         }
     }
 
+    @Test mutating func transientFailuresRepeatTheSameMessageTenTimes() throws {
+        _ = enqueue(count: 3)
+        let message = try #require(pending)
+        let failure = DeliveryFailure(description: "", isRefusal: true, mayBeTransient: true)
+        for _ in 0..<10 {
+            #expect(policy.nextAttempt(for: message) == message)
+            _ = policy.record(failure, of: &pending)
+        }
+        #expect(policy.nextAttempt(for: message).isProbe == true)
+    }
+
     @Test mutating func oversizedMessageArrivesInPartsDespiteAnOutageAtAnyStep() {
         for attemptCount in 0...20 {
             let events = enqueue(count: 10)

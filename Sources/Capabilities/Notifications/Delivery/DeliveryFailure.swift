@@ -7,6 +7,8 @@ struct DeliveryFailure: Error, CustomStringConvertible {
     let description: String
     /// Whether the message's content may be the cause, so that another message could be accepted.
     var isRefusal = false
+    /// Whether an overloaded receiver causes the same refusal: a 5xx status, a reset or a timeout.
+    var mayBeTransient = false
     var retryAfter: Duration?
 }
 
@@ -54,7 +56,7 @@ extension DeliveryFailure {
         let delay = status == Self.goneStatus ? Self.retryAfterSecondsMax : response.retryAfter.flatMap { Int($0) }
         self.init(
             description: "\(host) answers with status \(response.status)\(detail)",
-            isRefusal: !Self.unavailableStatuses.contains(status),
+            isRefusal: !Self.unavailableStatuses.contains(status), mayBeTransient: status >= 500,
             retryAfter: delay.map { .seconds(min(max($0, 0), Self.retryAfterSecondsMax)) })
     }
 

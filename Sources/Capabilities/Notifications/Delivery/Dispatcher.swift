@@ -27,8 +27,8 @@ struct Dispatcher: Sendable {
         // Each receiver has its own tasks, so that one that hangs does not delay the others.
         await withDiscardingTaskGroup { group in
             var queues: [String: ReceiverQueue] = [:]
-            await PeriodicTask("announce \(source.topic)", taskFailures, sender.logger).run(every: timing.pollInterval)
-            {
+            let task = PeriodicTask("announce \(source.topic)", taskFailures, sender.logger)
+            await task.run(every: timing.pollInterval) {
                 let activeIDs = receivers.active.map(\.id)
                 queues = queues.filter { activeIDs.contains($0.key) }
                 var hasOpenFindings = false

@@ -40,7 +40,7 @@ final class ReceiverHealth: Sendable {
             NotificationsFindingCode.notificationRefused, subject: "receiver \(name)",
             text: "The receiver \(name) has refused the event \(refusal.event): \(refusal.reason). "
                 + (refusal.isDropped ? "The event was dropped." : "The event was sent without names and reasons."),
-            advice: "Check the filters of the receiver, and of any firewall before it. This finding ends after an hour."
-        )
+            advice: "Check the filters of the receiver, and of any firewall in front of it. "
+                + "This finding ends after an hour.")
     }
 }

@@ -21,6 +21,8 @@ struct RefusalPolicy {
     }
 
     private static let refusalsBeforeProbe = 3
+    /// About three minutes of retries, so that a receiver that is only overloaded gets the message unchanged.
+    private static let transientRefusalsBeforeProbe = 10
     /// Makes it unlikely that a receiver that fails at random loses an event.
     private static let refusalsBeforeDrop = 4
 
@@ -54,8 +56,9 @@ struct RefusalPolicy {
         }
         guard let failure else { return finishPart(of: &pending, isRedacting ? .redacted(firstEvent) : .delivered) }
         guard failure.isRefusal else { return .retryLater }
+        let refusalsMax = failure.mayBeTransient ? Self.transientRefusalsBeforeProbe : Self.refusalsBeforeProbe
         switch phase {
-        case .counting(let refusals) where refusals + 1 < Self.refusalsBeforeProbe:
+        case .counting(let refusals) where refusals + 1 < refusalsMax:
             phase = .counting(refusals: refusals + 1)
             return .retryLater
         case .counting, .probing: phase = .probing

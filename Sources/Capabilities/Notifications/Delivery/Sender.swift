@@ -53,7 +53,7 @@ final class Sender: Sendable {
             case nil:
                 DeliveryFailure(
                     description: "no answer from \(receiver.host) within \(Self.timeoutSeconds) seconds",
-                    isRefusal: true)
+                    isRefusal: true, mayBeTransient: true)
             }
         attemptCounts.withLock { if failure == nil { $0.succeeded += 1 } else { $0.failed += 1 } }
         if let failure { throw failure }
@@ -72,7 +72,7 @@ final class Sender: Sendable {
             return try await connection.postAndClose(url.target, headers: headers, body: ByteBuffer(string: body))
         } catch {
             // A firewall may refuse a message by resetting the connection.
-            throw DeliveryFailure(description: error.description, isRefusal: true)
+            throw DeliveryFailure(description: error.description, isRefusal: true, mayBeTransient: true)
         }
     }
 
