@@ -51,8 +51,14 @@ struct RotationAfterAccess: LeaderTask {
 
     func run(with state: StateHandle) async {
         var progress: [String: RequestProgress] = [:]
-        await PeriodicTask("rotate values after an access", state, node.logger).run {
+        var delay = Duration.zero
+        let delayMax = Duration.seconds(services.allowsShortSchedules ? 1 : 60)
+        await PeriodicTask("rotate values after an access", state, node.logger).run(every: .zero) {
+            await state.sleep(delay)
+            try Task.checkCancellation()
             let start = ContinuousClock.now
+            // Comparing values decrypts them, so the task sleeps ten times as long as it has run, also after a failure.
+            defer { delay = min(max(.seconds(1), (.now - start) * 10), delayMax) }
             let requests = try state.store.accessRequestsAwaitingRotation()
             progress = progress.filter { id, _ in requests.contains { $0.id == id } }
             var requestError: (any Error)?
@@ -63,8 +69,6 @@ struct RotationAfterAccess: LeaderTask {
             } catch { requestError = error }
             try await updateUnrotatedValues(with: state)
             if let requestError { throw requestError }
-            // Comparing values decrypts them, so the task sleeps ten times as long as it has run.
-            return min(max(.seconds(1), (.now - start) * 10), .seconds(services.allowsShortSchedules ? 1 : 60))
         }
     }
 
