@@ -1,4 +1,5 @@
 import Logging
+import Requests
 import Testing
 
 @testable import Operator
@@ -32,12 +33,26 @@ struct TaskFindingsTests {
         arguments: [
             ("no-majority", "cluster", true), ("no-leader", "cluster", true), ("disk-low", "node 2", true),
             ("clock-wrong", "node 1", true), ("clock-wrong", "node 2", false), ("upgrade-held", "cluster", false),
+            ("node-certificate-expiring", "node 1", false),
         ])
     func knownFault(code: String, subject: String, explainsFailures: Bool) {
         let registry = FindingRegistry(logger: Self.logger)
         registry.update([fault(code, subject)], by: "Nodes", at: time)
         let findings = TaskFindings(node: 1, registry: registry).findings(for: [leaderless, unreadable])
         #expect(findings.isEmpty == explainsFailures)
+    }
+
+    @Test("proposals that failed during an outage begin no finding after it")
+    func endedOutage() {
+        let registry = FindingRegistry(logger: Self.logger)
+        let tasks = TaskFindings(node: 1, registry: registry)
+        let failures = TaskFailures()
+        for _ in 0..<3 { PeriodicTask("anchor", failures, Self.logger).recordFailure(ProposalFailure.unavailable) }
+        #expect(tasks.check(failures).count == 1)
+        for faults in [[fault("no-majority", "cluster")], []] {
+            registry.update(faults, by: "Nodes", at: time)
+            #expect(tasks.check(failures).isEmpty)
+        }
     }
 
     @Test("an outage neither ends nor extends a finding that began before it")

@@ -59,8 +59,7 @@ package final class FindingMonitor: Sendable {
                 try node.services().admission.throttledCallers.persistentlyThrottled().map(Finding.throttled)
             },
             Check(name: "Tasks") {
-                TaskFindings(node: probe.id, registry: node.findings)
-                    .findings(for: node.store.taskFailures.persistentFailures())
+                TaskFindings(node: probe.id, registry: node.findings).check(node.store.taskFailures)
             },
             Check(name: "Connections") { Finding.droppedConnections(onNode: probe.id) },
             Check(name: "Certificate") { certificate.findings(of: probe.id, at: probe.now()) },

@@ -10,7 +10,7 @@ struct TaskFindings {
     ]
     /// The faults that make tasks fail on the node that has them.
     private static let nodeFaults: [NodeFindingCode] = [
-        .diskHangs, .clockWrong, .logConflict, .nodeLagging, .nodeLeaving, .nodeCertificateExpiring,
+        .diskHangs, .clockWrong, .logConflict, .nodeLagging, .nodeLeaving,
     ]
     private static let reasonCharacterCountMax = 300
 
@@ -18,6 +18,13 @@ struct TaskFindings {
     let registry: FindingRegistry
 
     private var subject: String { "node \(node)" }
+
+    /// Discards the failed proposals that a known fault explains. Work that is no longer needed after an outage records
+    /// no success, so its failures would otherwise begin the finding once the outage is over.
+    func check(_ failures: TaskFailures) -> [Finding] {
+        if hasKnownFault { failures.removeProposalFailures() }
+        return findings(for: failures.persistentFailures())
+    }
 
     /// While a known fault explains failures, the finding does not begin. One that began before the fault stays.
     func findings(for failures: [TaskFailures.Failure]) -> [Finding] {

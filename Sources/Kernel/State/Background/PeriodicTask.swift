@@ -60,8 +60,9 @@ package struct PeriodicTask: Sendable {
             } catch {
                 guard !Task.isCancelled else { return }
                 record(error, lifetime: nil)
-                // A proposal is retried without backoff, so that work resumes as soon as the cluster takes writes.
-                if error is ProposalFailure { retryDelay = Self.retryDelayMin }
+                // A proposal is retried without backoff, so that work resumes as soon as the cluster takes writes, and
+                // one refused command does not delay the task's other deadlines.
+                if error is ProposalFailure || error is CommandRefused { retryDelay = Self.retryDelayMin }
                 await sleep(retryDelay)
                 retryDelay = min(retryDelay * 2, retryDelayMax)
             }

@@ -33,11 +33,20 @@ package final class TaskFailures: Sendable {
             .map(\.failure).sorted { $0.task < $1.task }
     }
 
+    /// Discards the streaks that consist only of failed proposals.
+    package func removeProposalFailures() {
+        streaks.withLock { $0 = $0.filter { !$0.value.failure.isProposalFailure } }
+    }
+
     /// - Parameter lifetime: How long the streak lasts without another failure; nil until it is removed.
     /// - Returns: Whether to log a warning: once a minute, and never for the errors that elections and concurrent
     ///   changes cause. If those persist, the finding logs them.
     func record(_ error: any Error, of task: String, at now: ContinuousClock.Instant, lifetime: Duration?) -> Bool {
-        guard (error as? ProposalFailure)?.hasOwnFinding != true else { return false }
+        if (error as? ProposalFailure)?.hasOwnFinding == true {
+            // An earlier proposal failure is no longer the cause, and no success may come to end its streak.
+            streaks.withLock { if $0[task]?.failure.isProposalFailure == true { $0[task] = nil } }
+            return false
+        }
         let failure = Failure(task: task, reason: "\(error)", isProposalFailure: error is ProposalFailure)
         return streaks.withLock { streaks in
             streaks = streaks.filter { !$0.value.hasExpired(at: now) }

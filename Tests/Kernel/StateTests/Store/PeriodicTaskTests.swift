@@ -57,6 +57,22 @@ struct PeriodicTaskTests {
         #expect(rounds.last?.isFailing == isCounted)
     }
 
+    @Test("a refused command is retried every second, and counts")
+    func refusedCommand() async throws {
+        let rounds = try await run(Array(repeating: CommandRefused(failure: .expired), count: 3))
+        #expect(rounds.map(\.delay) == [1, 1, 1])
+        #expect(rounds.last?.isFailing == true)
+    }
+
+    @Test("a held upgrade ends the failures of an earlier outage, but not the task's own")
+    func replacedCause() async throws {
+        let held: [(any Error)?] = [ProposalFailure.needsUpgrade]
+        let afterOutage = try await run(Array(repeating: ProposalFailure.unavailable, count: 3) + held)
+        let afterFault = try await run(Array(repeating: Fault.first, count: 3) + held)
+        #expect(afterOutage.last?.isFailing == false)
+        #expect(afterFault.last?.isFailing == true)
+    }
+
     @Test("an error is logged once a minute, and an outage does not replace it")
     func logging() {
         let failures = TaskFailures()
