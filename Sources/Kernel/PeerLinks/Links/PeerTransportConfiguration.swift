@@ -59,9 +59,9 @@ package struct PeerLinkLimits: Sendable {
 
     /// Connections that came in, known or not.
     package var incomingMax = 64
-    /// Of them, those that have not said who they are. The oldest of the address that has most gives way to a new one.
+    /// Of them, the unauthenticated ones. A new one evicts the oldest of the address that has most.
     package var unauthenticatedMax = 32
-    /// Connections under each of ``PeerTransport``'s additional protocols. They give way likewise, but only within their protocol.
+    /// Connections under each of ``PeerTransport``'s additional protocols. A new one evicts a silent or unauthenticated one.
     package var additionalMax = 16
     /// Requests without an answer, to one peer and from one peer.
     package var requestsMax = 1_024

@@ -27,7 +27,7 @@ extension TransportCore {
         guard !isStopped else { throw ConnectionNotTaken() }
         var strangers = incoming.filter { $0.peer == nil }.compactMap(\.connection)
         if strangers.count >= limits.unauthenticatedMax || incoming.count >= limits.incomingMax {
-            // Who knocks and says nothing must not keep a peer out. Peers are few: one connection each for each role.
+            // Silent connections must not keep a peer out. Peers are few: one connection each for each role.
             guard let oldest = strangers.evictConnection(for: .handshakeLimit, channel: \.channel) else {
                 DroppedConnections.shared.record(.peer, .connectionLimit, from: channel.remoteAddress?.ipAddress)
                 report(.crowdedOut, "connection refused", from: channel.remoteAddress)
@@ -67,16 +67,19 @@ extension TransportCore {
         let channel = connection.channel
         incoming.removeAll { $0 === link }
         connection.handOver(channel.pipeline.syncOperations).assumeIsolated().whenFailure { _ in channel.close(promise: nil) }
-        guard let take = additionalProtocols[applicationProtocol] else {
+        guard let take = additionalProtocols[applicationProtocol], let added = try? AdditionalConnection(channel) else {
             report(.crowdedOut, "connection refused", from: channel.remoteAddress)
             return channel.close(promise: nil)
         }
         if additional[applicationProtocol, default: []].count >= limits.additionalMax {
-            let evicted = additional[applicationProtocol]?.evictConnection(for: .connectionLimit) { $0 }
-            evicted?.close(promise: nil)
+            guard let evicted = additional[applicationProtocol]?.evict() else {
+                DroppedConnections.shared.record(.peer, .connectionLimit, from: channel.remoteAddress?.ipAddress)
+                return channel.close(promise: nil)
+            }
+            evicted.channel.close(promise: nil)
         }
-        additional[applicationProtocol, default: []].append(channel)
-        channel.closeFuture.assumeIsolated().whenComplete { _ in self.additional[applicationProtocol]?.removeAll { $0 === channel } }
+        additional[applicationProtocol, default: []].append(added)
+        channel.closeFuture.assumeIsolated().whenComplete { _ in self.additional[applicationProtocol]?.removeAll { $0 === added } }
         take(channel).whenFailure { _ in channel.close(promise: nil) }
     }
 }

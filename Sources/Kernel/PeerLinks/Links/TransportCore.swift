@@ -40,7 +40,7 @@ final class TransportCore {
     /// Connections that came in and are not handed over, the oldest first.
     var incoming: [IncomingLink] = []
     /// Connections under each additional protocol, the oldest first.
-    var additional: [String: [any Channel]] = [:]
+    var additional: [String: [AdditionalConnection]] = [:]
 
     var limits: PeerLinkLimits { configuration.limits }
     var isStopped: Bool { state == .stopped }
@@ -90,7 +90,7 @@ final class TransportCore {
             closing.append(connection.channel)
             connection.fail(.closedHere(.shuttingDown))
         }
-        closing += additional.values.joined()
+        closing += additional.values.joined().map(\.channel)
         if let listener { closing.append(listener) }
         listener = nil
         for channel in closing { channel.close(promise: nil) }
@@ -140,7 +140,7 @@ final class TransportCore {
     func closeConnections() {
         for link in inOrder(peers).flatMap(\.value.links) { link.restart(.replaced) }
         for link in incoming { link.connection?.fail(.closedHere(.replaced)) }
-        for channel in additional.values.joined() { channel.close(promise: nil) }
+        for connection in additional.values.joined() { connection.channel.close(promise: nil) }
     }
 
     private func endIncoming(of node: NodeID, _ end: LinkEnd) {

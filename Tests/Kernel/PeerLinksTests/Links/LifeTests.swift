@@ -287,6 +287,29 @@ struct LifeTests {
         }
     }
 
+    @Test("a flood evicts no active connection of another protocol", arguments: [false, true])
+    func additionalProtocolLimit(hasCertificate: Bool) async throws {
+        let name = "conclave-join/1"
+        let node = try await TestNode.start(2, additionalProtocols: [name: { channel in
+            channel.eventLoop.makeCompletedFuture { try channel.pipeline.syncOperations.addHandler(EchoHandler()) }
+        }])
+        try await shuttingDown([node]) {
+            let context =
+                try hasCertificate ? RawPeer.context(TestCluster.credential(1)) : TLSContext.apiClient(trusting: TestCluster.authority.certificatePEM)
+            let activeCount = hasCertificate ? 16 : 2
+            var peers: [RawPeer] = []
+            for number in 0..<20 {
+                let raw = try await RawPeer.call(node.port, context: context, offer: [name])
+                peers.append(raw)
+                guard number < activeCount else { continue }
+                await raw.send([1])
+                await eventually("the byte is echoed") { raw.bytes == [1] }
+            }
+            await eventually("the excess is closed") { peers.count { $0.isClosed } == 4 }
+            #expect(peers.prefix(activeCount).allSatisfy { !$0.isClosed })
+        }
+    }
+
     @Test("after the shutdown the port is free, and nobody is called any more")
     func shutdown() async throws {
         let first = try await TestNode.start(1)
