@@ -11,7 +11,7 @@ package final class RequestArrival: Sendable {
     private let stalls: StallDetector
     private let preparationNanoseconds: UInt64
     private let isMultiStep: Bool
-    private let hasWritten = Atomic(false)
+    private let isWritten = Atomic(false)
     private let isAnswered = Atomic(false)
 
     /// - Parameters:
@@ -30,11 +30,13 @@ package final class RequestArrival: Sendable {
 
     /// When the timeout of the next write starts; nil if it starts with the proposal.
     package var timeoutStart: UInt64? {
-        if isAnswered.load(ordering: .relaxed) || isMultiStep && hasWritten.load(ordering: .relaxed) { return nil }
+        if isAnswered.load(ordering: .relaxed) || isMultiStep && hasWritten { return nil }
         return preparationNanoseconds == 0 ? time : min(time + preparationNanoseconds, stalls.now())
     }
 
-    package func recordSuccessfulWrite() { hasWritten.store(true, ordering: .relaxed) }
+    package var hasWritten: Bool { isWritten.load(ordering: .relaxed) }
+
+    package func recordSuccessfulWrite() { isWritten.store(true, ordering: .relaxed) }
 
     /// Runs a request's handler with ``current`` set. Background tasks that it starts inherit the value, which stops
     /// limiting them when the handler returns.

@@ -8,6 +8,7 @@ import NIOCore
 import Operator
 import Policies
 import State
+import Telemetry
 
 /// Performs the sign-in steps that follow authentication by the provider. Any node can perform and audit any step.
 ///
@@ -109,7 +110,7 @@ package struct SignInService: Sendable {
             do { return try await issueCredentials(session, trustCheck, as: .signIn, from: origin) } catch {
                 // The client never received the session, and its code cannot be used again.
                 // Error ignored: the caller gets the first error, and the unused session expires.
-                try? await propose(.endSession(id))
+                await RequestArrival.$current.withValue(nil) { try? await propose(.endSession(id)) }
                 throw error
             }
         }

@@ -1,5 +1,6 @@
 internal import HTTPServer
 internal import NIOCore
+internal import Telemetry
 
 /// Classifies operations by the load that they put on a node. Every class except `light` has a queue in
 /// ``AdmissionControl``.
@@ -23,6 +24,13 @@ package enum CostClass: Sendable {
 
 extension CostClass {
     private static let coreCount = System.coreCount
+
+    /// Returns the arrival of a connection's current call. Uploads and revocations may be queued for longer than the
+    /// timeout of a write, and then write in several steps.
+    func arrival(on connection: ClientConnection) -> RequestArrival? {
+        guard self == .upload || self == .revocation, let timeout = limits.timeout else { return connection.arrival() }
+        return connection.arrival(preparationSeconds: Int(timeout.components.seconds), isMultiStep: true)
+    }
 
     /// The per-node limits. In every class, a single caller cannot exhaust its account's limit, and a single account
     /// cannot exhaust the node's.

@@ -115,7 +115,7 @@ private final class CallStorage: @unchecked Sendable {
         state = services.state.account(account, at: now, on: eventLoop)
         let isReadOnly = endpoint.operation.isReadOnly
         staleRead = isReadOnly ? StaleRead(request, services.state.log) : nil
-        if !isReadOnly { state.arrival = request.connection.arrival(isMultiStep: endpoint.cost == .upload) }
+        if !isReadOnly { state.arrival = endpoint.cost.arrival(on: request.connection) }
         if staleRead != nil { state.isCurrent = true }
     }
 

@@ -86,7 +86,9 @@ package struct AdminHandler: Sendable {
             return try await call.answer()
         } catch ProposalFailure.unavailable where RequestArrival.current?.hasStalled == true {
             AuditRecordBuilder.current?.add { $0 = $0.with(.unknown) }
-            return Response(error: "the node was paused while the command waited, and has stopped it; run it again")
+            let progress = RequestArrival.current?.hasWritten == true ? "was partly done" : "waited"
+            return Response(
+                error: "the node was paused while the command \(progress), and has stopped it; run it again")
         } catch ProposalFailure.stopping where node.member.lastView?.localStatus.conflictIndex != nil {
             return Response(
                 error:
