@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
+import asyncio
 import os
 import re
 import socket
 import ssl
-from contextlib import ExitStack
+from contextlib import ExitStack, suppress
 from pathlib import Path
 
 import pytest
@@ -89,6 +90,31 @@ def test_oldest_silent_connection_of_the_largest_address_makes_room(make_node, e
 
 
 @LONG
+def test_reconnect_storm_above_the_handshake_limit_ends(make_node):
+    client_count = 3_000
+    require_open_files(2 * client_count)
+    node = make_node(log_level="info").start()
+    context = node.tls_context()
+    request = node.sign("GetRandomPassword", {}).render()
+
+    async def is_served() -> bool:
+        for _ in range(10):
+            with suppress(OSError):
+                reader, writer = await asyncio.open_connection("127.0.0.1", node.port, ssl=context)
+                writer.write(request)
+                status_line = await reader.readline()
+                writer.transport.abort()
+                if status_line.startswith(b"HTTP/1.1 200"):
+                    return True
+        return False
+
+    async def storm() -> list[bool]:
+        return await asyncio.gather(*(is_served() for _ in range(client_count)))
+
+    assert sum(asyncio.run(storm())) == client_count
+
+
+@LONG
 def test_sealed_node_answers_a_peer_despite_silent_connections(make_node):
     node = make_node(options=WATCHED, peer_address=f"127.0.0.1:{free_ports(1)[0]}").start()
     stdout_of(operator(node, "close"))
@@ -113,9 +139,11 @@ def test_sealed_node_answers_a_peer_despite_silent_connections(make_node):
 @LONG
 def test_idle_connections_count_against_their_callers_share(make_node):
     node = make_node().start(options=[*WATCHED, "--connections-max", "16"])
+    callers = (user(node, "*"), user(node, "*"), new_account_root(node))
+    write = node.sign("CreateSecret", {"Name": "s"}, by=signer(node, callers[0].credentials, "secretsmanager")).render()
     greedy, colleague, outsider = (
         node.sign("GetRandomPassword", {}, by=signer(node, caller.credentials, "secretsmanager")).render()
-        for caller in (user(node, "*"), user(node, "*"), new_account_root(node))
+        for caller in callers
     )
     with ExitStack() as stack:
 
@@ -128,6 +156,8 @@ def test_idle_connections_count_against_their_callers_share(make_node):
 
         idle = [kept for _ in range(20) if (kept := call(greedy))]
         assert 8 <= len(idle) <= 16
+        # A connection beyond the share may be evicted at any time, so it starts no write.
+        assert node.send(write).code == "ThrottlingException"
         others = [call(colleague), call(outsider)]
         wait_for(lambda: all(map(is_closed_by_peer, idle[:2])), 20, "the oldest idle connections to be closed")
         # Clients without credentials displace only each other.

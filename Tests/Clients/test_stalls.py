@@ -18,6 +18,7 @@ from support.cluster import Cluster
 from support.costs import request
 from support.keys import user
 from support.marks import LONG
+from support.metrics import metrics
 from support.node import Node, new_name, new_token, with_options
 from support.operator import conclave
 from support.waiting import wait_for
@@ -89,6 +90,7 @@ def test_writes_are_dropped_wherever_they_waited_and_later_ones_are_served(make_
             assert [connection.read_answer().status for _ in statuses] == statuses, name
             assert connection.exchange(create_request(node, new_name())).status == 200, name
     assert node.call("DescribeSecret", {"SecretId": "late"}).code == "ResourceNotFoundException"
+    assert "the node has stalled" in node.log.read_text() and metrics(node)["conclave_stalls_total"] >= 1
 
 
 @pytest.mark.parametrize("skew_seconds", [-280, 0, 280])

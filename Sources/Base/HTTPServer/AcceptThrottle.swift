@@ -10,7 +10,7 @@ final class AcceptThrottle: ChannelDuplexHandler {
     typealias OutboundIn = Never
 
     /// Maximum open sockets beyond the server's connection limit. One more read of the channel can add three more.
-    static let refusedSocketsMax = 4
+    static let evictedSocketsMax = 4
 
     private let openSocketsMax: Int
     private var openCount = 0
@@ -18,7 +18,7 @@ final class AcceptThrottle: ChannelDuplexHandler {
     private var context: ChannelHandlerContext?
 
     /// - Parameter connectionsMax: The server's connection limit.
-    init(connectionsMax: Int) { openSocketsMax = connectionsMax + Self.refusedSocketsMax }
+    init(connectionsMax: Int) { openSocketsMax = connectionsMax + Self.evictedSocketsMax }
 
     func handlerAdded(context: ChannelHandlerContext) { self.context = context }
     func handlerRemoved(context: ChannelHandlerContext) { self.context = nil }

@@ -1,4 +1,5 @@
 internal import Glibc
+internal import Logging
 internal import NIOCore
 internal import Telemetry
 
@@ -9,17 +10,16 @@ internal import Telemetry
 /// exceptions are measured: connections with a backlog at every tick, and all connections after a stall.
 final class ArrivalMonitor {
     let stalls: StallDetector
-    /// Returns the number of bytes in a channel's receive buffer.
-    let unreadByteCount: (any Channel) -> Int
+    private let logger: Logger?
     /// No unread byte arrived earlier, except those that a connection's ``InputBacklog`` covers.
     private(set) var earliestArrival: UInt64
     private var lastTick: UInt64
     private var connections: [ObjectIdentifier: HTTPConnectionHandler] = [:]
     private var backlogged: [ObjectIdentifier: HTTPConnectionHandler] = [:]
 
-    init(stalls: StallDetector = StallDetector(), unreadByteCount: @escaping (any Channel) -> Int = socketByteCount) {
+    init(stalls: StallDetector = StallDetector(), logger: Logger? = nil) {
         self.stalls = stalls
-        self.unreadByteCount = unreadByteCount
+        self.logger = logger
         lastTick = stalls.now()
         earliestArrival = lastTick
     }
@@ -40,13 +40,14 @@ final class ArrivalMonitor {
     /// - Returns: The current time.
     @discardableResult
     func heartbeat(reader: HTTPConnectionHandler? = nil) -> UInt64 {
-        let (time, endsStall) = stalls.heartbeat()
-        guard endsStall else { return time }
+        let (time, stallStart) = stalls.heartbeat()
+        guard let stallStart else { return time }
         for connection in connections.values where connection === reader || connection.hasUnhandledInput {
             connection.backlog.markStalled(since: earliestArrival)
             connection.watchBacklog()
         }
         (earliestArrival, lastTick) = (time, time)
+        if let logger { StallLog.record(stallStart..<time, to: logger) }
         return time
     }
 
@@ -57,7 +58,8 @@ final class ArrivalMonitor {
         (earliestArrival, lastTick) = (lastTick, time)
     }
 
-    private static func socketByteCount(of channel: any Channel) -> Int {
+    /// Returns the number of bytes in a channel's receive buffer.
+    func unreadByteCount(of channel: any Channel) -> Int {
         var count: CInt = 0
         // This fails only for a closed socket, from which nothing more is read.
         _ = try? channel.pipeline.syncOperations.withUnsafeTransportIfAvailable(of: NIOBSDSocket.Handle.self) {

@@ -7,29 +7,30 @@ package import Telemetry
 package final class ClientConnection: @unchecked Sendable {
     /// The first authenticated caller, whose share of connections this one counts against.
     @exclusivity(unchecked) package private(set) var caller: CallerShare?
-    /// Whose share of the ``MemoryBudget`` unsent responses count against; nil for the client's address.
-    @exclusivity(unchecked) package var memoryOwner: CallerShare?
     /// Whether the current request arrived while earlier ones were unanswered.
     @exclusivity(unchecked) package internal(set) var isPipelined = false
     @exclusivity(unchecked) var isPipelinePaused = false
-    /// Whether the server has no room to keep the connection after its next response.
-    @exclusivity(unchecked) var isOverLimit = false
+    /// Whether the server has no room to keep the connection after its next response. It may be evicted sooner, so
+    /// no write may start on it.
+    @exclusivity(unchecked) package internal(set) var isOverLimit = false
     /// The earliest time at which the current request may have been complete.
     @exclusivity(unchecked) var receivedAt: UInt64 = 0
 
     private let stalls: StallDetector?
-    private let admit: (CallerShare) -> Bool
+    private let registration: (registry: ConnectionRegistry, number: ConnectionRegistry.Number)?
 
-    /// - Parameter admit: Returns whether the caller may keep the connection.
-    init(stalls: StallDetector? = nil, admit: @escaping (CallerShare) -> Bool = { _ in true }) {
+    init(stalls: StallDetector? = nil, registration: (ConnectionRegistry, ConnectionRegistry.Number)? = nil) {
         self.stalls = stalls
-        self.admit = admit
+        self.registration = registration
     }
 
     package func setCaller(_ share: CallerShare) {
         caller = share
-        memoryOwner = share
-        isOverLimit = !admit(share)
+        if let (registry, number) = registration { isOverLimit = !registry.admit(number, for: share) }
+    }
+
+    func markDrained() {
+        if let (registry, number) = registration { registry.markDrained(number) }
     }
 
     /// Delays further requests until the current one is answered. For requests whose responses may be large.

@@ -15,11 +15,29 @@ struct ConnectionShares {
 
     func count(in account: String) -> Int { accounts[account]?.count ?? 0 }
     func count(of share: CallerShare) -> Int { accounts[share.account]?.callers[share.caller]?.count ?? 0 }
+    func share(of number: Number) -> CallerShare? { shares[number] }
 
-    var largestAccount: String? { accounts.max { $0.value.count < $1.value.count }?.key }
+    /// Removes the oldest connection of the caller that has most, in `account` or else in the account that has most.
+    mutating func evict(from account: String? = nil) -> Number? {
+        guard let victim = (account ?? largestAccount).flatMap(oldestOfLargestCaller) else { return nil }
+        remove(victim.number)
+        return victim.number
+    }
+
+    /// Removes a connection to make room for one more of `share`, if that makes the shares more equal.
+    mutating func displace(for share: CallerShare) -> (number: Number, share: CallerShare)? {
+        let otherAccount = largestAccount.flatMap { count(in: $0) > count(in: share.account) + 1 ? $0 : nil }
+        guard let victim = oldestOfLargestCaller(in: otherAccount ?? share.account),
+            otherAccount != nil || count(of: victim.share) > count(of: share) + 1
+        else { return nil }
+        remove(victim.number)
+        return victim
+    }
+
+    private var largestAccount: String? { accounts.max { $0.value.count < $1.value.count }?.key }
 
     /// Returns the oldest connection of the account's largest caller. Among equal callers, the oldest of all.
-    func oldestOfLargestCaller(in account: String) -> (number: Number, share: CallerShare)? {
+    private func oldestOfLargestCaller(in account: String) -> (number: Number, share: CallerShare)? {
         accounts[account]?.callers.max { ($0.value.count, $1.value[0]) < ($1.value.count, $0.value[0]) }
             .map { ($0.value[0], CallerShare(account: account, caller: $0.key)) }
     }

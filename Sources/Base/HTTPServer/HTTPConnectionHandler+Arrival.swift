@@ -8,7 +8,7 @@ extension HTTPConnectionHandler {
     /// Whether any part of a request waits here or in the socket.
     var hasUnhandledInput: Bool { isParsing || !input.isEmpty || upload != nil || unreadByteCount > 0 }
 
-    private var unreadByteCount: Int { context.flatMap { arrivals?.unreadByteCount($0.channel) } ?? 0 }
+    private var unreadByteCount: Int { context.flatMap { arrivals?.unreadByteCount(of: $0.channel) } ?? 0 }
 
     /// Dates the request that is about to be handled.
     ///

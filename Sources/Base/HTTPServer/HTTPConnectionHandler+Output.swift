@@ -28,6 +28,7 @@ extension HTTPConnectionHandler {
         append(HTTPResponseEncoder.byteCountMax(of: response)) { output in
             encoder.encode(response, id: slot.id, closes: closes, isHead: slot.isHead, into: output)
         }
+        outputOwner = response.owner
         response.wipe()
         if closes { endAfterThisAnswer() }
         if unflushedByteCount >= Self.unflushedByteCountMax { flush() }
@@ -72,11 +73,12 @@ extension HTTPConnectionHandler {
     func flush() {
         guard let output = pendingOutput.take() else { return }
         let byteCount = exchange(&unflushedByteCount, with: 0)
+        let owner = outputOwner.take()
         let isFollowed =
             !isPeerPrompt || outstandingFlushCount > 0 || phase != .open || unfollowedByteCount + byteCount > Self.unfollowedByteCountMax
             || unfollowedFlushCount == Self.unfollowedFlushCountMax
         if isFollowed {
-            follow(output, byteCount: byteCount)
+            follow(output, byteCount: byteCount, owner: owner)
         } else {
             unfollowedFlushCount += 1
             unfollowedByteCount += byteCount
@@ -87,7 +89,7 @@ extension HTTPConnectionHandler {
     /// Sends `output`, and learns when the peer has taken it and everything before it.
     ///
     /// - Parameter byteCount: All that was written since the last flush.
-    private func follow(_ output: ByteBuffer, byteCount: Int) {
+    private func follow(_ output: ByteBuffer, byteCount: Int, owner: (any ResponseOwner)? = nil) {
         guard let context else { return }
         outstandingFlushCount += 1
         unfollowedFlushCount = 0
@@ -101,7 +103,7 @@ extension HTTPConnectionHandler {
         guard outstandingFlushCount > 0, phase < .closed else { return }
         if writeProgress == nil { restartWriteTimeout() }
         // The capacity of the channel's buffer is the next power of two.
-        let memory = reserveOrClose(1 << (Int.bitWidth - byteCount.leadingZeroBitCount))
+        let memory = reserveOrClose(1 << (Int.bitWidth - byteCount.leadingZeroBitCount), for: owner)
         promise.futureResult.whenComplete { _ in withExtendedLifetime(memory) {} }
     }
 
@@ -111,6 +113,7 @@ extension HTTPConnectionHandler {
         guard phase < .closed else { return }
         if case .failure = result { return close() }
         if outstandingFlushCount == 0 { writeProgress = nil } else { restartWriteTimeout() }
+        releaseAnonymousOutputIfSent()
         if phase == .flushing, outstandingFlushCount == 0 { closeOutput() }
         updateDeadline()
     }
@@ -122,6 +125,7 @@ extension HTTPConnectionHandler {
         upload = nil
         if !isParsing { input.removeAll() }
         flush()
+        if isDraining { connection.markDrained() }
         if unfollowedFlushCount > 0 { follow(ByteBuffer(), byteCount: 0) }
         if phase == .flushing, outstandingFlushCount == 0 { closeOutput() }
         updateDeadline()

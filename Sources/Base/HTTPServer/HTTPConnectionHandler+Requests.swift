@@ -132,7 +132,7 @@ extension HTTPConnectionHandler {
         requestCount += 1
         connection.isPipelined = !slots.isEmpty
         connection.isPipelinePaused = false
-        let slot = Slot(id: request.id, closes: !request.isKeepAlive, isHead: request.methodIs("HEAD"))
+        let slot = Slot(id: request.id, closes: !request.isKeepAlive || backlog.isStuckAfterStall, isHead: request.methodIs("HEAD"))
         if slot.closes { phase = .lastAnswers }
         let answer = responder.respond(to: request, on: context.eventLoop)
         if let bytes { wipe(bytes) }
@@ -170,7 +170,7 @@ extension HTTPConnectionHandler {
             let response = slowed(response, of: slot.id)
             if slots.isEmpty {
                 write(response, for: slot)
-            } else if let memory = reserveOrClose(response.body.capacity) {
+            } else if let memory = reserveOrClose(response.body.capacity, for: response.owner) {
                 slots.append(Slot(id: slot.id, closes: slot.closes, isHead: slot.isHead, response: response, memory: memory))
             } else {
                 response.wipe()
@@ -180,7 +180,6 @@ extension HTTPConnectionHandler {
     }
 
     private func deliver(_ answer: PendingResponse, to number: UInt64) {
-        arrivals?.heartbeat()
         switch answer {
         case .now(let response): complete(number, with: .success(response))
         case .later(let future):
@@ -188,7 +187,11 @@ extension HTTPConnectionHandler {
             future.hop(to: context.eventLoop).assumeIsolated().whenComplete { self.complete(number, with: $0) }
         case .after(let event, let make):
             event.assumeIsolated().whenComplete { self.complete(number, with: .success(make((try? $0.get()) ?? false))) }
-        case .resumeAfter(let event, let next): event.assumeIsolated().whenComplete { self.deliver(next($0.failure), to: number) }
+        case .resumeAfter(let event, let next):
+            event.assumeIsolated().whenComplete {
+                self.arrivals?.heartbeat()
+                self.deliver(next($0.failure), to: number)
+            }
         }
     }
 
@@ -207,13 +210,14 @@ extension HTTPConnectionHandler {
             case .failure: responder.response(to: .internalFailure)
             }
         guard number >= firstSlotNumber, number - firstSlotNumber < UInt64(slots.count) else {
+            if abandonedCall?.number == number { abandonedCall = nil }
             response.wipe()
             return
         }
         let position = slots.index(slots.startIndex, offsetBy: Int(number - firstSlotNumber))
         slots[position].response = slowed(response, of: slots[position].id)
         if number > firstSlotNumber {
-            guard let memory = reserveOrClose(response.body.capacity) else { return }
+            guard let memory = reserveOrClose(response.body.capacity, for: response.owner) else { return }
             slots[position].memory = memory
         }
         while let slot = slots.first, let response = slot.response {
@@ -248,6 +252,7 @@ extension HTTPConnectionHandler {
         guard !isParsing else { return }
         clearBacklogIfHandled()
         flush()
+        releaseAnonymousOutputIfSent()
         switch phase {
         case .open:
             // After the peer's end of stream, what cannot be parsed now never will be. While draining, a request that has begun is finished.
@@ -268,6 +273,8 @@ extension HTTPConnectionHandler {
         timer = nil
         brake?.cancel()
         brake = nil
+        anonymousOutput.release()
+        reserveForAbandonedCall()
         for slot in slots { slot.response?.wipe() }
         firstSlotNumber += UInt64(slots.count)
         slots.removeAll()

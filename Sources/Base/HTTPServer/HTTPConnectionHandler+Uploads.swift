@@ -1,6 +1,7 @@
 internal import Crypto
 internal import Encodings
 internal import NIOCore
+internal import Telemetry
 
 /// Receives request bodies that are too large for the input buffer.
 extension HTTPConnectionHandler {
@@ -44,6 +45,7 @@ extension HTTPConnectionHandler {
 
     /// Frees memory that a budget has reassigned to other connections.
     func handleEviction() {
+        guard !anonymousOutput.isEvicted else { return drop(for: .memoryLimit) }
         upload?.body.dropIfEvicted()
         guard !isParsing, input.share.isEvicted else { return }
         refuseAsOverloaded()

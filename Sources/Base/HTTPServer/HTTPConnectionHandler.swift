@@ -50,6 +50,12 @@ final class HTTPConnectionHandler: ChannelDuplexHandler {
     let client: DisconnectNotifier
     let connection: ClientConnection
     let memory: MemoryBudget
+    /// The part of the server's budget for unsent responses to clients without credentials.
+    let anonymousOutput: InputBudget.Share
+    /// Grows until no response waits.
+    var anonymousOutputByteCount = 0
+    /// Counts the call that was running when the connection closed, until it ends.
+    var abandonedCall: (number: UInt64, memory: MemoryBudget.Reservation?)?
     var phase = Phase.open
     var isDraining = false
     /// Unlike one that drains, it waits for one more request.
@@ -87,6 +93,8 @@ final class HTTPConnectionHandler: ChannelDuplexHandler {
 
     var encoder: HTTPResponseEncoder
     var pendingOutput: ByteBuffer?
+    /// The owner of the last response in `pendingOutput`.
+    var outputOwner: (any ResponseOwner)?
     var isMoreOutputLikely = false
     var unflushedByteCount = 0
     var outstandingFlushCount = 0
@@ -116,13 +124,15 @@ final class HTTPConnectionHandler: ChannelDuplexHandler {
         configuration: HTTPConnectionConfiguration, responder: any Responder, budget: InputBudget,
         uploadBudget: InputBudget = InputBudget(byteCountMax: 0), isSecured: Bool, client: DisconnectNotifier = DisconnectNotifier(),
         timers: ConnectionTimers = ConnectionTimers(), pacer: LargeRequestPacer = LargeRequestPacer(), arrivals: ArrivalMonitor? = nil,
-        connection: ClientConnection = ClientConnection(), memory: MemoryBudget = MemoryBudget(), handshakeCompleted: @escaping () -> Void = {}
+        connection: ClientConnection = ClientConnection(), memory: MemoryBudget = MemoryBudget(),
+        anonymousOutputBudget: InputBudget = InputBudget(byteCountMax: .max), handshakeCompleted: @escaping () -> Void = {}
     ) {
         self.timers = timers
         self.pacer = pacer
         self.arrivals = arrivals
         self.connection = connection
         self.memory = memory
+        anonymousOutput = InputBudget.Share(of: anonymousOutputBudget)
         self.client = client
         self.configuration = configuration
         self.responder = responder
@@ -139,6 +149,7 @@ final class HTTPConnectionHandler: ChannelDuplexHandler {
         self.context = context
         arrivals?.add(self)
         input.share.onEviction = { [channel = context.channel] in channel.pipeline.fireUserInboundEventTriggered(EvictionEvent()) }
+        anonymousOutput.onEviction = input.share.onEviction
         if context.channel.isActive { begin(context) }
     }
 

@@ -12,6 +12,12 @@ package struct HTTPHeader: Sendable {
     }
 }
 
+/// The call that a response answers. A proxy sends the calls of many callers on one connection.
+package protocol ResponseOwner: AnyObject, Sendable {
+    /// Whose memory the response counts against while it waits; nil for a client without credentials.
+    var callerShare: CallerShare? { get }
+}
+
 /// An HTTP response. The connection adds `Date`, `Content-Length`, `Connection` and `x-amzn-RequestId`.
 package struct HTTPResponse: Sendable {
     /// The content type of AWS JSON 1.1.
@@ -28,6 +34,7 @@ package struct HTTPResponse: Sendable {
     package var closesConnection: Bool
     /// Whether the request was unauthenticated. A connection that sends many such requests in a row is throttled.
     package var isUnauthenticated: Bool
+    package var owner: (any ResponseOwner)?
 
     package init(
         status: UInt16, contentType: String = HTTPResponse.awsJSON, headers: [HTTPHeader] = [],

@@ -27,6 +27,8 @@ package final class HTTPServer: Sendable {
         package var inputBytesMax = 128 << 20
         /// The same for ``Upload``s, until their calls are answered: room for three of the longest.
         package var uploadBytesMax = 3 * HTTPLimits.uploadBytesMax
+        /// The limit on unsent responses to clients without credentials, in bytes.
+        package var anonymousOutputBytesMax = 32 << 20
         package var connection = HTTPConnectionConfiguration()
 
         package init() {}
@@ -73,11 +75,12 @@ package final class HTTPServer: Sendable {
                 longPollConnections: configuration.longPollConnections), listener: configuration.connection.listener)
         let budget = InputBudget(byteCountMax: configuration.inputBytesMax)
         let uploadBudget = InputBudget(byteCountMax: configuration.uploadBytesMax)
+        let anonymousOutputBudget = InputBudget(byteCountMax: configuration.anonymousOutputBytesMax)
         let ownGroup = group == nil ? MultiThreadedEventLoopGroup(numberOfThreads: configuration.eventLoopCount) : nil
         let loops = group ?? ownGroup ?? MultiThreadedEventLoopGroup.singleton
         let sharedByLoop = loops.makeIterator().map {
             NIOLoopBoundBox.makeBoxSendingValue(
-                (ConnectionTimers(stallCheckInterval: .seconds(1)), LargeRequestPacer(), ArrivalMonitor()), eventLoop: $0)
+                (ConnectionTimers(stallCheckInterval: .seconds(1)), LargeRequestPacer(), ArrivalMonitor(logger: logger)), eventLoop: $0)
         }
         let bootstrap = ServerBootstrap(group: loops)
             .serverChannelOption(.backlog, value: configuration.backlog)
@@ -103,7 +106,7 @@ package final class HTTPServer: Sendable {
                         HTTPConnectionHandler(
                             configuration: configuration.connection, responder: responder, budget: budget, uploadBudget: uploadBudget,
                             isSecured: tls != nil, client: client, timers: timers, pacer: pacer, arrivals: arrivals, connection: connection,
-                            memory: .shared, handshakeCompleted: handshakeCompleted)
+                            memory: .shared, anonymousOutputBudget: anonymousOutputBudget, handshakeCompleted: handshakeCompleted)
                     }
                 }
             }
@@ -135,12 +138,15 @@ package final class HTTPServer: Sendable {
         guard let number = registry.add(channel, address: channel.remoteAddress?.addressText) else { throw HTTPServerStopping() }
         channel.closeFuture.whenComplete { _ in registry.remove(number) }
         let pipeline = channel.pipeline.syncOperations
-        let connection = ClientConnection(stalls: stalls) { registry.admit(number, for: $0) }
+        let connection = ClientConnection(stalls: stalls, registration: (registry, number))
         let client = DisconnectNotifier { if registry.noteLongPoll(number) { connection.isOverLimit = false } }
-        let handler = makeHandler(client, connection) { registry.handshakeCompleted(number) }
+        let handler = makeHandler(client, connection) { registry.advance(number, to: .established) }
         if let tls {
             let tlsHandler = try TLSHandler(session: tls.current.makeServerSession(), timers: timers)
-            tlsHandler.willReplyToHandshake = { handler.willReplyToHandshake() }
+            tlsHandler.willReplyToHandshake = {
+                registry.advance(number, to: .handshaking)
+                handler.willReplyToHandshake()
+            }
             try pipeline.addHandler(tlsHandler)
         }
         try pipeline.addHandler(handler)

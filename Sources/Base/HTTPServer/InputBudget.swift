@@ -5,6 +5,8 @@ internal import Synchronization
 /// A signature covers the body, so the caller is unknown until the last byte, and neither an address nor an access key
 /// ID proves anything. A full budget therefore evicts the oldest requests: clients that hold memory by stalling lose it
 /// to clients that finish. Requests that arrive in a single read do not use the budget.
+///
+/// Unsent responses to clients without credentials have a budget of this kind too.
 final class InputBudget: Sendable {
     /// What a request may do when the budget is full.
     enum Priority {

@@ -18,13 +18,14 @@ package final class StallDetector: Sendable {
         lastHeartbeat = Atomic(now())
     }
 
-    /// - Returns: The current time, and whether a stall has just ended.
-    package func heartbeat() -> (time: UInt64, endsStall: Bool) {
+    /// - Returns: The current time and, if a stall has just ended, its start.
+    package func heartbeat() -> (time: UInt64, stallStart: UInt64?) {
         let time = now()
-        let endsStall = time > lastHeartbeat.load(ordering: .relaxed) + Self.thresholdNanoseconds
+        let previous = lastHeartbeat.load(ordering: .relaxed)
+        let endsStall = time > previous + Self.thresholdNanoseconds
         if endsStall { lastStallEnd.store(time, ordering: .relaxed) }
         lastHeartbeat.store(time, ordering: .releasing)
-        return (time, endsStall)
+        return (time, endsStall ? previous : nil)
     }
 
     /// Whether a stall has ended after `time`, or is still going on.

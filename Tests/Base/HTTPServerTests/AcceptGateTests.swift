@@ -20,7 +20,7 @@ import Testing
             accepted.append(EmbeddedChannel(loop: loop))
             try server.writeInbound(accepted[accepted.count - 1])
         }
-        #expect(accepted.count == 2 + AcceptThrottle.refusedSocketsMax)
+        #expect(accepted.count == 2 + AcceptThrottle.evictedSocketsMax)
         let readCount = transport.readCount
         try accepted[0].close().wait()
         loop.run()
@@ -32,7 +32,7 @@ import Testing
         let transport = FakeTransport()
         let server = EmbeddedChannel(handlers: [transport, AcceptThrottle(connectionsMax: 1)], loop: loop)
         // The last read accepted three connections over the limit.
-        let accepted = (0..<1 + AcceptThrottle.refusedSocketsMax + 3).map { _ in EmbeddedChannel(loop: loop) }
+        let accepted = (0..<1 + AcceptThrottle.evictedSocketsMax + 3).map { _ in EmbeddedChannel(loop: loop) }
         for channel in accepted { try server.writeInbound(channel) }
         server.read()
 

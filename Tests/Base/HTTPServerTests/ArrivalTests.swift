@@ -3,6 +3,7 @@ import Telemetry
 import Testing
 
 @testable import HTTPServer
+@testable import HTTPSupport
 
 @Suite struct ArrivalTests {
     private final class Clock: Sendable {
@@ -53,6 +54,15 @@ import Testing
             let arrival = backlog.arrival(ofRequestEndingAt: backlog.receivedByteCount)
             #expect(arrival == max(tick, 2) - 2)
         }
+    }
+
+    @Test(arguments: [1, 30])
+    func `a connection whose backlog never ends after a stall is closed`(tickCount: Int) throws {
+        let connection = try TestConnection(FakeResponder())
+        connection.handler.backlog.markStalled(since: 0)
+        for _ in 0..<tickCount { connection.handler.backlog.mark(unreadByteCount: 1, since: 1) }
+        try connection.receive(get("/"))
+        #expect(connection.statuses == ["200"] && connection.isOutputClosed == (tickCount == 30))
     }
 
     @Test func `new bytes do not make a paused backlog younger`() {

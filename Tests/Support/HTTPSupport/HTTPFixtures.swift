@@ -203,11 +203,13 @@ struct TestConnection {
     init(
         _ responder: any Responder, configuration: HTTPConnectionConfiguration = HTTPConnectionConfiguration(),
         budget: InputBudget = InputBudget(byteCountMax: 1 << 30), loop: EmbeddedEventLoop = EmbeddedEventLoop(),
-        pacer: LargeRequestPacer = LargeRequestPacer()
+        pacer: LargeRequestPacer = LargeRequestPacer(), anonymousOutputBudget: InputBudget = InputBudget(byteCountMax: .max)
     ) throws {
         var configuration = configuration
         configuration.secondsSince1970 = { 784_111_777 }
-        handler = HTTPConnectionHandler(configuration: configuration, responder: responder, budget: budget, isSecured: false, pacer: pacer)
+        handler = HTTPConnectionHandler(
+            configuration: configuration, responder: responder, budget: budget, isSecured: false, pacer: pacer,
+            anonymousOutputBudget: anonymousOutputBudget)
         channel = EmbeddedChannel(loop: loop)
         try channel.pipeline.syncOperations.addHandlers(transport, handler)
         try channel.connect(to: SocketAddress(ipAddress: "127.0.0.1", port: 1)).wait()

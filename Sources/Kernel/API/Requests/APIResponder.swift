@@ -70,9 +70,8 @@ package final class APIResponder: Responder {
             guard exchange.reserveMemory(forRequestOf: request.byteCount, in: services.admission) else {
                 throw .refused(.throttled)
             }
-            if endpoint.cost == .query || endpoint.cost == .scan, endpoint.operation.isReadOnly {
-                request.connection.pausePipeline()
-            }
+            if request.connection.isOverLimit, !endpoint.isRead { throw .refused(.throttled) }
+            if endpoint.pausesPipeline { request.connection.pausePipeline() }
             services.lastUseRecorder.record(call)
             if let upload = request.upload { return parseUpload(upload, of: request, &call, exchange) }
             if let rest = endpoint.restOperation {
@@ -276,6 +275,7 @@ package final class APIResponder: Responder {
             if exchange.caller == .anonymous, response.status < 500 { response.isUnauthenticated = true }
             if case .refused(let error) = refusal { report(error, of: exchange) }
         }
+        response.owner = exchange
         if let staleRead = exchange.staleRead { response.headers.append(staleRead.header) }
         updateMetrics(exchange, status: response.status, error: error)
         if logger.logLevel <= .debug { logRequest(exchange, status: response.status, error: error) }

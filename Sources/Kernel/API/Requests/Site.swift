@@ -36,7 +36,6 @@ package final class SiteResponder: Responder {
         if request.pathIs("/"), request.methodIs("POST") { return api.respond(to: request, on: eventLoop) }
         for site in sites {
             guard let answer = site.answer(request, in: context, on: eventLoop) else { continue }
-            request.connection.memoryOwner = nil
             request.connection.pausePipeline()
             return answer
         }

@@ -49,7 +49,7 @@ package enum ClusterFindingCode: String, FindingCode {
                     In the last 30 seconds, the node has [closed connections](docs/use/clients.md#connections) to make \
                     room for other clients.
                     """,
-                fix: "Fix or block the client that the log names, or raise `connections-max`.")
+                fix: "Fix or block the client that the log names. For `connection-limit`, raise `connections-max`.")
         case .clocksDisputed:
             FindingEntry(
                 .critical,

@@ -1,0 +1,60 @@
+import NIOCore
+import NIOEmbedded
+import Telemetry
+import Testing
+
+@testable import HTTPServer
+
+@Suite struct ConnectionRegistryTests {
+    /// The margin is 8.
+    private let registry = ConnectionRegistry(
+        limits: ConnectionRegistry.Limits(connectionsMax: 64, handshakesMax: 10, longPollConnections: 4), listener: .api
+    )
+
+    private func connect(_ stage: ConnectionRegistry.Stage = .established, as caller: String? = nil) throws
+        -> (number: ConnectionRegistry.Number, channel: EmbeddedChannel)
+    {
+        let channel = EmbeddedChannel()
+        try channel.connect(to: SocketAddress(ipAddress: "127.0.0.1", port: 1)).wait()
+        let number = try #require(registry.add(channel, address: "proxy"))
+        registry.advance(number, to: stage)
+        if let caller { _ = registry.admit(number, for: CallerShare(account: "a", caller: caller)) }
+        return (number, channel)
+    }
+
+    private static let stages: [ConnectionRegistry.Stage] = [.silent, .handshaking, .established]
+
+    @Test(arguments: stages, stages)
+    func `a flood evicts only connections at its own stage`(
+        flood: ConnectionRegistry.Stage, other: ConnectionRegistry.Stage
+    ) throws {
+        let bystander = try connect(other)
+        for _ in 0..<100 { _ = try connect(flood) }
+        #expect(bystander.channel.isActive == (flood != other))
+    }
+
+    @Test(arguments: [nil, "greedy"])
+    func `a displaced connection finishes its calls during a flood`(flooder: String?) throws {
+        let greedy = try (0..<64).map { _ in try connect(as: "greedy") }
+        _ = try connect(as: "modest")
+        for _ in 0..<20 { _ = try connect(as: flooder) }
+        #expect(greedy.allSatisfy { $0.channel.isActive })
+        registry.markDrained(greedy[0].number)
+        for _ in 0..<20 { _ = try connect(as: "greedy") }
+        #expect(!greedy[0].channel.isActive)
+    }
+
+    @Test func `displaced connections leave half of the margin to new clients`() throws {
+        for _ in 0..<64 { _ = try connect(as: "greedy") }
+        for _ in 0..<20 { _ = try connect(as: "modest") }
+        let newcomers = try (0..<4).map { _ in try connect() }
+        #expect(newcomers.allSatisfy { $0.channel.isActive })
+    }
+
+    @Test func `callers share the connections for long polls`() throws {
+        for (caller, share) in [("greedy", 4), ("modest", 2), ("greedy", 0)] {
+            let movedCount = try (0..<5).count { _ in registry.noteLongPoll(try connect(as: caller).number) }
+            #expect(movedCount == share)
+        }
+    }
+}
