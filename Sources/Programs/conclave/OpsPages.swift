@@ -49,6 +49,7 @@ struct OpsPages: Sendable {
         page.add(
             "conclave_caller_memory_bytes", .gauge, "Memory of running calls and unsent responses that counts against their callers' shares.",
             MemoryBudget.shared.usedByteCount)
+        page.add("conclave_stalls_total", .counter, "Pauses of over two seconds, after which the node drops waiting writes.", StallLog.count)
     }
 
     private func addConsensus(to page: inout MetricsPage) {
