@@ -302,7 +302,7 @@ let package = Package(
             tests("SealsTests", on: ["Backups", "StateSupport"]),
             tests("SecretsTests", on: ["SecretsManagerSupport", "SecretsSupport"]),
             tests("RotationTests", on: ["SecretsManagerSupport", "SecretsSupport"]),
-            tests("ReplicasTests", on: ["Regions", "SecretsManagerSupport", "SecretsSupport"]),
+            tests("ReplicasTests", on: ["Regions", "SecretsManagerSupport", "SecretsSupport"], plantedFaults),
             tests("SecretsManagerTests", on: ["SecretsManagerSupport", "SeededRandom"]),
             tests("ParameterStoreTests", on: ["ParameterStore", "StateSupport"]),
             tests("AuditTests", on: ["Audit", "SecretsSupport"]),
