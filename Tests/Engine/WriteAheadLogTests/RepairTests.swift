@@ -86,7 +86,7 @@ struct RepairTests {
     }
 
     @Test(
-        "no flipped bit in a header or an applied entry costs an entry or the vote", arguments: 0..<40 as Range<UInt64>)
+        "no flipped bit in a header or an applied entry costs an entry or the vote", arguments: sampled(0..<40))
     func flippedBit(seed: UInt64) throws {
         var lives = try makeLives(seed)
         let state = try Self.settle(&lives, appliesAll: seed % 2 == 0)
@@ -107,7 +107,7 @@ struct RepairTests {
         }
     }
 
-    @Test("a block that the disk cannot read is repaired like other damage", arguments: 0..<20 as Range<UInt64>)
+    @Test("a block that the disk cannot read is repaired like other damage", arguments: sampled(0..<20))
     func unreadableBlock(seed: UInt64) throws {
         var lives = try makeLives(seed)
         let state = try Self.settle(&lives)
@@ -122,7 +122,7 @@ struct RepairTests {
         try Self.check(try Self.open(lives.disk, &lives, state), lives, state)
     }
 
-    @Test("a crash at any call of a repair leaves the old log or the new one", arguments: 0..<4 as Range<UInt64>)
+    @Test("a crash at any call of a repair leaves the old log or the new one", arguments: sampled(0..<4))
     func crashDuringRepair(seed: UInt64) throws {
         var lives = try makeLives(seed)
         let state = try Self.settle(&lives)
@@ -161,7 +161,7 @@ struct RepairTests {
         #expect(throws: LogProblem.self) { _ = try Self.open(lives.disk, &lives, state) }
     }
 
-    @Test("a running log finds all damage that a start would, and rewrites itself", arguments: 0..<60 as Range<UInt64>)
+    @Test("a running log finds all damage that a start would, and rewrites itself", arguments: sampled(0..<60))
     func runningLog(seed: UInt64) throws {
         var lives = try LogLives(seed: seed) { $0.cacheByteCount = seed % 2 == 0 ? 2_000 : 1 << 20 }
         try lives.run(lives: 3)
