@@ -231,6 +231,7 @@ def silence(node: Node, _: bytes, connection_count: int) -> Iterator[Counter[str
         replacer = pool.submit(replace)
         try:
             yield Counter({HELD: connection_count})
+            assert metrics(node)['conclave_connections_dropped_total{listener="api",reason="handshake-limit"}'] > 0
         finally:
             stop.set()
     for connection in sockets:

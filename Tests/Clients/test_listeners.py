@@ -2,12 +2,11 @@
 
 from __future__ import annotations
 
-import asyncio
 import os
 import re
 import socket
 import ssl
-from contextlib import ExitStack, suppress
+from contextlib import ExitStack
 from pathlib import Path
 
 import pytest
@@ -87,31 +86,6 @@ def test_oldest_silent_connection_of_the_largest_address_makes_room(make_node, e
         assert dropped_count(node, listener, reason) > 0 and status(node)
     assert f"{reason} of the {listener} listener" in wait_for_finding(node, "connections-dropped")["text"]
     assert re.search(f"connection dropped.*{reason}", node.log.read_text())
-
-
-@LONG
-def test_reconnect_storm_above_the_handshake_limit_ends(make_node):
-    client_count = 3_000
-    require_open_files(2 * client_count)
-    node = make_node(log_level="info").start()
-    context = node.tls_context()
-    request = node.sign("GetRandomPassword", {}).render()
-
-    async def is_served() -> bool:
-        for _ in range(10):
-            with suppress(OSError):
-                reader, writer = await asyncio.open_connection("127.0.0.1", node.port, ssl=context)
-                writer.write(request)
-                status_line = await reader.readline()
-                writer.transport.abort()
-                if status_line.startswith(b"HTTP/1.1 200"):
-                    return True
-        return False
-
-    async def storm() -> list[bool]:
-        return await asyncio.gather(*(is_served() for _ in range(client_count)))
-
-    assert sum(asyncio.run(storm())) == client_count
 
 
 @LONG

@@ -16,6 +16,7 @@ import pytest
 
 from support.cluster import Cluster
 from support.costs import request
+from support.findings import WATCHED
 from support.keys import user
 from support.marks import LONG
 from support.metrics import metrics
@@ -50,7 +51,7 @@ def create_request(node: Node, name: str, **options: object) -> bytes:
 
 
 def test_writes_are_dropped_wherever_they_waited_and_later_ones_are_served(make_node):
-    node = make_node().start(options=["--event-loops", "1"])
+    node = make_node().start(options=[*WATCHED, "--event-loops", "1"])
     node.client().create_secret(Name="large", SecretString="v" * 65_536)
     read = node.sign("GetSecretValue", {"SecretId": "large"}).render()
     write = create_request(node, "late")

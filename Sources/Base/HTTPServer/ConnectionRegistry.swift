@@ -28,6 +28,9 @@ final class ConnectionRegistry: Sendable {
         case silent
         /// The server has answered the ClientHello.
         case handshaking
+        /// Like `handshaking`, but the handshake limit does not evict it. A quarter of that limit is granted this, so that
+        /// some handshakes finish even while clients reconnect fast enough to evict each other.
+        case protectedHandshake
         /// The TLS handshake is complete or, without TLS, the first request.
         case established
     }
@@ -45,11 +48,13 @@ final class ConnectionRegistry: Sendable {
         var isStopping = false
         var whenEmpty: EventLoopPromise<Void>?
 
+        var protectedCount: Int { provisional.count(in: Stage.protectedHandshake.rawValue) }
+
         /// Removes the connection that must make room for a new one, if a limit is reached.
         mutating func evict(_ limits: Limits) -> (number: Number, reason: DroppedConnections.Reason)? {
             let silentCount = provisional.count(in: Stage.silent.rawValue)
             let handshakingCount = provisional.count(in: Stage.handshaking.rawValue)
-            if silentCount + handshakingCount >= limits.handshakesMax {
+            if silentCount + handshakingCount + protectedCount >= limits.handshakesMax {
                 let stage: Stage = silentCount >= handshakingCount ? .silent : .handshaking
                 return provisional.evict(from: stage.rawValue).map { ($0, .handshakeLimit) }
             }
@@ -93,6 +98,7 @@ final class ConnectionRegistry: Sendable {
     func advance(_ number: Number, to stage: Stage) {
         state.withLock { state in
             guard let share = state.provisional.remove(number) else { return }
+            let stage = stage == .handshaking && state.protectedCount < limits.handshakesMax / 4 ? .protectedHandshake : stage
             state.provisional.insert(number, for: CallerShare(account: stage.rawValue, caller: share.caller))
         }
     }

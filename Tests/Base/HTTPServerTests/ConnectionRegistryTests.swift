@@ -28,9 +28,24 @@ import Testing
     func `a flood evicts only connections at its own stage`(
         flood: ConnectionRegistry.Stage, other: ConnectionRegistry.Stage
     ) throws {
+        // These take the protected places.
+        for _ in 0..<2 { _ = try connect(.handshaking) }
         let bystander = try connect(other)
         for _ in 0..<100 { _ = try connect(flood) }
         #expect(bystander.channel.isActive == (flood != other))
+    }
+
+    @Test func `a storm of clients that reconnect at once ends`() throws {
+        var waiting = try (0..<30).map { _ in try connect(.handshaking) }
+        for _ in 0..<1_000 where !waiting.isEmpty {
+            let client = waiting.removeFirst()
+            if client.channel.isActive {
+                registry.remove(client.number)
+            } else {
+                waiting.append(try connect(.handshaking))
+            }
+        }
+        #expect(waiting.isEmpty)
     }
 
     @Test(arguments: [nil, "greedy"])
