@@ -13,6 +13,7 @@ package import State
 package struct LocalClusterContext: Sendable {
     let state: ReplicatedState
     package let clock: @Sendable () -> Timestamp
+    package let runtime: any RegionRuntime
     /// The channels of each delivery session, in the order in which they send.
     let channelTypes: [any DeliveryChannel.Type]
     /// If nil, no forced replica overwrites a secret that might be protected.
@@ -30,6 +31,7 @@ package struct LocalClusterContext: Sendable {
     package init(
         _ state: ReplicatedState, channelTypes: [any DeliveryChannel.Type],
         overwriteAuthorizer: (any OverwriteAuthorizer)? = nil, functionCheck: StandbyFunctionCheck? = nil,
+        runtime: any RegionRuntime = SystemRegionRuntime(),
         clock: @escaping @Sendable () -> Timestamp,
         credential: @escaping @Sendable () async throws -> Credential
     ) {
@@ -38,6 +40,7 @@ package struct LocalClusterContext: Sendable {
         self.state = state
         self.channelTypes = channelTypes
         self.clock = clock
+        self.runtime = runtime
         handle = StateHandle(store: state.store, log: state.log, visibility: state.applier, clock: clock)
         credentialProvider = credential
     }

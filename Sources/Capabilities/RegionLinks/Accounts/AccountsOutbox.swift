@@ -29,7 +29,7 @@ struct AccountsOutbox: Sendable {
     private var roundStartIndex: UInt64?
     /// The changes that were pending at the start of the round. They are confirmed when the round ends.
     private var pendingAccounts: [PendingAccount] = []
-    private var lastRequestAt = ContinuousClock.now
+    private var lastRequestAt: ContinuousClock.Instant
     private var expectedResponse: ExpectedResponse?
 
     private enum ExpectedResponse {
@@ -40,6 +40,7 @@ struct AccountsOutbox: Sendable {
 
     init(to region: String, of cluster: LocalClusterContext) {
         self.cluster = cluster
+        lastRequestAt = cluster.runtime.now
         self.region = region
     }
 
@@ -51,7 +52,7 @@ struct AccountsOutbox: Sendable {
     /// - Parameter canStartRound: Whether a new round may start. Secrets are replicated between two rounds.
     mutating func nextRequest(canStartRound: Bool) async throws -> AccountsRequest? {
         guard let request = try await makeRequest(canStartRound: canStartRound) else { return nil }
-        lastRequestAt = .now
+        lastRequestAt = cluster.runtime.now
         expectedResponse =
             switch request {
             case .heartbeat: .nothing
@@ -68,7 +69,7 @@ struct AccountsOutbox: Sendable {
             home.sharedWithRegions.contains(region),
             try store.region(region)?.isPaused == false
         else { return nil }
-        let isHeartbeatDue = canStartRound && ContinuousClock.now - lastRequestAt > Self.heartbeatInterval
+        let isHeartbeatDue = canStartRound && cluster.runtime.now - lastRequestAt > Self.heartbeatInterval
         if home != announcedHome || remoteAccounts == nil && isHeartbeatDue {
             self = AccountsOutbox(to: region, of: cluster)
             announcedHome = home

@@ -4,13 +4,11 @@ internal import NIOCore
 internal import NIOPosix
 internal import TLS
 
-/// An outbound connection to a node of another region. Thread-safe; carries one request at a time.
-package final class RegionLink: Sendable {
+/// A ``RegionConnection`` over TLS.
+final class RegionLink: RegionConnection {
     private static let connectTimeout = TimeAmount.seconds(3)
 
-    /// The address that was dialled.
     let address: NodeAddress
-    /// The certificate that the peer presented.
     let certificate: Certificate
     private let channel: any Channel
     private let handler: NIOLoopBound<RegionClientHandler>
@@ -27,7 +25,6 @@ package final class RegionLink: Sendable {
 
     deinit { channel.close(promise: nil) }
 
-    /// False once either side has closed the connection.
     var isOpen: Bool { channel.isActive }
 
     /// Connects, and returns once the TLS handshake has verified the peer.
@@ -68,8 +65,6 @@ package final class RegionLink: Sendable {
         }
     }
 
-    /// Sends a request and returns the response. The caller must wipe the response body. Cancelling the task closes the
-    /// connection.
     func send(_ request: RegionFrame, within timeout: TimeAmount) async throws(RegionLinkFailure) -> RegionFrame {
         do {
             return try await withTaskCancellationHandler {

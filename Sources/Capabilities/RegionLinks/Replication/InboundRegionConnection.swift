@@ -121,11 +121,11 @@ final class InboundRegionConnection: Sendable {
         try await outbox.handleResponse(answer)
         // A node that is partitioned from its own cluster must fail here instead of reporting no changes.
         try await localCluster.handle.catchUp()
-        let deadline = ContinuousClock.now + Self.longPollTimeout
+        let deadline = localCluster.runtime.now + Self.longPollTimeout
         var batch: Delivery?
-        while batch == nil, ContinuousClock.now < deadline, let record = try localCluster.store.region(region) {
+        while batch == nil, localCluster.runtime.now < deadline, let record = try localCluster.store.region(region) {
             if record.isPaused {
-                try await Task.sleep(for: Outbox.pollInterval)
+                try await localCluster.runtime.sleep(for: Outbox.pollInterval)
             } else {
                 batch = try await outbox.nextDelivery()
             }

@@ -72,15 +72,15 @@ package struct Outbox: Sendable {
     private var cursor: UInt64 = 0
     /// How many secrets the round has sent.
     private var sentCount = 0
-    private var roundStartedAt = ContinuousClock.now
+    private var roundStartedAt: ContinuousClock.Instant
     /// The last observed committed index, and when it was first observed.
-    private var lastCommit: (index: UInt64, at: ContinuousClock.Instant) = (0, .now)
+    private var lastCommit: (index: UInt64, at: ContinuousClock.Instant)
     /// Whether digests are sent ahead of each batch. True in the first round, because after a partition or a restore
     /// the region may already have many of the pending changes.
     private var comparesDigests: Bool
     /// Deliveries that are backing off, for example because a local or remote key is unusable. They still count towards
     /// the region's lag.
-    private var backoff = DeliveryBackoff()
+    private var backoff: DeliveryBackoff
 
     /// Stores the remote region's history ID. That write is also a barrier: afterwards this node sees everything that
     /// earlier sessions sent and settled.
@@ -90,6 +90,9 @@ package struct Outbox: Sendable {
         async throws
     {
         self.localCluster = localCluster
+        roundStartedAt = localCluster.runtime.now
+        backoff = DeliveryBackoff { [runtime = localCluster.runtime] in runtime.now }
+        lastCommit = (0, localCluster.runtime.now)
         self.region = region
         session = start.number
         comparesDigests = level >= .v0_6
@@ -166,14 +169,15 @@ package struct Outbox: Sendable {
     private mutating func waitForNextRound() async throws {
         if !isChannelBusy, sentCount < Self.catchUpSecretCount {
             let interval = sentCount > Self.busySecretCount ? Self.busyPollInterval : Self.pollInterval
-            try await Task.sleep(until: max(roundStartedAt + interval, .now + backoff.roundDelayMin))
+            let remaining = roundStartedAt + interval - localCluster.runtime.now
+            try await localCluster.runtime.sleep(for: max(remaining, backoff.roundDelayMin))
         }
-        roundStartedAt = .now
+        roundStartedAt = localCluster.runtime.now
         let index = try localCluster.store.committedIndex()
-        if index != lastCommit.index { lastCommit = (index, .now) }
+        if index != lastCommit.index { lastCommit = (index, localCluster.runtime.now) }
         // Wait for a commit after a round that sent changes, because the next round would otherwise read them as still
         // pending and send them again. One change also makes further changes likely.
-        if sentCount > 0 || ContinuousClock.now - lastCommit.at >= Self.commitDelayMax {
+        if sentCount > 0 || localCluster.runtime.now - lastCommit.at >= Self.commitDelayMax {
             await localCluster.handle.waitUntilVisible()
         }
         sentCount = 0

@@ -25,24 +25,15 @@ package struct RegionDialer: Sendable {
     /// Tries the region's nodes in random order, and returns the first link on which a greeting succeeds.
     ///
     /// - Throws: The failure of the last node tried.
-    package func connect() async throws -> (link: RegionLink, greeting: GreetingResponse) {
+    package func connect() async throws -> (link: any RegionConnection, greeting: GreetingResponse) {
         let credential = try await localCluster.credential()
         guard let record = try localCluster.store.region(region.name) else { throw RegionLinkFailure.notPaired }
         let request = try localCluster.greetingRequest(to: record)
         var lastFailure = RegionLinkFailure.unreachable
-        for endpoint in region.endpoints.shuffled() {
+        var random = localCluster.runtime.makeRandomGenerator()
+        for endpoint in region.endpoints.shuffled(using: &random) {
             do throws(RegionLinkFailure) {
-                let link = try await RegionLink.open(
-                    to: endpoint, frameBytesMax: InboundRegionConnection.frameBytesMax, on: group
-                ) {
-                    () throws(TLSError) in
-                    try TLSContext.peer(
-                        credential: credential, trusting: record.region.caPEM,
-                        applicationProtocol: RegionProtocol.link
-                    ) {
-                        record.isCurrentNode($0)
-                    }.makeSessionToAnyPeer()
-                }
+                let link = try await localCluster.runtime.connect(to: endpoint, of: record, as: credential, on: group)
                 return (link, try await link.greet(with: request))
             } catch { lastFailure = error }
         }
@@ -70,7 +61,7 @@ extension [NodeAddress] {
     }
 }
 
-extension RegionLink {
+extension RegionConnection {
     func greet(with request: GreetingRequest) async throws(RegionLinkFailure) -> GreetingResponse {
         let answer = try await send(RegionFrame(kind: .greet, body: request.body), within: .seconds(10))
         do throws(DecodingFailure) { return try GreetingResponse(decoding: answer.body) } catch { throw .malformed }

@@ -59,7 +59,7 @@ package struct RegionReplicator: LeaderTask {
     /// Replicates with a region until the task is cancelled, reconnecting with backoff.
     private func replicate(_ region: Region) async {
         var backoff = Backoff(from: .milliseconds(100), to: .seconds(5))
-        var random = SecureRandom.Generator()
+        var random = localCluster.runtime.makeRandomGenerator()
         let progress = RegionProgressReporter(region.name, contactTracker: contactTracker, logger: localCluster.logger)
         contactTracker[region.name] = .init()
         defer { contactTracker[region.name] = nil }
@@ -69,7 +69,7 @@ package struct RegionReplicator: LeaderTask {
             }
             if progress.takeSuccess() { backoff.reset() }
             // The sleep ends immediately on cancellation.
-            try? await Task.sleep(for: .nanoseconds(backoff.delay(using: &random).nanoseconds))
+            try? await localCluster.runtime.sleep(for: .nanoseconds(backoff.delay(using: &random).nanoseconds))
         }
     }
 
@@ -92,7 +92,9 @@ package struct RegionReplicator: LeaderTask {
     }
 
     /// Stores the members, level, CAs and addresses from a greeting. A change of addresses restarts the region's loop.
-    private func applyGreeting(_ greeting: GreetingResponse, of region: Region, over link: RegionLink) async throws {
+    private func applyGreeting(_ greeting: GreetingResponse, of region: Region, over link: any RegionConnection)
+        async throws
+    {
         guard let record = try localCluster.store.region(region.name) else { return }
         try await localCluster.updateMembership(greeting.members, of: record)
         try await localCluster.updateLevel(greeting.level, ofRegion: region.name)
@@ -110,7 +112,7 @@ package struct RegionReplicator: LeaderTask {
 
     /// Whether the region is still paired and not paused, its CA bundle is unchanged, and the linked node is one of its
     /// members.
-    private func isAuthorized(_ link: RegionLink, of region: Region) throws -> Bool {
+    private func isAuthorized(_ link: any RegionConnection, of region: Region) throws -> Bool {
         guard let record = try localCluster.store.region(region.name) else { return false }
         return !record.isPaused && record.isCurrentNode(link.certificate) && record.region.caPEM == region.caPEM
     }
@@ -118,13 +120,13 @@ package struct RegionReplicator: LeaderTask {
     /// Delivers pending changes for as long as the link is authorized. A session uses the feature levels from its
     /// start, so it ends when either level rises.
     private func deliver(
-        to region: Region, at levels: Levels, over link: RegionLink, _ progress: RegionProgressReporter
+        to region: Region, at levels: Levels, over link: any RegionConnection, _ progress: RegionProgressReporter
     )
         async throws
     {
         let start = try await link.send(.beginSession, expecting: .sessionBegun) { try SessionStart(decoding: $0) }
         var outbox = try await Outbox(start, to: region.name, at: levels.theirs, of: localCluster)
-        var greetedAt = ContinuousClock.now
+        var greetedAt = localCluster.runtime.now
         while try isAuthorized(link, of: region) {
             if let delivery = try await outbox.nextDelivery() {
                 let answer = try await link.send(.deliver, delivery.body, expecting: .delivered) {
@@ -133,18 +135,18 @@ package struct RegionReplicator: LeaderTask {
                 try await outbox.handleResponse(answer)
             }
             progress.recordSuccess()
-            guard !link.isOpen || ContinuousClock.now - greetedAt > greetingInterval else { continue }
+            guard !link.isOpen || localCluster.runtime.now - greetedAt > greetingInterval else { continue }
             guard let record = try localCluster.store.region(region.name) else { return }
             let request = try localCluster.greetingRequest(to: record)
             let greeting = try await link.greet(with: request)
             try await applyGreeting(greeting, of: region, over: link)
             guard (request.level, greeting.level) == levels else { return }
-            greetedAt = .now
+            greetedAt = localCluster.runtime.now
         }
     }
 
     /// Fetches pending changes from a region that cannot dial this one.
-    private func fetch(from region: Region, at level: FeatureLevel, over link: RegionLink) async throws {
+    private func fetch(from region: Region, at level: FeatureLevel, over link: any RegionConnection) async throws {
         let start = try await localCluster.beginSession(from: region.name)
         try await link.send(.openSession, start.body, expecting: .sessionOpened) { _ in }
         var answer = ByteBuffer()

@@ -1,11 +1,11 @@
-internal import ClusterIdentity
+package import ClusterIdentity
 
 /// A request or response on a connection between regions. Its body may contain secret values.
-typealias RegionFrame = WipedFrame<RegionFrameKind>
+package typealias RegionFrame = WipedFrame<RegionFrameKind>
 typealias RegionFrameAssembler = WipedFrameAssembler<RegionFrameKind>
 
 /// Numbers are never reused.
-enum RegionFrameKind: UInt8, Sendable {
+package enum RegionFrameKind: UInt8, Sendable {
     /// A response that refuses the request. The body is a ``RegionRefusal``.
     case refusal = 0
     case pair = 1

@@ -47,9 +47,9 @@ extension RegionHandler {
             try await localCluster.updateLevel(level, ofRegion: region.name)
             return level
         }
-        let deadline = ContinuousClock.now + Self.greetingTimeout
-        while ContinuousClock.now < deadline, try localCluster.store.level(ofRegion: region.name) == nil {
-            try await Task.sleep(for: .milliseconds(100))
+        let deadline = localCluster.runtime.now + Self.greetingTimeout
+        while localCluster.runtime.now < deadline, try localCluster.store.level(ofRegion: region.name) == nil {
+            try await localCluster.runtime.sleep(for: .milliseconds(100))
         }
         return try localCluster.store.level(ofRegion: region.name)
     }

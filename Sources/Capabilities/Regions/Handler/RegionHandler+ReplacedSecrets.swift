@@ -1,6 +1,5 @@
 internal import LMDB
 internal import Logging
-internal import Processes
 internal import RegionLinks
 internal import Replicas
 internal import Secrets
@@ -10,7 +9,7 @@ internal import State
 extension RegionHandler {
     func replacedSecrets(namePrefix: String) async throws -> ReplacedSecrets {
         try await localCluster.handle.catchUp()
-        return try await runBlocking { [store = localCluster.store] in
+        return try await localCluster.runtime.runBlocking { [store = localCluster.store] in
             let (secrets, omittedCount) = try store.replacedSecrets(
                 namePrefix: namePrefix, limit: ReplacedSecrets.listedMax)
             let parameters = try replacedParameters(namePrefix: namePrefix)

@@ -1,5 +1,4 @@
 internal import Logging
-internal import Processes
 internal import RegionLinks
 internal import Replicas
 internal import Standby
@@ -30,16 +29,17 @@ extension RegionHandler {
     /// Waits for a standby to report that it shares the accounts, and returns a warning if it does not.
     func accountSharingWarning(for region: String) async throws -> String? {
         let store = localCluster.store
-        let deadline = ContinuousClock.now + Self.standbyReportTimeout
+        let deadline = localCluster.runtime.now + Self.standbyReportTimeout
         func sharesAccounts() throws -> Bool? {
             guard let row = try store.storedFacts(.remote, of: region),
                 row.ageSeconds(at: localCluster.clock()) <= StoredFacts.staleSeconds
             else { return nil }
             return row.facts?.sharesAccounts
         }
-        while ContinuousClock.now < deadline, try sharesAccounts() != true, try store.region(region)?.isPaused == false
+        while localCluster.runtime.now < deadline, try sharesAccounts() != true,
+            try store.region(region)?.isPaused == false
         {
-            try await Task.sleep(for: .milliseconds(50))
+            try await localCluster.runtime.sleep(for: .milliseconds(50))
         }
         let verb = try store.accountsHome()?.region == region ? "share" : "follow"
         let command = "conclave region accounts \(verb) \(store.scope.region)"
@@ -83,13 +83,13 @@ extension RegionHandler {
     func policyWarningsAfterKeyComparison(with region: String) async throws -> [String] {
         let store = localCluster.store
         let rules = try store.standbyRecords(.outgoing).first { $0.region == region }?.rules ?? []
-        let deadline = ContinuousClock.now + Self.keyComparisonTimeout
-        while ContinuousClock.now < deadline,
+        let deadline = localCluster.runtime.now + Self.keyComparisonTimeout
+        while localCluster.runtime.now < deadline,
             try store.keyReport(.outgoing, of: region)?.rulesDigest != KeyReport.digest(of: rules)
         {
-            try await Task.sleep(for: .milliseconds(50))
+            try await localCluster.runtime.sleep(for: .milliseconds(50))
         }
-        return try await runBlocking { try store.standbyPolicyWarnings(for: region) }
+        return try await localCluster.runtime.runBlocking { try store.standbyPolicyWarnings(for: region) }
     }
 }
 

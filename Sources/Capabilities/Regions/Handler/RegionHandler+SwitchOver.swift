@@ -93,7 +93,7 @@ extension RegionHandler {
             if status.state == .completed || status.problem != nil || pollCount == Self.switchOverPollsPerRequest {
                 return status
             }
-            try await Task.sleep(for: Self.switchOverPollInterval)
+            try await localCluster.runtime.sleep(for: Self.switchOverPollInterval)
         }
     }
 

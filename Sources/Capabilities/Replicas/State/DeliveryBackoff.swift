@@ -6,7 +6,9 @@ package struct DeliveryBackoff: Sendable {
     private var backoffByResourceNumber: [UInt64: (logIndex: UInt64, delay: Duration, until: ContinuousClock.Instant)] =
         [:]
 
-    package init() {}
+    private let now: @Sendable () -> ContinuousClock.Instant
+
+    package init(now: @escaping @Sendable () -> ContinuousClock.Instant = { .now }) { self.now = now }
 
     /// The least delay between two rounds. Each round reads all rows that are backing off, and must not keep a core busy.
     package var roundDelayMin: Duration { .microseconds(10) * backoffByResourceNumber.count }
@@ -18,7 +20,7 @@ package struct DeliveryBackoff: Sendable {
             backoffByResourceNumber[number].flatMap {
                 $0.logIndex == logIndex ? min($0.delay * 2, Self.delayMax) : nil
             } ?? .seconds(1)
-        backoffByResourceNumber[number] = (logIndex, delay, .now + delay)
+        backoffByResourceNumber[number] = (logIndex, delay, now() + delay)
     }
 
     package mutating func remove(_ delivery: PendingDelivery) { remove(delivery.secretNumber) }
@@ -26,6 +28,6 @@ package struct DeliveryBackoff: Sendable {
     package mutating func remove(_ number: UInt64) { backoffByResourceNumber[number] = nil }
 
     package func isBackingOff(_ resourceNumber: UInt64, at logIndex: UInt64) -> Bool {
-        backoffByResourceNumber[resourceNumber].map { $0.logIndex == logIndex && $0.until > .now } ?? false
+        backoffByResourceNumber[resourceNumber].map { $0.logIndex == logIndex && $0.until > now() } ?? false
     }
 }

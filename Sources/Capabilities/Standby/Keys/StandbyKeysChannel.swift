@@ -4,7 +4,6 @@ internal import KMS
 internal import LMDB
 internal import NIOCore
 internal import ParameterStore
-internal import Processes
 internal import RegionLinks
 internal import Replicas
 internal import Secrets
@@ -47,7 +46,7 @@ struct StandbyKeysChannel: DeliveryChannel {
 
     private let region: String
     private let localCluster: LocalClusterContext
-    private var nextPollAt = ContinuousClock.now
+    private var nextPollAt: ContinuousClock.Instant
     private var remoteRevision: UInt64?
     private var pass: Pass?
     /// Nil until a pass has finished in this session.
@@ -59,6 +58,7 @@ struct StandbyKeysChannel: DeliveryChannel {
     init(to region: String, of localCluster: LocalClusterContext) {
         self.region = region
         self.localCluster = localCluster
+        nextPollAt = localCluster.runtime.now
     }
 
     mutating func nextRequest() async throws -> SecretBytes? {
@@ -76,9 +76,9 @@ struct StandbyKeysChannel: DeliveryChannel {
         try aliases.refresh(from: store, for: region, revision: try store.keyRevision(for: region))
         guard !aliases.unsent.isEmpty else { return [] }
         // The pass that requeues the aliases' replicas should follow without a delay.
-        nextPollAt = .now
+        nextPollAt = localCluster.runtime.now
         let requests: [KeyComparisonRequest]
-        (aliases, requests) = try await runBlocking { [aliases, store, region] in
+        (aliases, requests) = try await localCluster.runtime.runBlocking { [aliases, store, region] in
             var aliases = aliases
             var names = Array(aliases.unsent)[...]
             var requests: [KeyComparisonRequest] = []
@@ -102,10 +102,10 @@ struct StandbyKeysChannel: DeliveryChannel {
 
     /// Alternates between polling the standby, and starting a pass if anything has changed.
     private mutating func pollOrStartPass() throws -> KeyComparisonRequest? {
-        guard remoteRevision != nil || ContinuousClock.now >= nextPollAt else { return nil }
+        guard remoteRevision != nil || localCluster.runtime.now >= nextPollAt else { return nil }
         let rules = try rules()
         guard let revision = remoteRevision.take() else {
-            nextPollAt = .now + Self.pollInterval
+            nextPollAt = localCluster.runtime.now + Self.pollInterval
             return try isEnabled(rules: rules) ? KeyComparisonRequest() : nil
         }
         let inputs = Inputs(rules: rules, localRevision: try store.keyRevision(for: region), remoteRevision: revision)
@@ -123,7 +123,7 @@ struct StandbyKeysChannel: DeliveryChannel {
     /// Requeues one batch of replicas. After the last, stores the report and returns the request that sends it.
     private mutating func finish(_ pass: inout Pass) async throws -> KeyComparisonRequest? {
         if pass.regionalDenies == nil {
-            (denyScanner, pass.regionalDenies) = try await runBlocking {
+            (denyScanner, pass.regionalDenies) = try await localCluster.runtime.runBlocking {
                 [denyScanner, store, region, keys = pass.matchedKeys] in
                 var scanner = denyScanner
                 let names = try scanner.regionalDenies(in: store, standby: region, keys: keys)

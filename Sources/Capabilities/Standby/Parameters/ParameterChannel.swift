@@ -37,23 +37,25 @@ struct ParameterChannel: DeliveryChannel {
     private let localCluster: LocalClusterContext
     /// The number of the last parameter read in this pass; 0 between passes.
     private var cursor: UInt64 = 0
-    private var nextPassAt = ContinuousClock.now
+    private var nextPassAt: ContinuousClock.Instant
     private var sentCopies: [SentCopy] = []
     private var transfers: [UInt64: HistoryTransfer] = [:]
-    private var backoff = DeliveryBackoff()
+    private var backoff: DeliveryBackoff
     /// Replaced for each request, since it caches aliases.
     private var keys: StandbyKeyResolver
 
     init(to region: String, of localCluster: LocalClusterContext) {
         self.region = region
         self.localCluster = localCluster
+        nextPassAt = localCluster.runtime.now
+        backoff = DeliveryBackoff { [runtime = localCluster.runtime] in runtime.now }
         keys = StandbyKeyResolver(store: localCluster.store)
     }
 
     // MARK: Requests
 
     mutating func nextRequest() throws -> SecretBytes? {
-        let startedAt = ContinuousClock.now
+        let startedAt = localCluster.runtime.now
         guard cursor != 0 || startedAt >= nextPassAt else { return nil }
         let store = localCluster.store
         var batch = ParameterBatch(copies: [])
@@ -86,7 +88,7 @@ struct ParameterChannel: DeliveryChannel {
         if isPassComplete { cursor = 0 }
         guard batch.copies.isEmpty else { return batch.encodeAsSecretBytes() }
         // A pass steps over the pending secrets too, so limit its share of the session's time.
-        nextPassAt = .now + (.now - startedAt) * 10
+        nextPassAt = localCluster.runtime.now + (localCluster.runtime.now - startedAt) * 10
         return nil
     }
 
@@ -163,7 +165,7 @@ struct ParameterChannel: DeliveryChannel {
         let outcome = try await localCluster.proposeAndWait(.settleDeliveries(region: region, settlements))
         if let refusal = RegionRefusal(outcome) { throw refusal }
         // Lets the outbox sleep, so that steady writes travel in batches.
-        if transfers.isEmpty { nextPassAt = .now + Outbox.pollInterval / 2 }
+        if transfers.isEmpty { nextPassAt = localCluster.runtime.now + Outbox.pollInterval / 2 }
     }
 
     /// Returns the copy's settlement, and a second one if the current version is stored but older ones are blocked.

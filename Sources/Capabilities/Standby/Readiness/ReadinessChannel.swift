@@ -11,16 +11,17 @@ struct ReadinessChannel: DeliveryChannel {
     private let region: String
     private let localCluster: LocalClusterContext
     private var sentFacts: StoredFacts?
-    private var nextPollAt = ContinuousClock.now
+    private var nextPollAt: ContinuousClock.Instant
 
     init(to region: String, of localCluster: LocalClusterContext) {
         self.region = region
         self.localCluster = localCluster
+        nextPollAt = localCluster.runtime.now
     }
 
     mutating func nextRequest() throws -> SecretBytes? {
-        guard .now >= nextPollAt else { return nil }
-        nextPollAt = .now + .milliseconds(500)
+        guard localCluster.runtime.now >= nextPollAt else { return nil }
+        nextPollAt = localCluster.runtime.now + .milliseconds(500)
         // Skips old facts, such as those from before a restart, since the receiver dates facts by their arrival.
         guard let row = try localCluster.store.storedFacts(.local, of: region), row != sentFacts,
             row.ageSeconds(at: localCluster.clock()) <= StoredFacts.refreshSeconds

@@ -2,7 +2,6 @@ internal import ByteCodec
 internal import Crypto
 internal import LMDB
 internal import NIOCore
-internal import Processes
 internal import RegionLinks
 internal import Replicas
 package import Rotation
@@ -27,11 +26,12 @@ struct FunctionChannel: DeliveryChannel {
 
     private let region: String
     private let store: StateStore
+    private let runtime: any RegionRuntime
     /// The list that was last sent; nil at the start of a session.
     private var entries: [FunctionRequest.Entry]?
     private var scannedIndex: UInt64?
-    private var nextScanAt = ContinuousClock.now
-    private var resendAt = ContinuousClock.now
+    private var nextScanAt: ContinuousClock.Instant
+    private var resendAt: ContinuousClock.Instant
     /// The position of the list's next page; nil if all pages are sent.
     private var pageStart: Int?
     private var neededKeys: [FunctionKey] = []
@@ -40,6 +40,9 @@ struct FunctionChannel: DeliveryChannel {
     init(to region: String, of localCluster: LocalClusterContext) {
         self.region = region
         store = localCluster.store
+        runtime = localCluster.runtime
+        nextScanAt = runtime.now
+        resendAt = runtime.now
     }
 
     mutating func nextRequest() async throws -> SecretBytes? {
@@ -85,18 +88,19 @@ struct FunctionChannel: DeliveryChannel {
 
     /// Starts sending the list if it has changed, or is due again.
     private mutating func refreshList() async throws {
-        let start = ContinuousClock.now
+        let start = runtime.now
         let previousEntries = entries
         if start >= nextScanAt, case let index = try store.committedIndex(), index != scannedIndex {
-            entries = try await runBlocking { [self] in try scan() }
+            entries = try await runtime.runBlocking { [self] in try scan() }
             scannedIndex = index
             // Limits scanning to 2% of the session's time.
-            nextScanAt = .now + max(Self.scanIntervalMin, (.now - start) * 50)
+            nextScanAt = runtime.now + max(Self.scanIntervalMin, (runtime.now - start) * 50)
         }
         guard entries != previousEntries || start >= resendAt && entries?.isEmpty == false else { return }
         pageStart = 0
         // The target refuses the functions of ordinary replicas until it has heard of the switch-over.
-        resendAt = .now + (try store.activeSwitchOver()?.target == region ? Self.scanIntervalMin : Self.resendInterval)
+        resendAt =
+            runtime.now + (try store.activeSwitchOver()?.target == region ? Self.scanIntervalMin : Self.resendInterval)
     }
 
     /// Lists the functions that the standby must have now, with their versions.

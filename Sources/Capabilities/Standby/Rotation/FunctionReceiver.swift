@@ -1,6 +1,5 @@
 internal import LMDB
 internal import Logging
-internal import Processes
 internal import RegionLinks
 internal import Replicas
 internal import Requests
@@ -20,7 +19,7 @@ struct FunctionReceiver {
         case .list(let entries, let start, let isLast):
             try await localCluster.handle.catchUp()
             guard try store.region(region)?.session == session else { throw RegionRefusal.sessionEnded }
-            let frozen = try await runBlocking { try store.functionsOfDormantRotations() }
+            let frozen = try await localCluster.runtime.runBlocking { try store.functionsOfDormantRotations() }
             try await deleteCopies(after: start, missingFrom: entries.map(\.key), isLast: isLast, except: frozen)
             let outdated = try entries.filter { entry in
                 let source = RegionalFunctionKey(region: region, key: entry.key)
@@ -56,7 +55,7 @@ struct FunctionReceiver {
     }
 
     private func accepted(_ keys: [FunctionKey]) async throws -> [FunctionKey] {
-        try await runBlocking {
+        try await localCluster.runtime.runBlocking {
             try store.environment.read { txn in try store.acceptedFunctions(among: keys, from: region, in: txn) }
                 .sorted()
         }

@@ -3,7 +3,6 @@ internal import Crypto
 internal import Keyring
 internal import LMDB
 internal import NIOCore
-internal import Processes
 internal import RegionLinks
 internal import Replicas
 internal import State
@@ -21,16 +20,17 @@ struct TakeoverCheckChannel: DeliveryChannel {
     private let localCluster: LocalClusterContext
     /// The latest request for a check when the question was sent.
     private var requestedIndex: UInt64 = 0
-    private var retryAt = ContinuousClock.now
+    private var retryAt: ContinuousClock.Instant
 
     init(to region: String, of localCluster: LocalClusterContext) {
         self.region = region
         self.localCluster = localCluster
+        retryAt = localCluster.runtime.now
     }
 
     mutating func nextRequest() throws -> SecretBytes? {
         let check = try localCluster.store.takeoverCheck(with: region)
-        guard check.confirmedIndex < check.requestedIndex, .now >= retryAt else { return nil }
+        guard check.confirmedIndex < check.requestedIndex, localCluster.runtime.now >= retryAt else { return nil }
         requestedIndex = check.requestedIndex
         return SecretBytes(count: 0) { _ in }
     }
@@ -39,7 +39,7 @@ struct TakeoverCheckChannel: DeliveryChannel {
         let hasTakenOver = try ByteReader.decode(response.readableBytesSpan) { reader throws(DecodingFailure) in
             try reader.flag()
         }
-        retryAt = .now + Self.retryInterval
+        retryAt = localCluster.runtime.now + Self.retryInterval
         if hasTakenOver, try localCluster.store.takeoverCheck(with: region).hasTakenOver { return }
         let command: StandbyRotationCommand =
             hasTakenOver
@@ -54,7 +54,7 @@ struct TakeoverCheckChannel: DeliveryChannel {
         try await localCluster.handle.catchUp()
         guard let record = try store.region(region), record.session == session else { throw RegionRefusal.sessionEnded }
         guard record.lastPromotion != nil else { return ByteBuffer(bytes: [0]) }
-        let hasTakenOver = try await runBlocking {
+        let hasTakenOver = try await localCluster.runtime.runBlocking {
             try store.withIndex(UnannouncedTakeover.self) { index, _ in
                 index.entries[UnannouncedTakeover(region: region)] != nil
             }

@@ -1,4 +1,5 @@
 package import Logging
+package import RegionLinks
 internal import Replicas
 internal import State
 
@@ -10,8 +11,12 @@ package struct StandbyBackfiller: LeaderTask {
     private static let backlogMax = 4_096
 
     package let logger: Logger
+    private let runtime: any RegionRuntime
 
-    package init(logger: Logger) { self.logger = logger }
+    package init(logger: Logger, runtime: any RegionRuntime = SystemRegionRuntime()) {
+        self.logger = logger
+        self.runtime = runtime
+    }
 
     func run(with state: StateHandle) async {
         var retrySchedule = StandbyRetrySchedule()
@@ -21,7 +26,7 @@ package struct StandbyBackfiller: LeaderTask {
                 commands.append((record.region, .backfill(region: record.region)))
             }
             if try !state.store.regions().isEmpty {
-                for (region, numbers) in try retrySchedule.nextBatches(in: state.store, at: .now) {
+                for (region, numbers) in try retrySchedule.nextBatches(in: state.store, at: runtime.now) {
                     commands.append((region, .retry(region: region, resourceNumbers: numbers)))
                 }
             }

@@ -39,7 +39,8 @@ struct StandbyRetrySchedule {
                 }
                 retries[group] = retry
             }
-            return batches
+            // Sorted, since a dictionary's order would keep a simulation's seed from repeating.
+            return batches.sorted { ($0.region, $0.numbers[0]) < ($1.region, $1.numbers[0]) }
         }
     }
 }

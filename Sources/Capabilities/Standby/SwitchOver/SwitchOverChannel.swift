@@ -2,7 +2,6 @@ internal import ByteCodec
 internal import Crypto
 internal import Logging
 internal import NIOCore
-internal import Processes
 internal import RegionLinks
 internal import Replicas
 internal import Rotation
@@ -21,10 +20,10 @@ struct SwitchOverChannel: DeliveryChannel {
     /// The switch-over as of the last request; nil if that was ``SwitchOverMessage/idle``.
     private var switchOver: SwitchOver?
     private var hasSentRequest = false
-    private var retryAt = ContinuousClock.now
+    private var retryAt: ContinuousClock.Instant
     /// The functions that the target has yet to be asked about in the current pass.
     private var uncheckedFunctions: ArraySlice<FunctionRequest.Entry> = []
-    private var functionPassStartedAt = ContinuousClock.now
+    private var functionPassStartedAt: ContinuousClock.Instant
     private var sentBatch = HandoverBatch()
     private var cursor: UInt64 = 0
     /// Whether the current pass has left a primary behind.
@@ -37,6 +36,8 @@ struct SwitchOverChannel: DeliveryChannel {
     init(to region: String, of localCluster: LocalClusterContext) {
         self.region = region
         self.localCluster = localCluster
+        retryAt = localCluster.runtime.now
+        functionPassStartedAt = localCluster.runtime.now
     }
 
     mutating func nextRequest() async throws -> SecretBytes? {
@@ -53,9 +54,9 @@ struct SwitchOverChannel: DeliveryChannel {
             self = Self(to: region, of: localCluster)
         }
         switchOver = current
-        guard .now >= retryAt else { return nil }
+        guard localCluster.runtime.now >= retryAt else { return nil }
         guard current.hasBegunHandover else {
-            retryAt = .now + Self.retryInterval
+            retryAt = localCluster.runtime.now + Self.retryInterval
             if try store.hasPrimariesOrHome(toMoveTo: region) { return try await nextPrepareMessage(of: current) }
             // A promotion in the target has superseded everything that the fence was guarding.
             try await propose(.abort(id: current.id))
@@ -74,9 +75,9 @@ struct SwitchOverChannel: DeliveryChannel {
     /// Asks about the next page of functions, and with the last page about the accounts.
     private mutating func nextPrepareMessage(of switchOver: SwitchOver) async throws -> SwitchOverMessage {
         if uncheckedFunctions.isEmpty {
-            functionPassStartedAt = .now
+            functionPassStartedAt = localCluster.runtime.now
             let channel = FunctionChannel(to: region, of: localCluster)
-            uncheckedFunctions = try await runBlocking { try channel.scan() }[...]
+            uncheckedFunctions = try await localCluster.runtime.runBlocking { try channel.scan() }[...]
         }
         let page = Array(uncheckedFunctions.prefix(StateLimits.deliveriesPerBatchMax))
         uncheckedFunctions.removeFirst(page.count)
@@ -93,17 +94,19 @@ struct SwitchOverChannel: DeliveryChannel {
             let targetState = try SwitchOverTargetState(decoding: response.readableBytesSpan)
             // The target counts as ready only when it has confirmed every page.
             guard uncheckedFunctions.isEmpty || targetState.report.refusalReason != nil else {
-                retryAt = .now
+                retryAt = localCluster.runtime.now
                 return
             }
             uncheckedFunctions = []
             let isFunctionBehind = if case .functionBehind? = targetState.report.refusalReason { true } else { false }
             if isFunctionBehind || switchOver.phase == .quiescing {
                 // Leaves most of the session's time to the channels that copy functions and changes.
-                let delay = (ContinuousClock.now - functionPassStartedAt) * 10
-                retryAt = .now + min(max(delay, Self.retryInterval), Self.functionRetryIntervalMax)
+                let delay = (localCluster.runtime.now - functionPassStartedAt) * 10
+                retryAt = localCluster.runtime.now + min(max(delay, Self.retryInterval), Self.functionRetryIntervalMax)
             }
-            let report = try await runBlocking { [store] in try store.report(for: switchOver, from: targetState) }
+            let report = try await localCluster.runtime.runBlocking { [store] in
+                try store.report(for: switchOver, from: targetState)
+            }
             guard report != switchOver.report else { return }
             return try await propose(.storeReport(id: switchOver.id, phase: switchOver.phase, report))
         }
@@ -121,7 +124,7 @@ struct SwitchOverChannel: DeliveryChannel {
         if !needsAnotherPass { try await propose(.complete(id: switchOver.id, refusedCount: refusedCount)) }
         needsAnotherPass = false
         refusedCount = 0
-        retryAt = .now + Self.retryInterval
+        retryAt = localCluster.runtime.now + Self.retryInterval
     }
 
     /// Ignores a refusal: it means that the switch-over has changed, which the next request sees.
@@ -149,7 +152,7 @@ struct SwitchOverChannel: DeliveryChannel {
             guard let source = try store.region(region), source.session == session else {
                 throw RegionRefusal.sessionEnded
             }
-            let state = try await runBlocking {
+            let state = try await localCluster.runtime.runBlocking {
                 var state = try store.switchOverTargetState(
                     for: source, needing: functions, withAccounts: needsAccounts)
                 if checksFunctions, state.report.refusalReason == nil,
