@@ -30,9 +30,11 @@ IMPURE = re.compile(
 )
 # Any mention of the switches for planted mistakes, which the quick build contains.
 FAULT_SWITCH = re.compile(r"\bplantedFault\b|\bPlanted\w*Fault\b|[fF]aultInjector\b")
-# The engine's uses that cannot set a switch: declaring it, reading it, and passing on an injector without a fault.
+# The modules outside the engine that contain planted mistakes.
+REGION_MODULES = ("Replicas", "RegionLinks", "Standby")
+# The uses that cannot set a switch: declaring it, reading it, and passing on an injector without a fault.
 HARMLESS_FAULT_USE = re.compile(
-    r"(enum|struct) \w+|(let|var) \w+: \w+\??$|isPlanted\(_ fault: \w+\)|plantedFault == |faultInjector\.isPlanted"
+    r"(enum|struct) \w+|(let|var) \w+: \w+\??$|isPlanted\(_ fault: \w+\)|plantedFault == |[fF]aultInjector\.isPlanted"
     r"|init\(_ fault: \w+\? = nil\)|faultInjector: RequestFaultInjector = RequestFaultInjector\(\)"
     r"|faultInjector(:| =) faultInjector"
 )
@@ -143,7 +145,7 @@ def reachable_fault_switches(root: Path, modules: dict[str, Module]) -> Iterator
                 yield f"{file}: {name} ships, so it must not import {other}"
         for file in sorted((root / "Sources" / module.folder / name).rglob("*.swift")):
             for number, line in enumerate(file.read_text().splitlines(), 1):
-                code = HARMLESS_FAULT_USE.sub("", line) if module.folder == "Engine" else line
+                code = HARMLESS_FAULT_USE.sub("", line) if module.folder == "Engine" or name in REGION_MODULES else line
                 if FAULT_SWITCH.search(code) and not line.lstrip().startswith("//"):
                     yield f"{file.relative_to(root)}:{number}: only Sources/Proof and tests may plant a mistake"
 

@@ -57,7 +57,11 @@ struct RemoteAccount: Sendable {
         // An earlier release may have written a slightly oversized row. Fail here, so that the account is skipped:
         // resending the row forever would also block the replication of secrets.
         guard rowsToSend.allSatisfy(\.fitsInLogEntry) else { throw DecodingFailure.limitExceeded }
-        let keysToSend = localRootKeys.filter { key in isActiveByRootKey[key.id].map { $0 && !key.isActive } ?? true }
+        let keysToSend = localRootKeys.filter { key in
+            isActiveByRootKey[key.id].map {
+                $0 && !key.isActive && !RegionFaultInjector.isPlanted(.revokedRootKeyNotSent)
+            } ?? true
+        }
         guard !existsRemotely || !rowsToSend.isEmpty || !keysToSend.isEmpty else { return }
         existsRemotely = true
         for key in keysToSend { isActiveByRootKey[key.id] = key.isActive }

@@ -156,6 +156,7 @@ extension Transition {
     // MARK: Sessions
 
     package func requireCurrentSession(session: UInt64, of name: String, in txn: borrowing WriteTransaction) throws {
+        if RegionFaultInjector.isPlanted(.endedSessionAccepted) { return }
         guard try requireRegion(name, in: txn).session == session, session != 0 else {
             throw RegionFailure.sessionEnded.asFailure
         }
@@ -186,6 +187,7 @@ extension Transition {
         let wasRefounded = record.remoteHistoryID != 0
         record.remoteHistoryID = historyID
         try save(record, in: &txn)
+        if RegionFaultInjector.isPlanted(.newHistoryIgnored) { return .done }
         for number in try replicatedNumbers(with: name, in: txn) {
             guard let row = try replicationRow(number, in: txn) else { continue }
             for replica in row.replication.replicas where replica.region == name {
@@ -211,7 +213,7 @@ extension Transition {
             record.session = 0
             record.localHistoryID = 0
             record.remoteHistoryID = 0
-            if isRestored { record.isPaused = true }
+            if isRestored, !RegionFaultInjector.isPlanted(.restoreDoesNotPause) { record.isPaused = true }
             try save(record, in: &txn)
             guard isRestored, mutation.level >= .v0_6 else { continue }
             // Checks each replica with its primary, which may have removed the replica since the snapshot and would not

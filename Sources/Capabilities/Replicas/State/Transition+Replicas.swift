@@ -127,6 +127,9 @@ extension Transition {
                 origin.rank.nextPromotionEpoch, try store.region(origin.region, in: txn)?.lastPromotion?.epoch ?? 0)
             formerPrimary = SecretReplication.Origin(
                 region: origin.region, requestIndex: origin.requestIndex, promotionEpoch: epoch)
+            if RegionFaultInjector.isPlanted(.promotionKeepsEpoch) {
+                formerPrimary?.promotionEpoch = origin.promotionEpoch
+            }
             for target in [ReplicaRequest.Target(region: origin.region, isRuleReplica: origin.isRuleReplica)]
                 + origin.otherReplicas
             {
@@ -221,7 +224,8 @@ extension Transition {
             // A request index of 0 marks a replica that has not yet received a delivery from its new primary.
             let origin = SecretReplication.Origin(
                 region: region, requestIndex: 0, promotionEpoch: row.replication.promotionEpoch,
-                retainedUpToValueNumber: keepingHistory ? lastValueNumber : nil,
+                retainedUpToValueNumber: keepingHistory && !RegionFaultInjector.isPlanted(.rejoinDropsHistory)
+                    ? lastValueNumber : nil,
                 isRuleReplica: row.replication.successor?.isRuleReplica == true)
             try save(.replica(origin), of: row.resource, in: &txn)
             try enqueueDelivery(region, .resendRequested, of: row.resource, in: &txn)

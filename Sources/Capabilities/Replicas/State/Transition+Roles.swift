@@ -43,7 +43,9 @@ extension ByteReader {
 extension Transition {
     /// Refuses a caller's change to a resource unless this region is its primary, and no switch-over has fenced it.
     func checkWritable(_ number: UInt64, _ replication: SecretReplication?, in txn: borrowing WriteTransaction) throws {
+        if RegionFaultInjector.isPlanted(.supersededPrimaryWrites), replication?.successor != nil { return }
         guard replication?.primaryRegion == nil else { throw RegionFailure.isReplica.asFailure }
+        if RegionFaultInjector.isPlanted(.fenceIgnored) { return }
         try checkNotFenced(number, replication, in: txn)
     }
 

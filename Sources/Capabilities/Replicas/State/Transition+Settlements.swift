@@ -61,7 +61,7 @@ extension Transition {
         }
         // If the secret changed again after it was sent, measure its lag from now.
         if isFinal { row.pendingSince = mutation.at }
-        if isFinal, settlement.logIndex == row.logIndex {
+        if isFinal, settlement.logIndex == row.logIndex || RegionFaultInjector.isPlanted(.newerChangeSettled) {
             try delete(
                 tables.deliveries, key: StateKeys.delivery(to: region, resource: settlement.resourceNumber).span.bytes,
                 in: &txn)

@@ -173,7 +173,8 @@ struct ParameterChannel: DeliveryChannel {
         var settlement = sent.settlement
         let number = settlement.resourceNumber
         settlement.result = receipt.result
-        settlement.isFinalPart = receipt.missingVersions.isEmpty
+        settlement.isFinalPart =
+            receipt.missingVersions.isEmpty || RegionFaultInjector.isPlanted(.parameterHistoryNotSent)
         var settlements = [settlement]
         var transfer = sent.transfer
         transfer.remainingVersions = receipt.missingVersions.filter { !transfer.triedVersions.contains($0) }

@@ -62,7 +62,8 @@ extension StateStore {
     func isUpToDate(
         _ replica: SecretReplication.Replica, of number: UInt64, in txn: borrowing some Transaction & ~Copyable
     ) throws -> Bool {
-        try replica.status == .inSync && deliveryRow(to: replica.region, number, in: txn)?.changedSince == nil
+        if RegionFaultInjector.isPlanted(.handoverBeforeDrain) { return true }
+        return try replica.status == .inSync && deliveryRow(to: replica.region, number, in: txn)?.changedSince == nil
     }
 
     /// The highest epoch of the accounts' home and of this region's promotions.
@@ -176,6 +177,7 @@ extension StateStore {
     private func drainBlocker(_ target: String, in txn: borrowing some Transaction & ~Copyable) throws
         -> SwitchOverBlocker?
     {
+        if RegionFaultInjector.isPlanted(.handoverBeforeDrain) { return nil }
         var count = try regionRows(prefix: PendingAccount.keyPrefix(of: target), in: txn).count
         try tables.deliveries.raw.forEach(prefix: StateKeys.deliveries(to: target).span.bytes, in: txn) { _, row in
             if try decode(tables.deliveries, { try DeliveryRow(decoding: row) }).changedSince != nil { count += 1 }

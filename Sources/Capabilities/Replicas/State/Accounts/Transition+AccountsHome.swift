@@ -49,6 +49,7 @@ extension Transition {
     /// Refuses a change to the mutation's account if another region is its home, or is about to be.
     func checkAccountIsWritable(in txn: borrowing WriteTransaction) throws {
         guard let home = try store.accountsHome(in: txn) else { return }
+        if RegionFaultInjector.isPlanted(.followerChangesAccounts), home.region != store.scope.region { return }
         guard !home.isSuperseded, try store.accountSyncState(of: mutation.account, in: txn) != .follows else {
             throw RegionFailure.homeIs(home.region).asFailure
         }

@@ -148,6 +148,7 @@ extension Transition {
     mutating func removeReplication(of resource: LocalResource, in txn: inout WriteTransaction) throws {
         let replication = try store.replication(of: resource.number, in: txn)
         for replica in replication?.replicas ?? [] where mutation.level >= .v0_10 {
+            if RegionFaultInjector.isPlanted(.deletionNotQueued) { continue }
             // The removal replaces an undelivered takeover, and so must carry its claim.
             let needsClaim =
                 try replica.conflictPolicy == .takeOver
