@@ -58,7 +58,8 @@ final class LogGenerator {
         self.fixture = fixture
         directory = try SnapshotDirectory()
         raftTerm = try fixture.store.committedPosition().term
-        random = SplitMix(seed: seed)
+        // Mixes in the index, or a continued log would repeat its proposal IDs, which are deduplicated.
+        random = SplitMix(seed: seed &+ (try fixture.store.committedIndex()))
         secretCommands = CommandGenerator(seed: ~seed, keyTerm: 1)
         log.keyrings = [keyring.copy()]
     }
