@@ -77,6 +77,7 @@ def assert_node_commands_refuse(tmp_path, monkeypatch):
     return check
 
 
+@LONG
 def test_every_command_that_takes_a_seal_key_is_a_node_command() -> None:
     def paths(command: dict, *path: str):
         if any(
