@@ -96,13 +96,14 @@ def test_node_commands_refuse_fips_mode(fips, assert_node_commands_refuse) -> No
     assert_node_commands_refuse(FIPS_SENTENCE, **fips)
 
 
-def test_node_commands_refuse_fips_mode_even_with_x25519(assert_node_commands_refuse, tmp_path_factory) -> None:
-    # Simulates OpenSSL 3.0's FIPS provider, which has X25519. No algorithm is missing, so this also shows that each
-    # command is checked before it runs.
-    library = tmp_path_factory.mktemp("preload") / "fips.so"
+def test_node_commands_warn_of_a_fips_mode_that_has_x25519(tmp_path) -> None:
+    # Simulates OpenSSL 3.0's FIPS provider, which has X25519.
+    library = tmp_path / "fips.so"
     source = b"int EVP_default_properties_is_fips_enabled(void *context) { return 1; }"
     subprocess.run([system_program("cc", "gcc"), "-shared", "-xc", "-o", library, "-"], input=source, check=True)
-    assert_node_commands_refuse(FIPS_SENTENCE, LD_PRELOAD=str(library))
+    init = ["operator", "init", "--data-dir", tmp_path / "data", "--region", "us-east-1"]
+    done = conclave(*init, LD_PRELOAD=str(library))
+    assert done.returncode == 0 and f"Warning: {FIPS_SENTENCE}" in done.stderr, done.stderr
 
 
 @LONG

@@ -15,12 +15,12 @@ package enum OpenSSLLibrary {
     /// A sentence that says why a node's keys cannot be used, or nil if they can.
     package static var nodeProblem: String? {
         if let clientProblem { return clientProblem }
-        // Some FIPS providers have X25519, but their other restrictions would surface only after the node has started.
+        guard let algorithm = missingNodeAlgorithm else { return nil }
         if isFIPSMode {
-            return "OpenSSL is in FIPS mode, which a node does not support, since its keys use X25519; "
+            return "OpenSSL is in FIPS mode, which a node does not support, since its keys use \(algorithm); "
                 + "run nodes and their commands without FIPS mode"
         }
-        return missingNodeAlgorithm.map { "OpenSSL does not provide \($0), which a node needs; \(providerAdvice)" }
+        return "OpenSSL does not provide \(algorithm), which a node needs; \(providerAdvice)"
     }
 
     /// Prints the problem as a command's error and exits, unless it is nil. For callers that cannot continue or throw,
@@ -34,7 +34,7 @@ package enum OpenSSLLibrary {
 
     private static let providerAdvice = "check the providers in openssl.cnf with 'openssl list -providers'"
 
-    private static var isFIPSMode: Bool { EVP_default_properties_is_fips_enabled(nil) == 1 }
+    package static var isFIPSMode: Bool { EVP_default_properties_is_fips_enabled(nil) == 1 }
 
     private static var missingNodeAlgorithm: String? {
         let exchange = EVP_KEYEXCH_fetch(nil, "X25519", nil)

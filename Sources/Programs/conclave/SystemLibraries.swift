@@ -13,10 +13,15 @@ enum SystemLibraries {
     ]
 
     static func check(for command: any ParsableCommand.Type) throws {
-        guard nodeCommands.contains(where: { self.command(at: $0) == command }),
-            let problem = OpenSSLLibrary.nodeProblem ?? LMDBLibrary.problem
-        else { return }
-        throw CommandFailure(description: problem)
+        guard nodeCommands.contains(where: { self.command(at: $0) == command }) else { return }
+        if let problem = OpenSSLLibrary.nodeProblem ?? LMDBLibrary.problem {
+            throw CommandFailure(description: problem)
+        }
+        // Some FIPS providers have every algorithm, and an upgrade must not stop a node that runs with one.
+        if OpenSSLLibrary.isFIPSMode {
+            FileHandles.printToStandardError(
+                "Warning: OpenSSL is in FIPS mode, which a node does not support; an update of OpenSSL may stop it.")
+        }
     }
 
     private static func command(at path: String) -> (any ParsableCommand.Type)? {
