@@ -130,7 +130,8 @@ def test_following_the_advice_helps_only_that_person(node, provider, team, share
         ("secretsmanager", "list_secrets", "*", {}),
     ]
     for service, operation, resource, members in calls:
-        (advice,) = explain(node, person.login.arn, f"{service}:{operation.replace('_', '')}", resource)["changes"]
+        *notes, advice = explain(node, person.login.arn, f"{service}:{operation.replace('_', '')}", resource)["changes"]
+        assert all("allows it only if this holds" in note for note in notes), notes
         follow(advice)
         other, own = (outcome(getattr(who.login.client(service), operation), **members) for who in (colleague, person))
         assert other.startswith("AccessDenied") and own == "ok", advice
