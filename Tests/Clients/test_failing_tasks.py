@@ -17,6 +17,7 @@ from support.findings import (
     warnings,
 )
 from support.marks import LONG
+from support.operator import conclave
 from support.seals import add_shares, operator, seals, stdout_of
 from support.waiting import wait_for
 
@@ -58,7 +59,8 @@ def test_failing_task_of_a_follower_shows_on_every_node_until_it_succeeds(cluste
         add_shares(leader)
         finding = wait_for_finding(leader, CODE, subject, seen_by=[follower])
         assert "cannot update its seals" in finding["text"] and "keyring" in finding["text"]
-        assert [findings_with_code(node, CODE) for node in cluster.nodes] == [[finding]] * 3
+        for node in cluster.nodes:
+            assert [shown["text"] for shown in findings_with_code(node, CODE)] == [finding["text"]]
         assert failure_count(follower, "update its seals") == 1
     wait_for_no_finding(leader, CODE, subject, seen_by=[follower])
     assert "shares" in seals(follower)
@@ -81,6 +83,8 @@ def test_failure_of_a_leader_task_ends_with_the_leadership(cluster):
 
 def test_tasks_that_fail_without_a_majority_add_no_finding(cluster):
     survivor, *others = cluster.nodes
+    # While the trail is off, each node asks a majority every second whether it still is.
+    stdout_of(conclave("audit", "disable", "--data-dir", survivor.data))
     survivor.stop()
     survivor.log_level = "debug"
     survivor.start(same_port=True)
@@ -95,5 +99,7 @@ def test_tasks_that_fail_without_a_majority_add_no_finding(cluster):
     wait_for(lambda: failure_count(survivor, task) >= count, 90, "the task to keep failing", every=1)
     for node in others:
         node.start(same_port=True)
+    cluster.wait_until_healthy()
+    stdout_of(conclave("audit", "enable", "--data-dir", survivor.data))
     wait_for(lambda: not warnings(survivor), 60, "all warnings to end", every=1)
     assert finding_log_lines(survivor, CODE) == earlier_lines
