@@ -223,9 +223,10 @@ def silence(node: Node, _: bytes, connection_count: int) -> Iterator[Counter[str
     stop = threading.Event()
 
     def replace() -> None:
-        while not stop.wait(0.002):
-            sockets.append(node.connect_plain().socket)
-            sockets.popleft().close()
+        while not stop.wait(0.05):
+            for _ in range(50):
+                sockets.append(node.connect_plain().socket)
+                sockets.popleft().close()
 
     with ThreadPoolExecutor(1) as pool:
         replacer = pool.submit(replace)

@@ -131,7 +131,7 @@ def test_idle_connections_count_against_their_callers_share(make_node):
         idle = [kept for _ in range(20) if (kept := call(greedy))]
         assert 8 <= len(idle) <= 16
         # A connection beyond the share may be evicted at any time, so it starts no write.
-        assert node.send(write).code == "ThrottlingException"
+        assert stack.enter_context(node.connect()).exchange(write).code == "ThrottlingException"
         others = [call(colleague), call(outsider)]
         wait_for(lambda: all(map(is_closed_by_peer, idle[:2])), 20, "the oldest idle connections to be closed")
         # Clients without credentials displace only each other.
