@@ -65,6 +65,30 @@ struct RefusalPolicyTests {
         #expect(policy.nextAttempt(for: message).isProbe == true)
     }
 
+    @Test mutating func waitingCriticalFindingShortensTheRetries() throws {
+        _ = enqueue(count: 1)
+        var timeline = Timeline()
+        timeline.planner.state.pendingMessage = pending
+        let finding = Finding(NodeFindingCode.diskLow, severity: .critical, subject: "a", text: "", advice: "")
+        timeline.isReceiverUp = false
+        _ = timeline.run(20, [finding])
+        #expect(timeline.planner.isCriticalFindingBlocked)
+        let failure = DeliveryFailure(description: "", isRefusal: true, mayBeTransient: true)
+        for _ in 0..<3 { _ = policy.record(failure, of: &pending, blocksCriticalFinding: true) }
+        #expect(policy.nextAttempt(for: try #require(pending)).isProbe == true)
+    }
+
+    @Test mutating func furtherDropsTakeOneProbeEach() {
+        _ = enqueue(count: 5)
+        var probeCount = 0
+        while let message = pending.map(policy.nextAttempt) {
+            let failure = message.isProbe == true ? nil : DeliveryFailure(description: "", isRefusal: true)
+            if failure == nil { probeCount += 1 }
+            _ = policy.record(failure, of: &pending, isKnownToFilter: true)
+        }
+        #expect(probeCount == 1 + 5)
+    }
+
     @Test mutating func oversizedMessageArrivesInPartsDespiteAnOutageAtAnyStep() {
         for attemptCount in 0...20 {
             let events = enqueue(count: 10)

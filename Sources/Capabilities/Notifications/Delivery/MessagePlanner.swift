@@ -16,6 +16,8 @@ struct MessagePlanner: Sendable {
     private static let endedCountMax = 100
 
     var state: DeliveryState
+    /// Whether a critical finding waits behind the pending message.
+    private(set) var isCriticalFindingBlocked = false
     private let timing: Timing
     /// Decisions on requests before this time are not announced.
     private let receiverAddedAt: Timestamp
@@ -52,6 +54,7 @@ struct MessagePlanner: Sendable {
         }
         let began = beginnings.map { Event(type: .findingBegan, finding: $0) }
         let criticalCount = beginnings.count { $0.severity == .critical }
+        isCriticalFindingBlocked = criticalCount > 0 && state.pendingMessage != nil
         var events = Array(began.prefix(criticalCount))
         events += notices.map { Event(type: $0.type, request: $0.request) }
         events += began.dropFirst(criticalCount)

@@ -37,9 +37,12 @@ actor ReceiverQueue {
     }
 
     var hasOpenFindings: Bool { planner?.state.openFindings.isEmpty == false }
+    private var isCriticalFindingBlocked: Bool { planner?.isCriticalFindingBlocked == true }
 
     func process(_ observation: Observation, for receiver: Receiver) async {
+        let wasBlocked = isCriticalFindingBlocked
         planner?.update(with: observation, at: .now, time: dispatcher.clock())
+        if isCriticalFindingBlocked, !wasBlocked { sendSchedule = RetrySchedule(nextRunAt: .now) }
         health.setRefusal(planner?.state.lastRefusal)
         guard !isBusy else { return }
         isBusy = true
@@ -59,7 +62,9 @@ actor ReceiverQueue {
         do { try await dispatcher.sender.send(message, to: receiver) } catch { failure = error }
         if let failure, failure.isRefusal { lastRefusalReason = failure.description }
         retryAfter = .now + (failure?.retryAfter ?? .zero)
-        let outcome = refusalPolicy.record(failure, of: &pending)
+        let outcome = refusalPolicy.record(
+            failure, of: &pending, blocksCriticalFinding: isCriticalFindingBlocked,
+            isKnownToFilter: planner?.state.lastRefusal?.isDropped == true)
         planner?.state.pendingMessage = pending
         switch outcome {
         case .retryLater:

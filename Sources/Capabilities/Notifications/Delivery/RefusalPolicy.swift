@@ -25,6 +25,8 @@ struct RefusalPolicy {
     private static let transientRefusalsBeforeProbe = 10
     /// Makes it unlikely that a receiver that fails at random loses an event.
     private static let refusalsBeforeDrop = 4
+    /// Lower, since each probe shows as a test message in the receiver's channel.
+    private static let refusalsBeforeFurtherDrop = 2
 
     private var phase = Phase.counting(refusals: 0)
     /// How many of the pending events the next attempt carries at most. It is 1 while `isRedacting`.
@@ -45,8 +47,14 @@ struct RefusalPolicy {
 
     /// Takes the result of sending ``nextAttempt(for:)``, and removes the finished events from `pending`.
     ///
-    /// - Parameter failure: Nil if the attempt was accepted.
-    mutating func record(_ failure: DeliveryFailure?, of pending: inout Message?) -> Outcome {
+    /// - Parameters:
+    ///   - failure: Nil if the attempt was accepted.
+    ///   - blocksCriticalFinding: Whether a critical finding waits behind `pending`.
+    ///   - isKnownToFilter: Whether an event for this receiver was dropped recently.
+    mutating func record(
+        _ failure: DeliveryFailure?, of pending: inout Message?, blocksCriticalFinding: Bool = false,
+        isKnownToFilter: Bool = false
+    ) -> Outcome {
         guard let events = pending?.events, let firstEvent = events.first else {
             return finishPart(of: &pending, .delivered)
         }
@@ -56,7 +64,8 @@ struct RefusalPolicy {
         }
         guard let failure else { return finishPart(of: &pending, isRedacting ? .redacted(firstEvent) : .delivered) }
         guard failure.isRefusal else { return .retryLater }
-        let refusalsMax = failure.mayBeTransient ? Self.transientRefusalsBeforeProbe : Self.refusalsBeforeProbe
+        let canWait = failure.mayBeTransient && !blocksCriticalFinding
+        let refusalsMax = canWait ? Self.transientRefusalsBeforeProbe : Self.refusalsBeforeProbe
         switch phase {
         case .counting(let refusals) where refusals + 1 < refusalsMax:
             phase = .counting(refusals: refusals + 1)
@@ -64,7 +73,8 @@ struct RefusalPolicy {
         case .counting, .probing: phase = .probing
         case .bisecting where isRedacting:
             redactedRefusalCount += 1
-            guard redactedRefusalCount < Self.refusalsBeforeDrop else {
+            guard redactedRefusalCount < (isKnownToFilter ? Self.refusalsBeforeFurtherDrop : Self.refusalsBeforeDrop)
+            else {
                 return finishPart(of: &pending, .dropped(firstEvent))
             }
             phase = .probing
