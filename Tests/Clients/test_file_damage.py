@@ -117,6 +117,17 @@ def test_a_running_node_rewrites_its_files(make_node):
     ledger.check(node.start())
 
 
+def test_check_names_a_file_that_cannot_be_repaired_and_the_procedure(make_node):
+    node = make_node().start()
+    assert node.stop() == 0
+    for path in (node.data / name for name in ("keyring", "identity", "incarnation", "seal.key")):
+        offset = path.stat().st_size - 5
+        damage_byte(path, offset)
+        done = conclave("operator", "check", "--data-dir", node.data)
+        assert done.returncode == 1 and f"'{path}'" in done.stderr and "conclave cluster replace" in done.stderr
+        damage_byte(path, offset)
+
+
 @LONG
 def test_a_deleted_log_is_written_again_and_edits_are_kept(make_node):
     node = make_node(options=WATCHED).start()

@@ -79,7 +79,7 @@ package struct DataDirectory: Sendable {
     /// Holds the `NodeIdentity`, which identifies the node and its cluster.
     package var identityFile: String { path + "/identity" }
     /// A counter that increases with each start of the node.
-    var incarnationFile: String { path + "/incarnation" }
+    package var incarnationFile: String { path + "/incarnation" }
     /// The nodes of the cluster, as last known.
     package var knownNodesFile: String { path + "/nodes" }
     /// The operator's upgrade hold, as last known to this node.

@@ -14,7 +14,7 @@ struct CheckCommand: AsyncParsableCommand {
         abstract: "Check whether a node can start with these settings, and list the settings given.",
         discussion: """
             Takes the options of 'conclave serve', and reads the files that they name: certificates, the seal key, and the keys of the data directory. \
-            Nothing is changed, and the node may run meanwhile.
+            Nothing is changed, and the node may run meanwhile. The state and the log are not read: 'conclave cluster verify' checks those.
 
             Example:
               conclave operator check --config /etc/conclave/conclave.yaml
@@ -74,14 +74,14 @@ struct CheckCommand: AsyncParsableCommand {
         try directory.checkCanRestrictToOwner()
         let sealedKeyring = try SealedKeyring(path: directory.keyringFile)
         _ = try directory.region()
+        try IncarnationCounter.check(path: directory.incarnationFile)
         if CloseMarker(of: directory).state.isClosed, !shares.hasShareSource {
             return FileHandles.printToStandardError("The node is closed; it waits for 'conclave operator open'.")
         }
         var keyring = try shares.key(for: sealedKeyring.labels).map { try sealedKeyring.open(with: $0) }
         if keyring == nil {
             keyring = try await SealKeyProvider(keyFile: settings.sealKeyFile, clusterID: sealedKeyring.clusterID)
-                .openWithFileSeals(
-                    sealedKeyring)
+                .openAtStart(sealedKeyring, from: directory.keyringFile)
         }
         // This is not an error: the node must start before it can be unsealed.
         guard let keyring else {

@@ -8,6 +8,8 @@ extension SealTask {
     /// the operator may have removed it on purpose.
     var sealKeyFile: StartupFile {
         .readOnly(keyProvider.keyFile, hasOwnFinding: true) { [self] in
+            // Lets `seal-failing` agree with this verification, which may have repaired the keyring.
+            retestSoon()
             let seals = store.keyring.seals.filter(\.label.isUnattended)
             let problems = seals.compactMap { seal in problem(of: seal).map { "seal '\(seal.label.name)': \($0)" } }
             guard !seals.isEmpty, problems.count == seals.count else { return }
@@ -20,7 +22,7 @@ extension SealTask {
         do {
             let path = try keyProvider.keyFile(of: seal.label)
             if try SealKey(keyFile: path).recipient == seal.recipient { return nil }
-            return "the key in '\(path)' is damaged or was replaced; put it back, or add another seal"
+            return wrongKeyProblem(of: seal)
         } catch { return "\(error)" }
     }
 }

@@ -86,11 +86,25 @@ final class SealTask: Sendable {
         do {
             let key = try await keyProvider.key(of: seal.label)
             guard key.recipient == seal.recipient else {
-                return SealTestResult(name: seal.label.name, problem: "its key was replaced; put the old one back")
+                return SealTestResult(name: seal.label.name, problem: wrongKeyProblem(of: seal))
             }
-            _ = try Keyring.open(path: keyringPath, seal: key)
+            do { _ = try Keyring.open(path: keyringPath, seal: key) } catch {
+                return SealTestResult(
+                    name: seal.label.name, problem: "\(error); 'conclave cluster verify' rewrites a damaged keyring")
+            }
             return SealTestResult(name: seal.label.name)
         } catch { return SealTestResult(name: seal.label.name, problem: "\(error)") }
+    }
+
+    func wrongKeyProblem(of seal: Seal) -> String {
+        let path = seal.label.isFileBased ? try? keyProvider.keyFile(of: seal.label) : nil
+        let key = path.map { "the key in '\($0)'" } ?? "its key"
+        return "\(key) is damaged or was replaced; put it back, or run 'conclave operator seal add'"
+    }
+
+    /// Makes the tests of file-based and failing seals due.
+    func retestSoon() {
+        testResults.withLock { $0 = $0.mapValues { ($0.trial, $0.at - Self.shortTestInterval) } }
     }
 
     func testUnattendedSeals() async -> [SealTestResult] {

@@ -52,15 +52,7 @@ package final class SealedNode: Unsealer {
 
     package func openWithoutWaiting() async throws -> Keyring? {
         guard !closeMarker.state.isClosed else { return nil }
-        do { return try await keyProvider.openWithFileSeals(sealedKeyring) } catch {
-            let keyFiles = sealedKeyring.labels.compactMap { try? keyProvider.keyFile(of: $0) }
-            guard let readableKeyFile = keyFiles.first(where: { (try? SealKey(keyFile: $0)) != nil }) else {
-                throw error
-            }
-            throw CommandFailure(
-                description: "\(error). If '\(readableKeyFile)' is the right file, it or '\(keyringFile)' is damaged: "
-                    + "restore that, or remove the node and join again")
-        }
+        return try await keyProvider.openAtStart(sealedKeyring, from: keyringFile)
     }
 
     package func waitUntilOpened(_ process: ProcessEvents) async throws -> (keyring: Keyring, records: [AuditRecord])? {

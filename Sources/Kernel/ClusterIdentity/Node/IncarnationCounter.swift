@@ -19,6 +19,11 @@ package enum IncarnationCounter {
         return Incarnation(number)
     }
 
+    /// Throws if the file would stop a start.
+    package static func check(path: String) throws {
+        if PrivateFile.exists(path) { _ = try read(path) }
+    }
+
     /// Rewrites the file of a running node, unless it has the node's number or a higher one. Returns whether it did.
     package static func repair(path: String, current: Incarnation) throws -> Bool {
         if let stored = try? read(path), stored >= current.raw { return false }
@@ -43,7 +48,7 @@ package enum IncarnationCounter {
         }
         guard let number, number < .max, content == encode(number) else {
             throw KeyringError.file(
-                "'\(path)' is damaged; the node needs it to count its restarts: remove the node and join again")
+                "'\(path)' is damaged; the node needs it to count its restarts: \(NodeIdentity.replacementAdvice)")
         }
         return number
     }

@@ -13,7 +13,10 @@ package struct NodeIdentity: Sendable {
     private static let magic = "conclave-identity-1"
     private static let sealTable = "identity"
     private static let textBytesMax = 16_384
-    private static let remedy = "if it is damaged, restore it, or remove the node and join again"
+    /// The procedure for a node whose own files cannot be repaired.
+    package static let replacementAdvice =
+        "join a new node from an empty data directory and run 'conclave cluster replace' (for an only node: 'conclave operator snapshot restore')"
+    private static let remedy = "if it is damaged, put back a copy, or \(replacementAdvice)"
 
     package var clusterID: String
     package var node: NodeID
@@ -85,7 +88,7 @@ package struct NodeIdentity: Sendable {
         opened.withUnsafeMutableBytes { wipe($0) }
         let identity = NodeIdentity(
             clusterID: clusterID, node: node, certificatePEM: certificatePEM, authorityPEM: authorityPEM, privateKeyPEM: key)
-        guard identity.isConsistent else { throw .file("'\(path)' holds a certificate that is not for its node and key; restore it, or join again") }
+        guard identity.isConsistent else { throw .file("'\(path)' holds a certificate that is not for its node and key; \(remedy)") }
         return identity
     }
 

@@ -1,4 +1,5 @@
 internal import ByteCodec
+internal import ClusterIdentity
 internal import Crypto
 internal import Keyring
 package import State
@@ -28,7 +29,7 @@ package enum KnownNodesFile {
                 return nodes
             }
         } catch {
-            throw NodeProblem(description: "'\(path)' is damaged; remove this node from the cluster and join again")
+            throw NodeProblem(description: "'\(path)' is damaged; \(NodeIdentity.replacementAdvice)")
         }
     }
 }

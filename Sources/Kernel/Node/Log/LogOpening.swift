@@ -48,7 +48,7 @@ final class OpenedLog: @unchecked Sendable {
         let appliedState = applied == .zero ? nil : SnapshotMeta(ofStateAt: applied, membership: try Self.membership(in: store, settings))
         let (log, recovered) = try Self.open(settings, appliedState: appliedState)
         wasRewritten = recovered.wasRewritten
-        if wasRewritten { logger.error("the log was damaged, and now begins after the state; check the disk", metadata: ["last": "\(applied)"]) }
+        if wasRewritten { logger.error("the log was damaged, and its applied entries are replaced by the state; check the disk", metadata: ["last": "\(applied)"]) }
         if let boundary = recovered.boundary, applied.index < boundary.last.index,
             case let path = SnapshotDepot.stagedPath(of: boundary.image, in: settings.snapshotDirectory), access(path, F_OK) == 0
         {

@@ -23,7 +23,7 @@ extension ClusterMember {
                 throw NodeProblem(description: "it is damaged, and the node rewrites it after a change of its keys")
             }
             guard identity.isIntact else {
-                throw NodeProblem(description: "its certificates are damaged; remove the node and join again")
+                throw NodeProblem(description: "its certificates are damaged; \(NodeIdentity.replacementAdvice)")
             }
             if stored?.credential.certificatePEM == identity.credential.certificatePEM { return false }
             try identity.write(to: desk.identityFile, keyring: keyring)
