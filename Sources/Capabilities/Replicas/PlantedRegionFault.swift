@@ -19,8 +19,6 @@ public enum PlantedRegionFault: CaseIterable, Sendable {
     case endedSessionAccepted
     /// The confirmation of one change also removes a later one from the queue.
     case newerChangeSettled
-    /// A change counts as delivered although the replica's digest differs.
-    case differingDigestSettled
     /// The deletion of a primary is not queued for its replicas.
     case deletionNotQueued
     /// The deactivation of a root key is not sent.

@@ -315,7 +315,7 @@ package struct Outbox: Sendable {
     private mutating func settleMatchingDigests(
         _ results: [(PendingDelivery, DeliveryResult)], of batch: [PendingDelivery]
     ) async throws -> [PendingDelivery] {
-        let matches = results.filter { $1 == .done || RegionFaultInjector.isPlanted(.differingDigestSettled) }
+        let matches = results.filter { $1 == .done }
         try await proposeSettlements(matches)
         let matchingSecretNumbers = Set(matches.map(\.0.secretNumber))
         return batch.filter { !matchingSecretNumbers.contains($0.secretNumber) }
