@@ -210,6 +210,9 @@ class LoopbackNetwork:
     def cut(self, links: Iterable[tuple[int, int]]) -> None:
         self._proxies.cut(links)
 
+    def reconnect(self, links: Iterable[tuple[int, int]]) -> None:
+        self._proxies.reconnect(links)
+
     def cut_clients(self, slots: Iterable[int]) -> None:
         raise HarnessError("clients dial nodes directly here")
 

@@ -13,7 +13,6 @@ import random
 import subprocess
 import threading
 from contextlib import suppress
-from pathlib import Path
 from typing import Callable, Coroutine, Iterable, Optional, TypeVar
 
 T = TypeVar("T")
@@ -67,6 +66,11 @@ class LinkProxies:
 
     def cut(self, links: Iterable[tuple[int, int]]) -> None:
         self._cut = self._cut | set(links)
+
+    def reconnect(self, links: Iterable[tuple[int, int]]) -> None:
+        """Ends the cut of these links only."""
+        self._cut = self._cut - set(links)
+        self._loop.call_soon_threadsafe(self._wake)
 
     def slow(self, links: Iterable[tuple[int, int]]) -> None:
         """What is lost on a bad link is sent again, so that it comes late; or the connection breaks."""
@@ -176,12 +180,9 @@ class LinkProxies:
 
 def socket_inode(port: int, dialled: int) -> Optional[str]:
     """Of the connected IPv4 socket on 127.0.0.1 with these ends. Connections to other ports can have the same local port."""
-    ends = [f"0100007F:{end:04X}" for end in (port, dialled)]
-    for line in Path("/proc/net/tcp").read_text().splitlines()[1:]:
-        fields = line.split()
-        if fields[1:3] == ends:
-            return fields[9]
-    return None
+    ends = f" 0100007F:{port:04X} 0100007F:{dialled:04X} "
+    with open("/proc/net/tcp") as sockets:
+        return next((line.split()[9] for line in sockets if ends in line), None)
 
 
 def owns(pid: int, inode: str) -> bool:

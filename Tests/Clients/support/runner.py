@@ -5,6 +5,7 @@ from __future__ import annotations
 import base64
 import json
 import os
+import shutil
 import subprocess
 import sys
 from collections.abc import Iterator
@@ -61,12 +62,20 @@ def write_credentials(node: Any, file: Path) -> None:
 
 @contextmanager
 def running_runner(
-    node_or_nodes: Any, directory: Path, *options: object, user: int | None = None, home: Any = None, **environment: str
+    node_or_nodes: Any,
+    directory: Path,
+    *options: object,
+    user: int | None = None,
+    home: Any = None,
+    credentials: Path | None = None,
+    uses_test_python: bool = True,
+    **environment: str,
 ) -> Iterator[Runner]:
     """Starts a runner for a node, a list of nodes or a cluster. `options` override the defaults.
 
     The runner uses the tests' Python, unless `user` is given, since another user may not have access to it. `home`
-    is the node that creates the runner's key, for a region that follows its accounts.
+    is the node that creates the runner's key, for a region that follows its accounts. `credentials` is a file from
+    `write_credentials`, to use instead of a new key. Without `uses_test_python`, the runner starts sooner.
     """
     nodes = (
         node_or_nodes if isinstance(node_or_nodes, (list, tuple)) else getattr(node_or_nodes, "nodes", [node_or_nodes])
@@ -74,7 +83,10 @@ def running_runner(
     directory = Path(directory) / "runner"
     directory.mkdir(parents=True, exist_ok=True)
     alive = next(node for node in nodes if node.is_running)
-    write_credentials(home or alive, directory / "credentials")
+    if credentials:
+        shutil.copy(credentials, directory / "credentials")
+    else:
+        write_credentials(home or alive, directory / "credentials")
     (directory / "ca.pem").write_bytes(Path(alive.ca_file).read_bytes())
     command = [
         executable(),
@@ -96,7 +108,7 @@ def running_runner(
     with open(directory / "log", "wb") as log, open(executable(), "rb") as program:
         how: dict = {}
         if user is None:
-            command += ["--python", sys.executable]
+            command += ["--python", sys.executable] if uses_test_python else []
         else:
             for path in (directory, *directory.iterdir()):
                 os.chown(path, user, user)
