@@ -1,0 +1,62 @@
+"""Checks what verification, findings and a green status promise (regions.md R1, R10, R22, R26 and R28)."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Collection, Iterable, Iterator
+
+from .history import History
+from .records import ITEMS, LOGIN, SECRETS, VALUE, Check, View, Violation
+
+
+def check_damage(file: str, log: str, *, is_verified: bool, has_sound_copy: bool, serves: bool) -> Iterator[Violation]:
+    """Judges a node that was damaged, verified and restarted."""
+    if not serves and (is_verified or has_sound_copy):
+        yield Violation(Check.VERIFIED_NODE_DOWN if is_verified else Check.DAMAGE_NOT_HEALED, file, f"{file}: {log}")
+
+
+def check_green_regions(history: History, views: dict[str, View], detached: Collection[str]) -> Iterator[Violation]:
+    """`detached`: the items of which the operator has made a replica independent."""
+    causes = _recent_commands(history)
+    for item in ITEMS:
+        if item in detached:
+            continue
+        states = {
+            cluster: {fact.aspect: value for fact, value in view.state.items() if fact.item == item}
+            for cluster, view in views.items()
+        }
+        first, *others = states.values()
+        owners = [cluster for cluster, view in views.items() if item in view.owned]
+        if any(other != first for other in others):
+            yield Violation(Check.REGIONS_DIFFER, item, f"{item} is {states}", causes)
+        elif item in (*SECRETS, LOGIN) and first.get(VALUE) and len(owners) != 1:
+            yield Violation(Check.NOT_ONE_PRIMARY, item, f"the primaries of {item} are {owners}", causes)
+
+
+def lasting_finding(history: History, code: str, details: str) -> Violation:
+    """Returns the violation for a finding that remains although all faults have ended and its fix has run."""
+    return Violation(Check.FINDING_STAYS, code, details, _recent_commands(history))
+
+
+def refused_region(history: History, cluster: str, details: str) -> Violation:
+    return Violation(Check.REGION_REFUSED, cluster, details, _recent_commands(history))
+
+
+def check_fixes(history: History, cluster: str, fixes: Iterable[str]) -> Iterator[Violation]:
+    """Takes all fixes that any region advises for this cluster at one time."""
+    advised = set(re.findall(r"region accounts (share|follow) (\S+)", " ".join(fixes)))
+    for command, region in sorted(advised):
+        if command == "share" and ("follow", region) in advised:
+            details = f"{cluster} is told both to share its accounts with {region} and to follow it"
+            yield Violation(Check.FIXES_CONTRADICT, cluster, details, _recent_commands(history))
+
+
+def check_notified(cluster: str, code: str, events: Iterable[tuple[str, str]]) -> list[Violation]:
+    """Takes a lasting critical finding, and the type and code of the cluster's events at the receiver, in order."""
+    if [kind for kind, other in events if other == code][-1:] == ["finding.began"]:
+        return []
+    return [Violation(Check.NOT_NOTIFIED, code, f"{code} of {cluster}")]
+
+
+def _recent_commands(history: History) -> frozenset[str]:
+    return frozenset(recovery.command for recovery in history.recoveries)

@@ -1,0 +1,238 @@
+"""The checks of the disaster test, on made-up histories. Region "a" starts as the primary, and "b" as its standby."""
+
+from __future__ import annotations
+
+import pytest
+
+from harness.disasters.ledger.backups import Restore, check_restore
+from harness.disasters.ledger.health import check_damage, check_fixes, check_green_regions, check_notified
+from harness.disasters.ledger.history import LATE_SECONDS, History
+from harness.disasters.ledger.records import (
+    ACCESS,
+    ALLOWED,
+    DENIED,
+    PASSWORD,
+    TAG,
+    VALUE,
+    Check,
+    Fact,
+    Moment,
+    Outcome,
+    Recovery,
+    View,
+)
+from harness.disasters.ledger.rotations import Rotations
+from harness.disasters.ledger.undo import Undo, check_undo
+
+pytestmark = pytest.mark.about("replicas", "backups", "rotation")
+
+SECRET, POLICY, TAGS = (Fact("app/plain", aspect) for aspect in (VALUE, ACCESS, TAG))
+KEY = Fact("key-1", ACCESS)
+START = {SECRET: "v1", POLICY: ALLOWED, TAGS: "t1", KEY: ALLOWED, PASSWORD: "p1"}
+MOMENT = Moment(1, "a", {"a": START, "b": START})
+CHANGES = [
+    (SECRET, "v2", Check.VALUE_REVERTED),
+    (SECRET, None, Check.DELETION_REVERTED),
+    (POLICY, DENIED, Check.DENY_REVERTED),
+    (KEY, DENIED, Check.KEY_REVIVED),
+]
+
+
+@pytest.fixture
+def history():
+    history = History()
+    history.copies.add("copy")
+    history.record("a", START, 0)
+    assert serve(history, "b", START) == serve(history, "copy", START) == []
+    return history
+
+
+def checks(violations):
+    return [violation.check for violation in violations]
+
+
+def serve(history, cluster, state, versions=None):
+    return checks(history.observe(cluster, View(state, {SECRET.item: versions} if versions else {}), 50))
+
+
+def test_standby_may_lag_and_skip_but_not_step_back(history):
+    for value in ("v2", None, "v3", "v4"):
+        history.record("a", {SECRET: value}, 2)
+    results = [serve(history, "b", {SECRET: value}) for value in ("v1", None, "v4", "v3")]
+    assert results == [[], [], [], [Check.VALUE_REVERTED]]
+
+
+def test_what_only_a_destroyed_region_held_may_be_lost(history):
+    history.record("a", {SECRET: "v2", KEY: DENIED}, 2)
+    history.destroy("a")
+    assert serve(history, "b", START) == serve(history, "successor", START) == []
+
+
+@pytest.mark.parametrize(("fact", "value", "check"), [*CHANGES, (TAGS, "t2", Check.VALUE_REVERTED)])
+def test_acknowledged_call_must_not_vanish(history, fact, value, check):
+    history.record("a", {fact: value}, 2)
+    assert serve(history, "a", START) == [check]
+
+
+@pytest.mark.parametrize(("fact", "value", "check"), CHANGES)
+@pytest.mark.parametrize("is_named", [False, True])
+def test_plan_excuses_what_it_names_except_a_revived_key(history, fact, value, check, is_named):
+    history.record("a", {fact: value}, 2)
+    history.recoveries.append(Recovery("rejoin", "b", "a", frozenset({fact} if is_named else START.keys() - {fact})))
+    assert serve(history, "a", START) == ([] if is_named and fact != KEY else [check])
+
+
+@pytest.mark.parametrize(
+    ("target", "value", "causes"), [("a", "v1", {"rejoin"}), ("c", "v1", set()), ("a", "v2", set())]
+)
+def test_recovery_is_a_cause_only_in_its_target_and_for_values_of_its_source(history, target, value, causes):
+    history.record("a", {SECRET: "v2"}, 2)
+    history.record("a", {SECRET: "v3"}, 3)
+    history.recoveries.append(Recovery("rejoin", "b", target))
+    assert [violation.causes for violation in history.observe("a", View({SECRET: value}), 4)] == [causes]
+
+
+@pytest.mark.parametrize(("other_holder", "expected"), [("c", []), ("copy", [Check.VALUE_DESTROYED])])
+def test_displaced_value_must_stay_recoverable_in_production(history, other_holder, expected):
+    history.record("a", {SECRET: "v2"}, 2)
+    history.recoveries.append(Recovery("rejoin", "b", "a", frozenset({SECRET})))
+    assert serve(history, "a", START, {"v1", "v2"}) == serve(history, other_holder, {}, {"v2"}) == []
+    assert serve(history, "a", START, {"v1"}) == expected
+
+
+def test_values_need_a_call_but_passwords_only_an_order(history):
+    assert serve(history, "b", {SECRET: "v9", PASSWORD: "p2"}) == [Check.VALUE_NOT_WRITTEN]
+    assert serve(history, "b", {PASSWORD: "p1"}) == [Check.VALUE_REVERTED]
+
+
+def test_write_to_a_copy_must_stay_there(history):
+    history.record("copy", {SECRET: "v2"}, 2)
+    assert serve(history, "copy", {SECRET: "v2"}) == []
+    assert checks(check_restore(history, Restore("a", {}, {SECRET: "v2"}))) == [Check.RESTORE_DIFFERS]
+    assert serve(history, "b", {SECRET: "v2"}) == [Check.COPY_WRITE_SERVED]
+
+
+@pytest.mark.parametrize(
+    ("outcome", "delay", "expected"),
+    [
+        (Outcome.UNKNOWN, LATE_SECONDS - 1, []),
+        (Outcome.UNKNOWN, LATE_SECONDS + 1, [Check.VALUE_REVERTED]),
+        (Outcome.EXPIRED, 1, [Check.LATE_EFFECT]),
+    ],
+)
+def test_unanswered_call_may_take_effect_only_within_its_deadline(history, outcome, delay, expected):
+    history.record("a", {SECRET: "v2"}, 2, outcome=outcome)
+    history.record("a", {SECRET: "v3"}, 2 + delay)
+    assert serve(history, "a", {SECRET: "v2"}) == expected
+
+
+@pytest.mark.parametrize("writer", ["a", "b"])
+@pytest.mark.parametrize(
+    ("effects", "options", "expected"),
+    [
+        ({SECRET: "v1"}, {}, []),
+        ({SECRET: "v1", PASSWORD: "p3"}, {"prefix": "app/p", "author": "root"}, []),
+        ({}, {"prefix": "db/"}, []),
+        ({}, {"is_complete": False}, []),
+        ({}, {}, [Check.UNDO_MISSED]),
+        ({}, {"left_alone": {SECRET.item}}, [Check.UNDO_MISSED]),
+        ({SECRET: "v1"}, {"prefix": "db/"}, [Check.UNDO_WRONG]),
+        ({SECRET: "v1"}, {"author": "script"}, [Check.UNDO_WRONG]),
+        ({SECRET: "v1", POLICY: ALLOWED}, {}, [Check.UNDO_WRONG]),
+        ({SECRET: "v1", PASSWORD: "p1"}, {}, [Check.UNDO_REVERTED_PASSWORD]),
+    ],
+)
+def test_undo_changes_exactly_the_selection_wherever_it_was_written(history, writer, effects, options, expected):
+    before = {SECRET: "v2", POLICY: DENIED, PASSWORD: "p2"}
+    history.record(writer, before, 2)
+    violations = list(check_undo(history, Undo("a", MOMENT, before, {**before, **effects}, **options)))
+    assert checks(violations) == expected
+    assert all(violation.causes == ({"delivery"} if writer == "b" else set()) for violation in violations)
+
+
+def test_undo_recreates_a_secret_with_its_last_policy(history):
+    deleted = {SECRET: None, POLICY: None}
+    history.record("a", {POLICY: DENIED}, 2)
+    history.record("a", deleted, 3)
+    assert checks(check_undo(history, Undo("a", MOMENT, deleted, {SECRET: "v1", POLICY: DENIED}))) == []
+    assert checks(check_undo(history, Undo("a", MOMENT, deleted, START))) == [Check.DENY_REVERTED]
+
+
+@pytest.mark.parametrize(
+    ("restored", "options", "expected"),
+    [
+        (START, {}, []),
+        ({SECRET: None}, {"faults": {"clock-error"}}, [Check.RESTORE_DIFFERS]),
+        ({SECRET: None}, {"warns_of_clocks": True}, [Check.RESTORE_DIFFERS]),
+        ({SECRET: None}, {"faults": {"clock-error"}, "warns_of_clocks": True}, []),
+        (None, {}, []),
+        (None, {"is_promised": True}, [Check.RESTORE_REFUSED]),
+        (START, {"latest": {KEY: DENIED}}, [Check.RESTORE_OMITS_REVOCATION]),
+        (START, {"latest": {KEY: DENIED}, "named": {KEY}}, []),
+    ],
+)
+def test_restore_equals_its_moment_and_lists_later_revocations(history, restored, options, expected):
+    assert checks(check_restore(history, Restore("a", START, restored, **options))) == expected
+
+
+@pytest.mark.parametrize("fact", START)
+def test_green_regions_agree_on_every_fact(history, fact):
+    primary = View(START, owned={SECRET.item, PASSWORD.item})
+    assert checks(check_green_regions(history, {"a": primary, "b": View(START)}, ())) == []
+    views = {"a": primary, "b": View(START), "c": View({**START, fact: "other"})}
+    assert checks(check_green_regions(history, views, ())) == [Check.REGIONS_DIFFER]
+
+
+@pytest.mark.parametrize("owned", [set(), {SECRET.item}])
+def test_green_regions_have_one_primary(history, owned):
+    views = dict.fromkeys("ab", View({SECRET: "v1"}, owned=owned))
+    assert checks(check_green_regions(history, views, ())) == [Check.NOT_ONE_PRIMARY]
+
+
+@pytest.mark.parametrize(
+    ("changes", "offenders"),
+    [
+        ([(1, "a"), (11, "a"), (12, "b"), (21, "a")], []),
+        ([(1, "a"), (2, "b")], ["b"]),
+        ([(1, "a"), (12, "b"), (13, "a")], ["a"]),
+        ([(1, "a"), (12, "b"), (21, "a"), (22, "b")], ["b"]),
+        ([(1, "a"), (2, "copy"), (3, "a")], ["copy"]),
+    ],
+)
+def test_rotation_moves_only_by_a_handover(changes, offenders):
+    rotations = Rotations()
+    for cluster, time in (("a", 0), ("b", 10), ("a", 20)):
+        rotations.hand_over(cluster, time)
+    assert [violation.subject for violation in rotations.check_rotators(changes)] == offenders
+
+
+@pytest.mark.parametrize("risks", [set(), {"undo"}, {"promote"}])
+@pytest.mark.parametrize("has_finding", [False, True])
+def test_login_may_fail_only_after_a_loss_and_with_a_finding(risks, has_finding):
+    rotations = Rotations()
+    rotations.risks = risks
+    assert not rotations.check_login("a", is_accepted=True, has_finding=has_finding)
+    expected = [] if has_finding and "promote" in risks else [Check.LOGIN_REFUSED]
+    assert checks(rotations.check_login("a", is_accepted=False, has_finding=has_finding)) == expected
+
+
+def test_damaged_node_must_restart_if_it_was_verified_or_has_peers():
+    def judge(is_verified, has_sound_copy, serves=False):
+        return checks(check_damage("log", "", is_verified=is_verified, has_sound_copy=has_sound_copy, serves=serves))
+
+    assert judge(True, False) == [Check.VERIFIED_NODE_DOWN]
+    assert judge(False, True) == [Check.DAMAGE_NOT_HEALED]
+    assert judge(False, False) == judge(True, True, serves=True) == []
+
+
+def test_fixes_must_not_contradict(history):
+    share = "conclave region accounts share b"
+    assert checks(check_fixes(history, "a", [share, "conclave region accounts follow c"])) == []
+    assert checks(check_fixes(history, "a", [share, "conclave region accounts follow b"])) == [Check.FIXES_CONTRADICT]
+
+
+def test_critical_finding_must_be_open_at_the_receiver():
+    began, ended = ("finding.began", "no-majority"), ("finding.ended", "no-majority")
+    assert not check_notified("a", "no-majority", [began, ended, began])
+    for events in ([], [began, ended], [("finding.began", "disk-low")]):
+        assert checks(check_notified("a", "no-majority", events)) == [Check.NOT_NOTIFIED]
