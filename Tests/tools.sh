@@ -5,6 +5,7 @@
 
 has_program() { PATH="$PATH:/usr/sbin:/sbin" command -v "$1" >/dev/null 2>&1; }
 has_file() { compgen -G "$1" >/dev/null; }
+has_postgresql() { has_file '/usr/lib/postgresql/*/bin/initdb' || has_program initdb; }
 
 # Prints the Debian packages that the chosen parts need and that are not installed.
 missing_tools() {
@@ -58,7 +59,7 @@ install_tools() {
         ! as_root true 2>/dev/null || for package in $missing; do (install_packages "$package") || true; done
         echo "$without"
     fi
-    if is_chosen clients compatibility console real deploy && ! has_file '/usr/lib/postgresql/*/bin/initdb' && ! has_program initdb; then
+    if is_chosen clients compatibility console real deploy chaos && ! has_postgresql; then
         install_postgresql || echo "$without"
     fi
     ensure_venv tests --requirement "$requirements"

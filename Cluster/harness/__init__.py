@@ -13,4 +13,5 @@
 | `deletions` | what is scheduled for deletion, and must outlast a wrong clock |
 | `replica_check` | what replicas in another region promise |
 | `measures`, `report`, `timeline` | what is said about the run |
+| `disasters` | a separate run, of regions, backups, rotation and the operator together |
 """

@@ -1,0 +1,132 @@
+"""The command line of `./Cluster/chaos --disasters`."""
+
+from __future__ import annotations
+
+import argparse
+import os
+import shutil
+import signal
+import sys
+import tempfile
+import textwrap
+import traceback
+from collections import defaultdict
+from contextlib import ExitStack
+from pathlib import Path
+from typing import Any
+
+from support.databases import PostgreSQL, running_database
+
+from ..program import REPOSITORY, executable
+from ..system import run as run_program
+from .coverage import Coverage
+from .expected import Expectations
+from .generator import generate
+from .run import Run
+from .script import Script
+
+PASSED, VIOLATED, BROKEN = 0, 1, 2
+
+
+def seeds(text: str) -> range:
+    first, _, last = text.partition("..")
+    if found := range(int(first), int(last or first) + 1):
+        return found
+    raise ValueError(text)
+
+
+def parse_arguments() -> tuple[argparse.Namespace, dict[str, Script]]:
+    parser = argparse.ArgumentParser(prog="./Cluster/chaos")
+    parser.add_argument("--disasters", action="store_true")
+    source = parser.add_mutually_exclusive_group()
+    source.add_argument("--seed", "--seeds", type=seeds, default="1")
+    source.add_argument("--replay", type=Path, nargs="+")
+    parser.add_argument("--steps", type=int, default=50)
+    parser.add_argument("--print", action="store_true")
+    parser.add_argument("--keep", action="store_true")
+    options = parser.parse_args()
+    if not options.replay:
+        return options, {f"seed-{seed}": generate(seed, options.steps) for seed in options.seed}
+    try:
+        return options, {file.stem: Script.parse(file.read_text()) for file in options.replay}
+    except (OSError, ValueError) as error:
+        parser.error(str(error))
+
+
+class Campaign:
+    """Runs scripts one after the other, and sums up their results."""
+
+    def __init__(self, database: Any, *, keeps_files: bool) -> None:
+        self._database = database
+        self._keeps_files = keeps_files
+        self._expected = Expectations(run_program([executable(), "--version"]).strip())
+        self._coverage = Coverage()
+        # By expected failure, the scripts that have shown it.
+        self._found: dict[str, list[str]] = defaultdict(list)
+
+    def run(self, name: str, script: Script) -> int:
+        state = Path(os.environ.get("CONCLAVE_STATE_DIR") or REPOSITORY / ".conclave").resolve()
+        folder = Path(tempfile.mkdtemp(prefix="disasters-", dir=state))
+        print(f"{name}: regions of {', '.join(map(str, script.sizes))} nodes", flush=True)
+        status = PASSED
+        try:
+            with ExitStack() as stack:
+                run = Run(script, folder, self._database, self._expected, stack)
+                status = self._judge(name, run)
+            (folder / "replay.steps").write_text(str(run.executed))
+            if status:
+                print(f"To replay these steps: ./Cluster/chaos --disasters --replay {folder}/replay.steps")
+                print(textwrap.indent(str(run.executed), "    "))
+        finally:
+            if status or self._keeps_files:
+                print(f"kept: {folder}")
+            else:
+                shutil.rmtree(folder)
+        print(f"{name}: {('passed', 'FAILED', 'the run itself failed')[status]}", flush=True)
+        return status
+
+    def _judge(self, name: str, run: Run) -> int:
+        status = PASSED
+        try:
+            run.run()
+        except Exception:
+            traceback.print_exc()
+            status = BROKEN
+        self._coverage.add(run.world.coverage)
+        found = set(filter(None, map(self._expected.name_of, run.world.violations)))
+        for failure in found:
+            self._found[failure].append(name)
+        if status == PASSED and self._expected.is_missing(name, run.world.violations):
+            print(f"VIOLATION: the expected failure {name} did not occur. If it is fixed, remove it from expected.py.")
+            return VIOLATED
+        return VIOLATED if run.unexpected else status
+
+    def print_summary(self) -> None:
+        print(f"\n{self._coverage}")
+        for failure, names in sorted(self._found.items()):
+            print(f"Expected failure {failure}: {', '.join(names)}")
+
+
+def main() -> int:
+    options, scripts = parse_arguments()
+    if options.print:
+        print(*scripts.values(), sep="\n", end="")
+        return PASSED
+    for number in (signal.SIGINT, signal.SIGTERM):
+        signal.signal(number, signal.default_int_handler)
+    try:
+        with running_database(PostgreSQL) as database:
+            campaign = Campaign(database, keeps_files=options.keep)
+            statuses = {campaign.run(name, script) for name, script in scripts.items()}
+    except KeyboardInterrupt:
+        print("chaos: interrupted; everything is stopped", file=sys.stderr)
+        return 130
+    except Exception:
+        traceback.print_exc()
+        return BROKEN
+    campaign.print_summary()
+    return VIOLATED if VIOLATED in statuses else max(statuses)
+
+
+if __name__ == "__main__":
+    sys.exit(main())

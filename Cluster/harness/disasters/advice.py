@@ -1,0 +1,269 @@
+"""The operator who runs the fixes that `conclave status` prints, and adds only what a person knows."""
+
+from __future__ import annotations
+
+import re
+import shlex
+import shutil
+import time
+from collections.abc import Collection
+from contextlib import suppress
+from itertools import permutations
+from pathlib import Path
+
+from botocore.exceptions import ClientError
+
+from ..system import HarnessError
+from .commands import switch_over_to
+from .ledger.health import check_fixes, check_notified, refused_region
+from .ledger.records import ACCESS, LOGIN, PARAMETERS, TAG, VALUE, Fact, Recovery, Violation
+from .plans import run_confirmed
+from .reader import item_named
+from .script import ROLES, NotApplicable, Step
+from .site import Finding, Site
+from .workload import Workload
+from .world import REGIONS, World, holds_within
+
+NOTIFICATION_SECONDS = 60
+FINDING_SECONDS = 15
+# The operator gives a fix this long to work before running it again.
+REPEAT_SECONDS = 15
+# The findings whose fixes make up the steps `rejoin` and `resume`.
+STEP_FINDINGS = {
+    "rejoin": ("region-rejoin-needed",),
+    "resume": ("region-paused", "rotation-paused", "rotation-dormant", "backup-unscheduled"),
+}
+COMMAND = re.compile(r"(?:^|: |&& )((?:conclave|aws|rm) .*?)(?= ; | && |$)")
+# Commands that only show something, and the runner, which the operator starts anyway.
+NEEDLESS = re.compile(r"conclave (region (standby )?list|rotation show|function runner|cluster status)|aws sts ")
+
+
+def commands_in(advice: str) -> list[list[str]]:
+    return [shlex.split(command) for command in COMMAND.findall(advice) if not NEEDLESS.match(command)]
+
+
+class Operator:
+    def __init__(self, world: World, workload: Workload) -> None:
+        self._world = world
+        self._workload = workload
+        self._last_runs: dict[tuple[Site, str], float] = {}
+
+    def forget_fixes(self) -> None:
+        """Allows each fix to run again at once."""
+        self._last_runs.clear()
+
+    def follow(self, step: Step) -> None:
+        """Runs each fix once, in the practice copy or in all regions."""
+        self.forget_fixes()
+        sites = [self._world.serving("copy")] if step.target else self._world.production
+        if step.target:
+            holds_within(FINDING_SECONDS / 3, sites[0].findings, every=1)
+        self.fix(self.read_findings(sites))
+
+    def recover(self, step: Step) -> None:
+        """Waits until `status` advises to rejoin or to resume, and runs only those fixes."""
+        world = self._world
+        self.forget_fixes()
+        found: list[tuple[Site, Finding]] = []
+
+        def is_advised() -> bool:
+            found[:] = [row for row in self.read_findings(world.production) if row[1].code in STEP_FINDINGS[step.name]]
+            return bool(found)
+
+        can_rejoin = any(world.are_linked(world.primary, world.in_region(region)) for region in world.superseded)
+        if not holds_within(FINDING_SECONDS if step.name == "resume" or can_rejoin else 0, is_advised, every=1):
+            raise NotApplicable("no finding advises it")
+        self.fix(found, int(step["interrupt"]))
+
+    def await_finding(self, step: Step) -> str:
+        site = self._world.in_role(step["in"])
+        has_come = holds_within(int(step["seconds"]), lambda: step.target in [f.code for f in site.findings()], every=2)
+        return "" if has_come else "no such finding"
+
+    def read_findings(self, sites: Collection[Site]) -> list[tuple[Site, Finding]]:
+        return [(site, finding) for site in sites if site.live_nodes for finding in site.findings()]
+
+    def fix(self, findings: list[tuple[Site, Finding]], interrupt: int = 0) -> None:
+        world = self._world
+        for site in world.production:
+            fixes = [finding.advice for source, finding in findings if self._place(source, finding) is site]
+            world.report(check_fixes(world.history, site.name, fixes))
+        for site, finding in findings:
+            if finding.severity == "critical":
+                self._await_notification(site, finding)
+        has_acted = False
+        for site, finding in findings:
+            place = self._place(site, finding)
+            commands = commands_in(finding.advice.replace("ITS_ENDPOINT", place.node.endpoint))
+            key = (
+                place,
+                str([_without_data_directory(command) for command in commands] or (finding.code, finding.subject)),
+            )
+            is_recent = time.time() - self._last_runs.get(key, 0) < REPEAT_SECONDS
+            if is_recent or not place.has_majority or not self._applies(place, finding):
+                continue
+            # An earlier fix may have ended this finding too.
+            if has_acted and commands and not _lasts(site, finding):
+                continue
+            self._last_runs[key] = time.time()
+            self._do_manual_part(place, finding)
+            for command in commands:
+                shown = " ".join(_without_data_directory(command))
+                world.say(f"  {finding.code} in {site}: {place}$ {shown} {self._run(place, command, interrupt)}")
+                has_acted = True
+
+    def _place(self, site: Site, finding: Finding) -> Site:
+        """Returns the cluster in which the fix is to be run."""
+        if finding.advice.startswith("In the primary's region"):
+            return self._world.primary
+        region = re.match(r"In (\S+): ", finding.advice)
+        if not region and "ITS_DIRECTORY" in finding.advice:
+            region = re.search(f"({'|'.join(REGIONS)})", finding.subject)
+        return self._world.in_region(region[1]) if region else site
+
+    def _applies(self, site: Site, finding: Finding) -> bool:
+        """Answers the questions that a finding leaves to a person."""
+        world = self._world
+        text = f"{finding.text} {finding.advice}"
+        if re.search(r"original (cluster )?is gone", text):
+            return site is not world.copy
+        if "If you know that the region has not taken over" in text:
+            standby = world.in_region(finding.subject.split()[-1])
+            return site.region == world.primary.region and not world.are_linked(site, standby)
+        if finding.code in ("standby-name-conflict", "rotation-login-refused", "rotation-failing"):
+            return site is not world.copy and (site is world.primary or finding.code == "standby-name-conflict")
+        # A node that is down will return, so the operator removes none.
+        return not re.search(r"conclave cluster (remove|recover)", finding.advice)
+
+    def _do_manual_part(self, site: Site, finding: Finding) -> None:
+        world = self._world
+        item = item_named(finding.subject)
+        if finding.code in ("rotation-login-refused", "rotation-failing"):
+            self.check_login(site, has_finding=True)
+        elif finding.code == "region-unreachable" and "belongs to another cluster" in finding.text:
+            self._pair_again(site, finding)
+        elif finding.code == "standby-replica-orphaned" and site is not world.copy:
+            world.detached.add(item)
+        elif finding.code == "standby-name-conflict" and _lasts(site, finding):
+            other = world.in_region(next(name for name in REGIONS if name != site.region and name in finding.text))
+            if item in PARAMETERS and other.has_majority:
+                role = ROLES[world.production.index(site if other is world.primary else other)]
+                with suppress(NotApplicable):
+                    error = self._workload.delete(Step("delete", item, {"in": role}))
+                    world.say(f"  {finding.code} in {site}: delete {item} in={role} {error}")
+            # The operator has compared the two, and accepts the loss of one.
+            named = frozenset(Fact(item, aspect) for aspect in (VALUE, TAG, ACCESS))
+            world.history.recoveries += [
+                Recovery("overwrite", source.name, target.name, named) for source, target in permutations((site, other))
+            ]
+
+    def _pair_again(self, site: Site, finding: Finding) -> None:
+        """`status` has no fix for regions that refuse each other, so the operator takes this one from the manual."""
+        world = self._world
+        other = world.in_region(finding.subject.split()[-1])
+        if world.copy is None and world.are_linked(site, other):
+            world.report([refused_region(world.history, site.name, f"{site}: {finding.text}")])
+            world.say(f"  {site} and {other} are paired again")
+            world.pair(site, other)
+
+    def check_login(self, site: Site, *, has_finding: bool) -> None:
+        """Has the ledger judge the current password, and sets it in the database if it is refused."""
+        world = self._world
+        if has_finding:
+            # A failing rotation may already have set its pending password.
+            with suppress(ClientError):
+                if world.database.accepts(world.login(site, "AWSPENDING")):
+                    return
+        login = world.login(site)
+        is_accepted = world.database.accepts(login)
+        world.report(world.rotations.check_login(site.name, is_accepted=is_accepted, has_finding=has_finding))
+        if not is_accepted:
+            world.say(f"  the database's administrator sets the password of {site}")
+            world.database.set_password(login)
+
+    def _run(self, site: Site, command: list[str], interrupt: int) -> str:
+        world = self._world
+        if command[0] == "rm":
+            self._remove(Path(command[-1]))
+            return ""
+        if "--data-dir" not in command:
+            result = site.run(command)
+            world.await_deliveries(site)
+            return result.summary
+        arguments = _without_data_directory(command)[1:]
+        if arguments[1] == "switch-over":
+            return switch_over_to(world, site, world.in_region(arguments[3]))
+        if arguments[1] in STEP_FINDINGS:
+            return self._recover(site, arguments, interrupt)
+        known = site.timelines()
+        result = site.operate(*arguments)
+        is_first_schedule = "--every" in arguments and not site.timeline and result.status == 0
+        if is_first_schedule and holds_within(NOTIFICATION_SECONDS, lambda: site.timelines() - known):
+            (site.timeline,) = site.timelines() - known
+            if site is world.copy:
+                site.backup_faults["copy-schedule"] = time.time()
+        return result.summary
+
+    def _recover(self, site: Site, arguments: list[str], interrupt: int) -> str:
+        """Runs `region rejoin`, or a command that resumes regions or rotations."""
+        world = self._world
+        group, name = arguments[:2]
+        if group != "region":
+            site.start_runner()
+        if group != "region" and site is world.primary:
+            for former in map(world.in_region, world.superseded):
+                if not world.are_linked(site, former):
+                    former.stop()
+            world.rotations.hand_over(site.name, time.time())
+        is_owner = LOGIN in world.observe(site).owned
+        result, named = run_confirmed(world, site, name, arguments, interrupt)
+        if "pass --use-own-functions" in result.stdout:
+            world.say("  the command asks for --use-own-functions")
+            result = site.operate(*arguments, "--use-own-functions")
+        if result.status or group == "rotation":
+            return result.summary
+        if name == "rejoin":
+            source = world.in_region(arguments[2])
+            world.history.recoveries.append(Recovery("rejoin", source.name, site.name, named))
+            if site is not world.copy:
+                world.superseded.discard(site.region)
+        else:
+            source = site
+            command = "copy-resume" if site is world.copy else "resume" if is_owner else "standby-resume"
+            targets = [world.in_region(arguments[2])] if group == "region" else world.production
+            world.history.recoveries += [Recovery(command, site.name, target.name, named) for target in targets]
+        world.await_deliveries(source)
+        world.observe_all()
+        return ""
+
+    def _remove(self, path: Path) -> None:
+        if not path.resolve().is_relative_to(self._world.shared.folder.resolve()):
+            raise HarnessError(f"a fix would remove {path}, which is outside the run's folder")
+        if path.is_dir():
+            shutil.rmtree(path)
+        else:
+            path.unlink(missing_ok=True)
+
+    def _await_notification(self, site: Site, finding: Finding) -> None:
+        """Lets a critical finding last until the receiver has it."""
+
+        def violations() -> list[Violation]:
+            messages = [post.json["data"] for post in list(self._world.receiver.posts)]
+            events = [event for data in messages if data["region"] == site.region for event in data["events"]]
+            return check_notified(site.name, finding.code, [(e["type"], e["finding"]["code"]) for e in events])
+
+        def is_due() -> bool:
+            codes = {other.code for other in site.findings()}
+            # A restored cluster notifies nobody until it is resumed (regions.md R12).
+            return finding.code in codes and "rotation-paused" not in codes
+
+        if not holds_within(NOTIFICATION_SECONDS, lambda: not violations() or not is_due(), every=1.5):
+            self._world.report(violations())
+
+
+def _lasts(site: Site, finding: Finding) -> bool:
+    return any((other.code, other.subject) == (finding.code, finding.subject) for other in site.findings())
+
+
+def _without_data_directory(command: list[str]) -> list[str]:
+    return [word for previous, word in zip(["", *command], command) if "--data-dir" not in (previous, word)]

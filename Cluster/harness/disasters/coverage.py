@@ -1,0 +1,37 @@
+"""Counts the faults that took effect, and the operator's commands that ran while one was in force."""
+
+from __future__ import annotations
+
+from collections import Counter
+from dataclasses import dataclass, field
+
+COMMANDS = ("switch-over", "promote", "rejoin", "restore", "practice", "resume", "undo", "rotate-keys")
+FAULTS = ("kill", "pause", "stall", "cut", "skew", "damage", "lose", "truncate", "destroy", "interrupt")
+
+
+@dataclass
+class Coverage:
+    faults: Counter[str] = field(default_factory=Counter)
+    pairs: Counter[tuple[str, str]] = field(default_factory=Counter)
+    in_force: set[str] = field(default_factory=set)
+
+    def fault_took_effect(self, fault: str) -> None:
+        self.faults[fault] += 1
+        self.in_force.add(fault)
+
+    def command_ran(self, command: str, *, was_interrupted: bool = False) -> None:
+        self.faults["interrupt"] += was_interrupted
+        met = self.in_force | ({"interrupt"} if was_interrupted else set())
+        self.pairs.update((command, fault) for fault in met or {"none"})
+
+    def add(self, other: Coverage) -> None:
+        self.faults += other.faults
+        self.pairs += other.pairs
+
+    def __str__(self) -> str:
+        columns = (*FAULTS, "none")
+        rows: list[list[object]] = [["", *columns], ["took effect", *(self.faults[fault] or "-" for fault in FAULTS)]]
+        rows += [[command, *(self.pairs[command, fault] or "-" for fault in columns)] for command in COMMANDS]
+        lines = [f"{row[0]:12}" + "".join(f"{cell:>10}" for cell in row[1:]) for row in rows]
+        met = sum(fault != "none" for _, fault in self.pairs)
+        return "\n".join([*lines, f"{met} of {len(COMMANDS) * len(FAULTS)} pairs of a command and a fault have met."])

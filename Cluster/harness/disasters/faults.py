@@ -1,0 +1,148 @@
+"""Faults of processes, links and clocks. Each confirms from outside that it took effect, or fails the run."""
+
+from __future__ import annotations
+
+import socket
+import time
+from email.utils import parsedate_to_datetime
+from pathlib import Path
+
+from ..system import HarnessError, wait_for
+from .ledger.history import LATE_SECONDS
+from .ledger.records import PASSWORD, VALUE
+from .script import NotApplicable, Step
+from .site import TIMEOUT_SECONDS, SiteNode
+from .workload import Workload
+from .world import World, slots
+
+
+class Faults:
+    def __init__(self, world: World, workload: Workload) -> None:
+        self._world = world
+        self._workload = workload
+        self._skewed: set[SiteNode] = set()
+        self._stalled_until = 0.0
+        self._cut_at = 0.0
+
+    def kill(self, step: Step) -> None:
+        site = self._world.in_role(step.target)
+        for node in site.select(step["node"]):
+            node.kill()
+            _confirm_dead(node)
+        site.wait_until_serving()
+
+    def destroy(self, step: Step) -> None:
+        if any(site.is_destroyed for site in self._world.production):
+            raise NotApplicable("a region is already destroyed")
+        site = self._world.in_role(step.target)
+        self._world.destroy(site)
+        for node in site.nodes:
+            _confirm_dead(node)
+
+    def pause(self, step: Step) -> None:
+        site = self._world.in_role(step.target)
+        for node in site.select(step["node"]):
+            freeze(node)
+        site.wait_until_serving()
+
+    def stall(self, step: Step) -> None:
+        """Stops a node of the primary with a write in its socket, for longer than the write's deadline."""
+        node, abandon_write = self._workload.prepare_abandoned_write(step)
+        freeze(node)
+        unread = _unread_bytes(node)
+        abandon_write()
+        wait_for(lambda: _unread_bytes(node) > unread, TIMEOUT_SECONDS, f"the write to reach {node}", every=0.1)
+        self._stalled_until = time.monotonic() + LATE_SECONDS
+        self._world.primary.wait_until_serving()
+
+    def cut(self, step: Step) -> None:
+        """Cuts a region off from all others."""
+        world = self._world
+        site = world.serving(step.target)
+        if world.cut_off:
+            raise NotApplicable("a region is already cut off")
+        world.shared.network.cut(world.links_out(site, slots(site.region)))
+        world.cut_off.add(site.region)
+        self._cut_at = time.time()
+
+    def skew(self, step: Step) -> None:
+        """Sets a clock ahead. libfaketime would delay the timers of a node whose clock is behind."""
+        site = self._world.serving(step.target)
+        node = site.select(step["node"])[0]
+        _set_clock(node, int(step["seconds"]))
+        self._skewed.add(node)
+        site.backup_faults["clock-error"] = time.time()
+
+    def heal(self, _: Step | None = None) -> None:
+        """Ends all of these faults but a destruction, and starts what the operator has stopped."""
+        world = self._world
+        time.sleep(max(0, self._stalled_until - time.monotonic()))
+        if world.cut_off:
+            self._confirm_cut()
+        world.shared.network.heal()
+        world.cut_off.clear()
+        sites = [site for site in world.production if not site.is_destroyed]
+        for node in (node for site in sites for node in site.nodes):
+            node.resume()
+            if not node.is_running:
+                node.restart()
+        for site in sites:
+            site.wait_until_serving()
+            site.start_runner()
+        while self._skewed:
+            if (node := self._skewed.pop()).is_running:
+                _set_clock(node, 0)
+        world.coverage.in_force -= {"kill", "pause", "stall", "cut", "skew"}
+
+    def _confirm_cut(self) -> None:
+        """Confirms that no value written since the cut has crossed it."""
+        world = self._world
+        is_inside = {site.name: site.region in world.cut_off for site in world.sites}
+        for name, view in world.observe_all().items():
+            for fact, value in view.state.items():
+                first = next(change for change in world.history.changes[fact] if change.value == value)
+                is_unique = fact.aspect == VALUE and fact != PASSWORD and value is not None
+                if is_unique and first.time > self._cut_at and is_inside[first.cluster] != is_inside[name]:
+                    raise HarnessError(f"the cut had no effect: {value} got from {first.cluster} to {name}")
+
+
+def freeze(node: SiteNode) -> None:
+    def is_stopped() -> bool:
+        threads = Path(f"/proc/{node.pid}/task").glob("*/stat")
+        try:
+            return all(thread.read_text().rpartition(") ")[2].startswith("T") for thread in threads)
+        except OSError:
+            # A thread has just ended.
+            return False
+
+    node.pause()
+    wait_for(is_stopped, TIMEOUT_SECONDS, f"{node} to stop")
+
+
+def _api_port(node: SiteNode) -> int:
+    return int(node.addresses.api.rpartition(":")[2])
+
+
+def _confirm_dead(node: SiteNode) -> None:
+    with socket.socket() as probe:
+        if probe.connect_ex(("127.0.0.1", _api_port(node))) == 0:
+            raise HarnessError(f"the kill had no effect: {node} still listens")
+
+
+def _unread_bytes(node: SiteNode) -> int:
+    rows = [line.split() for line in Path("/proc/net/tcp").read_text().splitlines()]
+    return sum(int(row[4].partition(":")[2], 16) for row in rows if row[1] == f"0100007F:{_api_port(node):04X}")
+
+
+def _set_clock(node: SiteNode, seconds: int) -> None:
+    def has_jumped() -> bool:
+        client = node.client()
+        try:
+            response = client.get_random_password()
+        except client.exceptions.ClientError as error:
+            response = error.response
+        shown = parsedate_to_datetime(response["ResponseMetadata"]["HTTPHeaders"]["date"])
+        return bool(abs(shown.timestamp() - time.time() - seconds) < 3)
+
+    node.clock.jump(seconds)
+    wait_for(has_jumped, TIMEOUT_SECONDS, f"the clock of {node} to be {seconds} s ahead", every=0.3)

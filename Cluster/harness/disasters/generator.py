@@ -1,0 +1,156 @@
+"""Draws the script of a seed. The same seed always gives the same script."""
+
+from __future__ import annotations
+
+import random
+from collections import Counter
+
+from .script import GRAMMAR, ROLES, Script, Step
+
+# The probability that a seed enables each optional step. Leaving steps out lets the others meet more often.
+ENABLED = {
+    **dict.fromkeys(("delete", "tag", "deny", "delete-key", "disable-key", "rotate"), 0.8),
+    **dict.fromkeys(("cut", "switch-over", "promote", "undo"), 0.75),
+    **dict.fromkeys(("kill", "destroy", "practice", "start-rotation"), 0.55),
+    **dict.fromkeys(("pause", "skew", "damage", "rotate-keys"), 0.3),
+    **dict.fromkeys(("stall", "lose", "truncate"), 0.2),
+}
+CALL_WEIGHTS = {
+    "put": 8,
+    "delete": 1,
+    "tag": 3,
+    "deny": 1,
+    "delete-key": 1,
+    "disable-key": 1,
+    "rotate": 2,
+    "start-rotation": 1,
+}
+# How many calls follow a fault or a command, so that the next one has something to lose.
+CALL_COUNTS = (0, 1, 2, 3, 4, 5)
+
+
+def generate(seed: int, count: int) -> Script:
+    generator = Generator(seed)
+    steps = [generator.draw() for _ in range(count)]
+    return Script(generator.sizes, [*steps, *generator.final_checks()])
+
+
+class Generator:
+    """Tracks roughly what its steps have done, so that most of them apply. The run skips the others."""
+
+    def __init__(self, seed: int) -> None:
+        self._random = random.Random(seed)
+        self.sizes = tuple(self._random.choice((1, 1, 1, 1, 1, 3)) for _ in range(self._random.choice((2, 2, 2, 2, 3))))
+        self._disabled = {name for name, chance in ENABLED.items() if self._random.random() > chance}
+        self._roles = ROLES[: len(self.sizes)]
+        self._moments = ["start"]
+        # The faults in force, as (name, role).
+        self._faults: set[tuple[str, str]] = set()
+        # The commands that a promotion or a restore has made necessary.
+        self._due: set[str] = set()
+        self._has_copy = False
+        self._calls_left = 3
+        # A fault or command becomes less likely each time it is drawn.
+        self._counts: Counter[str] = Counter()
+
+    def draw(self) -> Step:
+        is_primary_down = self._has("kill", "pause", "destroy", role="primary")
+        is_call = self._calls_left > 0 and not is_primary_down
+        self._calls_left = self._calls_left - 1 if is_call else self._random.choice(CALL_COUNTS)
+        weights = CALL_WEIGHTS if is_call else self._weights()
+        names = [name for name in weights if name not in self._disabled]
+        (name,) = self._random.choices(names, [weights[name] / (1 + self._counts[name] / 2) for name in names])
+        self._counts.update([] if is_call else [name])
+        options = [f"{key}={value}" for key in GRAMMAR[name][1].split() if (value := self._option(name, key))]
+        step = Step.parse(" ".join([name, self._target(name), *options]))
+        self._track(step)
+        return step
+
+    def final_checks(self) -> list[Step]:
+        """Every script ends with green regions and a restore. Only the latest state must survive a lost file."""
+        if self._counts["lose"] or self._counts["truncate"]:
+            return [Step("settle"), Step("practice", "latest")]
+        moment = self._random.choice(("end", self._moments[-1]))
+        return [Step("settle"), Step("mark", "end"), Step("put", "app/plain"), Step("practice", moment)]
+
+    def _has(self, *faults: str, role: str = "") -> bool:
+        return any(name in faults and role in ("", target) for name, target in self._faults)
+
+    def _weights(self) -> dict[str, int]:
+        is_disrupted = self._has("kill", "pause", "cut", "destroy")
+        return {
+            **dict.fromkeys(("kill", "pause", "skew", "damage", "lose", "truncate", "rotate-keys"), 2),
+            "stall": 1,
+            "mark": 3,
+            "cut": 0 if self._has("cut") else 4,
+            "destroy": 0 if self._has("destroy") else 4,
+            "heal": 5 * sum(name != "destroy" for name, _ in self._faults),
+            "switch-over": 1 if is_disrupted or self._due else 7,
+            "promote": 20 if self._has("kill", "pause", "cut", "destroy", role="primary") else 0,
+            "rejoin": (1 if is_disrupted else 8) if "rejoin" in self._due else 0,
+            "restore": 35 if self._has("destroy") else 0,
+            "resume": 8 if "resume" in self._due else 0,
+            "practice": 3,
+            "undo": 5,
+            "follow": 4 if self._has_copy else int(bool(self._counts)),
+            "settle": 5 if self._due else int(bool(self._faults)),
+        }
+
+    def _role(self) -> str:
+        return self._random.choice(("primary", "primary", *self._roles))
+
+    def _target(self, name: str) -> str:
+        choose = self._random.choice
+        if name == "mark":
+            return f"t{len(self._moments)}"
+        if name in ("restore", "practice", "undo"):
+            return choose(self._moments[-3:] + ([] if name == "undo" else ["latest"]))
+        if name in ("switch-over", "promote"):
+            return choose(self._roles[1:])
+        if name == "follow":
+            return choose(("copy", "copy", "")) if self._has_copy else ""
+        targets = GRAMMAR[name][0].split("|")
+        return self._role() if "primary" in targets else choose(targets)
+
+    def _option(self, name: str, key: str) -> str:
+        choose = self._random.choice
+        if key == "in" and name in CALL_WEIGHTS:
+            others = [*self._roles[1:] * (3 if self._due else 1), *["copy"] * (3 if self._has_copy else 0)]
+            return choose(["primary"] * 12 + others)
+        if key == "in":
+            return self._role()
+        if key == "node" and 3 not in self.sizes:
+            return ""
+        if key == "node":
+            return choose(("leader", "follower", "majority", "all") if name in ("kill", "pause") else "123")
+        return choose(
+            {
+                "by": ["", "", "", "script"],
+                "seconds": ["20", "120", "240"],
+                "position": [str(percent) for percent in range(100)],
+                "prefix": ["", "", "", "app/p"],
+                "interrupt": list("0000000123"),
+            }[key]
+        )
+
+    def _track(self, step: Step) -> None:
+        if step.name == "mark":
+            self._moments.append(step.target)
+        elif step.name in ("kill", "pause", "cut", "skew", "destroy"):
+            self._faults.add((step.name, step.target))
+        elif step.name == "stall":
+            self._faults.add(("pause", "primary"))
+        elif step.name == "heal":
+            self._faults = {fault for fault in self._faults if fault[0] == "destroy"}
+        elif step.name == "restore":
+            self._faults = {fault for fault in self._faults if fault[0] != "destroy"}
+            self._due.add("resume")
+        elif step.name == "promote":
+            swapped = {"primary": step.target, step.target: "primary"}
+            self._faults = {(name, swapped.get(role, role)) for name, role in self._faults}
+            self._due |= {"rejoin", "resume"}
+        elif step.name == "practice":
+            self._has_copy = True
+        elif step.name == "settle":
+            self._faults, self._due, self._has_copy = set(), set(), False
+        self._due.discard(step.name)

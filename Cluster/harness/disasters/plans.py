@@ -1,0 +1,48 @@
+"""Confirms the plans of commands, and extracts the losses that they name."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from typing import Any
+
+from .ledger.records import ACCESS, VALUE, Fact
+from .reader import item_named
+from .site import Interruption, Result, Site
+from .world import World
+
+
+def named_losses(plan: Any) -> Iterator[Fact]:
+    """Searches a command's JSON. A row that merely lists an item names no loss."""
+    if isinstance(plan, dict):
+        item = item_named(f"{plan.get('name')} {plan.get('owner')}")
+        if item and (plan.get("lost_versions") or plan.get("change")):
+            yield Fact(item, ACCESS if plan.get("type") in ("access-key", "resource-policy") else VALUE)
+        plan = list(plan.values())
+    if isinstance(plan, list):
+        for member in plan:
+            yield from named_losses(member)
+
+
+def near_end(stage: int, expected_seconds: float) -> Interruption:
+    """For commands that print no progress: stages 1 to 3 are at 50, 75 and 100 % of the expected time."""
+    return lambda _, seconds: seconds > expected_seconds * (stage + 1) / 4
+
+
+def run_confirmed(
+    world: World, site: Site, name: str, arguments: Sequence[str], interrupt: int = 0
+) -> tuple[Result, frozenset[Fact]]:
+    """Runs a command, confirms its plan if it shows one, and runs it again if it was interrupted.
+
+    Returns the last result, and the losses that the confirmed plans have named.
+    """
+    interruption = near_end(interrupt, site.operate("region", "list").seconds) if interrupt else None
+    result = site.operate(*arguments, interruption=None if name in ("promote", "rejoin") else interruption)
+    named: frozenset[Fact] = frozenset()
+    if plan := result.json.get("plan"):
+        named = frozenset(named_losses(result.json))
+        result = site.operate(*arguments, "--accept-data-loss", "--plan", plan, interruption=interruption)
+    world.coverage.command_ran(name, was_interrupted=result.was_killed)
+    if result.was_killed:
+        result, more = run_confirmed(world, site, name, arguments)
+        named |= more
+    return result, named

@@ -1,0 +1,128 @@
+"""Reads what a cluster serves, as its clients see it."""
+
+from __future__ import annotations
+
+import json
+import re
+from collections import defaultdict
+from collections.abc import Iterable
+from typing import Any
+
+from botocore.exceptions import BotoCoreError, ClientError
+
+from ..system import NotInTime, wait_for
+from .ledger.records import ACCESS, ACCESS_KEYS, ALLOWED, DENIED, ITEMS, LOGIN, PARAMETERS, TAG, VALUE, Fact, View
+from .site import TIMEOUT_SECONDS, Site, SiteNode
+
+UNKNOWN_KEY_CODES = ("UnrecognizedClientException", "InvalidClientTokenId")
+
+
+def error_code(error: ClientError) -> str:
+    return str(error.response["Error"]["Code"])
+
+
+def item_named(text: str) -> str:
+    """Returns the item in a name or an ARN, or an empty string."""
+    return next((item for item in ITEMS if re.search(rf"{item}\b", text)), "")
+
+
+class Reader:
+    def __init__(self) -> None:
+        # The ledger and the reports know passwords only by these labels.
+        self._password_labels: dict[str, str] = {}
+        # By site, ARN and version id.
+        self._values: dict[tuple[Site, str, str], str] = {}
+        # By site and item, the values of its versions at the last read.
+        self._versions: dict[tuple[Site, str], set[str]] = defaultdict(set)
+        # By site and item, the values of each row of `region replaced list`.
+        self._replaced: dict[tuple[Site, str], dict[str, set[str]]] = defaultdict(dict)
+
+    def read(self, site: Site, items: Iterable[str] = ITEMS) -> View:
+        errors: list[Exception] = []
+
+        def attempt() -> bool:
+            try:
+                for item in items:
+                    self._read_item(site, item, view)
+            except (BotoCoreError, ClientError) as error:
+                errors.append(error)
+                return False
+            return True
+
+        view = View()
+        try:
+            wait_for(attempt, TIMEOUT_SECONDS, f"{site} to answer reads", every=0.5)
+        except NotInTime as timeout:
+            raise NotInTime(f"{timeout}: {errors[-1]}") from None
+        return view
+
+    def note_write(self, site: Site, item: str, value: str) -> None:
+        self._versions[site, item].add(value)
+
+    def _read_item(self, site: Site, item: str, view: View) -> None:
+        if item in ACCESS_KEYS:
+            view.state[Fact(item, ACCESS)] = _access(site.node, item, LOGIN, UNKNOWN_KEY_CODES)
+            return
+        versions = self._read_parameter(site, item, view) if item in PARAMETERS else self._read_secret(site, item, view)
+        if vanished := self._versions[site, item] - versions:
+            self._read_replaced(site, item, vanished)
+        self._versions[site, item] = versions
+        view.recoverable[item] = versions.union(*self._replaced[site, item].values())
+
+    def _read_parameter(self, site: Site, item: str, view: View) -> set[str]:
+        client = site.node.client("ssm")
+        try:
+            pages = client.get_paginator("get_parameter_history").paginate(Name=item, WithDecryption=True)
+            values = [version["Value"] for page in pages for version in page["Parameters"]]
+        except client.exceptions.ParameterNotFound:
+            values = []
+        view.state[Fact(item, VALUE)] = values[-1] if values else None
+        return set(values)
+
+    def _read_secret(self, site: Site, item: str, view: View) -> set[str]:
+        client = site.node.client()
+        try:
+            secret = client.describe_secret(SecretId=item)
+        except client.exceptions.ResourceNotFoundException:
+            view.state.update({Fact(item, aspect): None for aspect in (VALUE, TAG, ACCESS)})
+            return set()
+        if secret.get("PrimaryRegion", site.region) == site.region:
+            view.owned.add(item)
+        view.state[Fact(item, TAG)] = next((tag["Value"] for tag in secret.get("Tags", [])), "untagged")
+        view.state[Fact(item, VALUE)] = self._label(item, client.get_secret_value(SecretId=item))
+        view.state[Fact(item, ACCESS)] = _access(site.node, "guest", item, ("AccessDeniedException",))
+        versions = client.list_secret_version_ids(SecretId=item, IncludeDeprecated=True, MaxResults=100)["Versions"]
+        values = set()
+        for version in versions:
+            key = (site, secret["ARN"], version["VersionId"])
+            if key not in self._values:
+                try:
+                    self._values[key] = self._label(item, client.get_secret_value(SecretId=item, VersionId=key[2]))
+                except client.exceptions.ResourceNotFoundException:
+                    # A rotation's pending version has no value at first.
+                    continue
+            values.add(self._values[key])
+        return values
+
+    def _label(self, item: str, response: dict[str, Any]) -> str:
+        value: str = response["SecretString"]
+        if item != LOGIN:
+            return value
+        return self._password_labels.setdefault(json.loads(value)["password"], f"password-{len(self._password_labels)}")
+
+    def _read_replaced(self, site: Site, item: str, vanished: set[str]) -> None:
+        """The list shows no values, so a new row is taken to hold those that have just vanished."""
+        listing = site.operate("region", "replaced", "list").json
+        rows = [row for kind in ("secrets", "parameters") for row in listing.get(kind, [])]
+        keys = [row["arn"] + row["replaced_at"] for row in rows if item_named(row["arn"]) == item]
+        self._replaced[site, item] = {key: self._replaced[site, item].get(key, vanished) for key in keys}
+
+
+def _access(node: SiteNode, user: str, secret: str, refusals: tuple[str, ...]) -> str:
+    try:
+        node.client(user=user).get_secret_value(SecretId=secret)
+    except ClientError as error:
+        if error_code(error) not in refusals:
+            raise
+        return DENIED
+    return ALLOWED

@@ -1,0 +1,71 @@
+"""Ends all faults, follows `status` until the regions are green, and checks what green promises."""
+
+from __future__ import annotations
+
+import time
+
+from .advice import Operator
+from .faults import Faults
+from .ledger.health import check_green_regions, lasting_finding
+from .ledger.records import LOGIN, Violation
+from .restores import restore
+from .script import CannotContinue, Step
+from .site import Finding, Site
+from .world import World
+
+POLL_SECONDS = 2
+# With `short-schedules`, a finding shows this long after its cause.
+GRACE_SECONDS = 6
+# How long green regions may differ, or a login may fail, before a finding is due. A lag is one after 20 seconds.
+GREEN_SECONDS = 30
+# How long the same findings may last, and how long findings may keep changing.
+FINDING_SECONDS = 75
+SETTLE_SECONDS = 300
+
+
+def settle(world: World, faults: Faults, operator: Operator) -> None:
+    world.discard_copy()
+    faults.heal()
+    if any(site.is_destroyed for site in world.production):
+        restore(world, Step("restore", "latest"))
+    operator.forget_fixes()
+    started = changed = time.monotonic()
+    previous: set[tuple[Site, str]] = set()
+    while True:
+        findings = operator.read_findings(world.production)
+        if (current := {(site, finding.code) for site, finding in findings}) != previous:
+            previous, changed = current, time.monotonic()
+        has_lasted = time.monotonic() - changed > (FINDING_SECONDS if findings else GREEN_SECONDS)
+        is_overdue = has_lasted or time.monotonic() - started > SETTLE_SECONDS
+        if not findings and world.history.recoveries and time.monotonic() - changed < GRACE_SECONDS:
+            time.sleep(GRACE_SECONDS)
+            continue
+        violations = _violations(world, findings)
+        if not violations and (is_overdue or _login_has_settled(world)):
+            break
+        if is_overdue:
+            world.report(violations)
+            raise CannotContinue("the regions do not settle")
+        operator.fix(findings)
+        time.sleep(POLL_SECONDS)
+    operator.check_login(world.primary, has_finding=False)
+    world.history.recoveries.clear()
+    world.rotations.risks.clear()
+    world.superseded.clear()
+    world.coverage.in_force.clear()
+
+
+def _violations(world: World, findings: list[tuple[Site, Finding]]) -> list[Violation]:
+    """Returns what is wrong if the present situation lasts."""
+    if not findings:
+        return list(check_green_regions(world.history, world.observe_all(), world.detached))
+    return [
+        lasting_finding(world.history, finding.code, f"{finding.code} in {site}: {finding.text} Fix: {finding.advice}")
+        for site, finding in findings
+    ]
+
+
+def _login_has_settled(world: World) -> bool:
+    versions = world.primary.node.client().describe_secret(SecretId=LOGIN)["VersionIdsToStages"].values()
+    is_rotating = any("AWSPENDING" in stages and "AWSCURRENT" not in stages for stages in versions)
+    return not is_rotating and world.database.accepts(world.login(world.primary))

@@ -1,0 +1,180 @@
+"""The clusters of a run, what the operator knows about them, and the ledger that judges them."""
+
+from __future__ import annotations
+
+import json
+import time
+from collections.abc import Callable, Iterable, Iterator
+from contextlib import contextmanager, suppress
+from typing import Any
+
+from ..network import Addresses
+from ..system import NotInTime, wait_for
+from .coverage import Coverage
+from .ledger.history import History
+from .ledger.records import ITEMS, LOGIN, Moment, View, Violation
+from .ledger.rotations import Rotations
+from .reader import Reader
+from .script import ROLES, NotApplicable, Step
+from .site import Infrastructure, Site
+
+REGIONS = ("us-east-1", "eu-west-1", "ap-south-1")
+# How long a step waits for replication. No check depends on it.
+DELIVERY_SECONDS = 5
+
+
+def slots(region: str) -> range:
+    """Returns the network slots of a region: three for its nodes, and the last for a practice copy."""
+    first = 10 * REGIONS.index(region) + 1
+    return range(first, first + 4)
+
+
+def holds_within(seconds: float, condition: Callable[[], object], every: float = 0.5) -> bool:
+    with suppress(NotInTime):
+        return bool(wait_for(condition, seconds, "a condition", every=every))
+    return False
+
+
+class World:
+    def __init__(self, shared: Infrastructure, database: Any, receiver: Any, say: Callable[[str], None]) -> None:
+        self.shared = shared
+        self.database = database
+        self.receiver = receiver
+        self.say = say
+        # Every site that the run has had.
+        self.sites: list[Site] = []
+        # The latest cluster of each region, in the order of `ROLES`.
+        self.production: list[Site] = []
+        self.copy: Site | None = None
+        # The regions whose links are cut.
+        self.cut_off: set[str] = set()
+        # The regions that another has taken over from, until they rejoin.
+        self.superseded: set[str] = set()
+        # The items of which the operator has made a replica independent.
+        self.detached: set[str] = set()
+        self.moments: dict[str, Moment] = {}
+        self.history = History()
+        self.rotations = Rotations()
+        self.violations: list[Violation] = []
+        self.coverage = Coverage()
+        self.reader = Reader()
+        self._addresses: dict[int, Addresses] = {}
+
+    def add_site(self, region: str, kind: str = "", size: int = 1) -> Site:
+        """A successor gets the addresses of its original's first node."""
+        chosen = slots(region)[-1:] if kind == "copy" else slots(region)[:size]
+        for slot in set(chosen) - self._addresses.keys():
+            self._addresses[slot] = self.shared.network.add(slot)
+        name = f"{region}-{kind}-{len(self.sites)}" if kind else region
+        self.sites.append(Site(name, region, {slot: self._addresses[slot] for slot in chosen}, self.shared))
+        if kind == "copy":
+            self.history.copies.add(name)
+        return self.sites[-1]
+
+    def destroy(self, site: Site) -> None:
+        site.stop()
+        site.is_destroyed = True
+        self.history.destroy(site.name)
+
+    def discard_copy(self) -> None:
+        if self.copy:
+            self.destroy(self.copy)
+        self.copy = None
+
+    def stop(self) -> None:
+        for site in self.sites:
+            site.stop()
+
+    @property
+    def primary(self) -> Site:
+        return self.production[0]
+
+    def make_primary(self, site: Site) -> None:
+        index = self.production.index(site)
+        self.production[0], self.production[index] = site, self.primary
+
+    def in_role(self, role: str) -> Site:
+        site = self.copy if role == "copy" else dict(zip(ROLES, self.production)).get(role)
+        if site is None or site.is_destroyed:
+            raise NotApplicable(f"there is no {role}")
+        return site
+
+    def serving(self, role: str) -> Site:
+        site = self.in_role(role)
+        if not site.has_majority:
+            raise NotApplicable(f"{site} is down")
+        return site
+
+    def in_region(self, region: str) -> Site:
+        return next(site for site in self.production if site.region == region)
+
+    def are_linked(self, one: Site, other: Site) -> bool:
+        return one.has_majority and other.has_majority and not self.cut_off & {one.region, other.region}
+
+    def links_out(self, site: Site, inside: Iterable[int]) -> set[tuple[int, int]]:
+        """Returns the links between these slots and the other regions, in both directions."""
+        outside = [slot for other in self.production if other.region != site.region for slot in slots(other.region)]
+        return {link for near in inside for far in outside for link in ((near, far), (far, near))}
+
+    @contextmanager
+    def isolated(self, site: Site) -> Iterator[None]:
+        links = self.links_out(site, [site.node.slot])
+        for region in self.cut_off:
+            links -= self.links_out(self.in_region(region), slots(region))
+        self.shared.network.cut(links)
+        yield
+        self.shared.network.reconnect(links)
+
+    def pair(self, one: Site, other: Site) -> None:
+        token = self.shared.folder / "token"
+        token.touch(0o600)
+        token.write_text(other.run_on_any_node(other.program.region_token))
+        one.program.add_region(one.node.data, other.region, [node.peer_address for node in other.nodes], token)
+
+    def login(self, site: Site, stage: str = "AWSCURRENT") -> dict[str, Any]:
+        return dict(json.loads(site.node.client().get_secret_value(SecretId=LOGIN, VersionStage=stage)["SecretString"]))
+
+    def report(self, violations: Iterable[Violation]) -> None:
+        self.violations += [violation for violation in violations if violation not in self.violations]
+
+    def observe(self, site: Site, items: Iterable[str] = ITEMS) -> View:
+        view = self.reader.read(site, items)
+        self.shared.log(f"{site} serves {', '.join(f'{f.item} {v}' for f, v in view.state.items())}; owns {view.owned}")
+        self.report(self.history.observe(site.name, view, time.time()))
+        return view
+
+    def observe_all(self) -> dict[str, View]:
+        """Reads every region that serves, and notices the end of an interrupted switch-over."""
+        views = {site.name: self.observe(site) for site in self.production if site.has_majority}
+        owners = [site for site in self.production if site.name in views and LOGIN in views[site.name].owned]
+        if self.primary.name in views and len(owners) == 1 and owners[0].region not in self.superseded:
+            self.make_primary(owners[0])
+        return views
+
+    def await_deliveries(self, site: Site) -> None:
+        def is_delivered() -> bool:
+            return not any(
+                row["pending_changes"] + row["pending_accounts"]
+                for row in site.operate("region", "list").json.get("regions", [])
+                if row["state"] != "paused"
+                and row["region"] not in self.superseded
+                and self.are_linked(site, self.in_region(row["region"]))
+            )
+
+        if site.has_majority:
+            holds_within(DELIVERY_SECONDS, is_delivered)
+
+    def mark(self, step: Step) -> None:
+        """Names the present moment. A fact that changes between the reads before and after it is left out."""
+        self.await_deliveries(self.primary)
+        before = self.observe_all()
+        now = round(time.time(), 3)
+        states = {name: view.state for name, view in before.items()}
+        for site in (site for site in self.production if site.name in states):
+            state = states[site.name]
+            others = [states.get(other.name, {}) for other in self.production]
+            # Only rotations and deliveries can be under way.
+            moving = {LOGIN, *(fact.item for other in others for fact, _ in state.items() - other.items())}
+            for fact, _ in self.observe(site, moving).state.items() - state.items():
+                del state[fact]
+        self.moments[step.target] = Moment(now, self.primary.name, states)
