@@ -30,7 +30,7 @@ struct PromotionTests {
         try place.apply(
             .beginPromotion(from: lost.region, number: try place.store.promotionPlan(from: lost.region).epoch))
         #expect(try place.apply(.takeOver(.of("s"))).failure == nil)
-        _ = try place.fixture.put("s", "of-\(place.region)", value: place.region)
+        _ = try place.put("s", "of-\(place.region)", value: place.region)
     }
 
     /// Delivers over all links in random order. Expects one primary to remain, and all regions to match it after
@@ -43,7 +43,7 @@ struct PromotionTests {
                 for (one, other) in links.shuffled(using: &generator) { try TestDelivery.all(from: one, to: other) }
             }
         }
-        _ = try a.fixture.put("s", "late", value: "late")
+        _ = try a.put("s", "late", value: "late")
         let content = try winner.content("s")
         try deliver()
         for place in [a, b, c] where place !== winner {
@@ -109,7 +109,7 @@ struct PromotionTests {
 
     @Test("a third region that was ahead keeps versions missing from the promoted one")
     func ahead() throws {
-        _ = try a.fixture.put("s", "v2", value: "only in c")
+        _ = try a.put("s", "v2", value: "only in c")
         try TestDelivery.all(from: a, to: c)
         try promote(b, from: a)
         try TestDelivery.all(from: b, to: c)
@@ -120,7 +120,7 @@ struct PromotionTests {
     @Test("the rejoin plan lists every undelivered version, labelled or not")
     func lost() throws {
         let ids = ["v2", "v3", "v4", "v5"]
-        for id in ids { _ = try a.fixture.put("s", id, value: id) }
+        for id in ids { _ = try a.put("s", id, value: id) }
         try promote(b, from: a)
         try TestDelivery.all(from: b, to: a)
         #expect(

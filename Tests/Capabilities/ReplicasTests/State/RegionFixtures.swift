@@ -12,12 +12,15 @@ import Keyring
 
 /// One region's cluster, which can be paired with others.
 final class RegionFixture {
+    /// Shared, so that equal values have equal fingerprints in all regions.
+    private static let keyring = Keyring.forTesting()
+
     let region: String
     let fixture: StoreFixture
 
     init(_ region: String) throws {
         self.region = region
-        fixture = try StoreFixture(scope: ARNScope(region: region))
+        fixture = try StoreFixture(keyring: Self.keyring, scope: ARNScope(region: region))
         try fixture.apply(.createAccount)
     }
 
@@ -44,9 +47,25 @@ final class RegionFixture {
     func create(_ name: String, _ value: String, suffix: String = "AbC123", replicas: ReplicaRequest? = nil) throws
         -> Outcome
     {
-        let command = CreateSecret(secret: .of(name, suffix: suffix), version: .of("v1", value, in: name))
+        let secret = SecretReference.of(name, suffix: suffix)
+        let command = CreateSecret(secret: secret, version: version("v1", value, of: secret))
         guard let replicas else { return try fixture.apply(.createSecret(command)) }
         return try apply(.createSecret(command, replicas))
+    }
+
+    func put(_ name: String, _ token: String, value: String = "v", stages: [String]? = nil) throws -> Outcome {
+        let command = PutSecretValue(
+            secret: .of(name), version: version(token, value, of: .of(name)), stages: stages?.map { StagingLabel($0) })
+        return try fixture.apply(.putSecretValue(command))
+    }
+
+    /// Encrypts a value for the time of the fixture's next command.
+    func version(
+        _ token: String, _ value: String, of secret: SecretReference, in account: AccountID = StoreFixture.account
+    ) -> NewVersion {
+        store.valueCipher.newVersion(
+            VersionID(token), (.string, Array(value.utf8).withUnsafeBytes { SecretBytes(copying: $0) }),
+            of: store.scope.arn(account: account, secret), at: fixture.now.adding(milliseconds: 1_000))
     }
 
     func replication(_ name: String) throws -> SecretReplication? { try fixture.record(name)?.replication }
@@ -64,7 +83,10 @@ final class RegionFixture {
         for version in record.versions where version.isLabelled {
             let value = try store.value(at: .of(name), VersionSelector(id: version.id)).get()
             content.versions[version.id.rawValue] = Content.Version(
-                labels: version.labels.map(\.rawValue), value: String(decoding: value.value.ciphertext, as: UTF8.self),
+                labels: version.labels.map(\.rawValue),
+                value: try store.valueCipher.plaintext(of: value, under: nil).withUnsafeBytes {
+                    String(decoding: $0, as: UTF8.self)
+                },
                 createdAt: version.createdAt,
                 fingerprint: version.fingerprint)
         }
@@ -85,67 +107,5 @@ final class RegionFixture {
             var createdAt: Timestamp
             var fingerprint: Digest
         }
-    }
-}
-
-/// Delivers pending replication from one cluster to another, as the leader's task does, but without encryption.
-struct TestDelivery {
-    let sender: RegionFixture
-    let receiver: RegionFixture
-    private(set) var session: UInt64 = 0
-    private var position: UInt64 = 0
-
-    struct Batch {
-        var pending: [PendingDelivery]
-        var command: RegionCommand
-    }
-
-    /// Begins a delivery session.
-    init(from sender: RegionFixture, to receiver: RegionFixture) throws {
-        self.sender = sender
-        self.receiver = receiver
-        guard
-            case .session(let session, let history) = try receiver.apply(.beginSession(from: sender.region))
-                .regionAnswer
-        else { return }
-        self.session = session
-        try sender.apply(.setHistoryID(of: receiver.region, to: history))
-    }
-
-    /// - Returns: The next batch, or nil if nothing is pending.
-    mutating func next() throws -> Batch? {
-        var pending = try sender.store.pendingDeliveries(to: receiver.region, after: position)
-        if pending.isEmpty { pending = try sender.store.pendingDeliveries(to: receiver.region, after: 0) }
-        guard let last = pending.last else { return nil }
-        position = last.secretNumber
-        let copies = pending.map { delivery in
-            delivery.copy.mapValues { version, value in
-                let text = String(decoding: value.ciphertext, as: UTF8.self)
-                let fingerprint = NewVersion.of(
-                    version.id.rawValue, text, in: delivery.copy.secret.name.rawValue, kind: version.kind
-                ).fingerprint
-                return ReplicaValue(value: value, fingerprint: fingerprint)
-            }
-        }
-        return Batch(pending: pending, command: .deliver(from: sender.region, session: session, copies))
-    }
-
-    func settle(_ batch: Batch, _ outcome: Outcome) throws {
-        guard case .deliveries(let results) = outcome.regionAnswer else { return }
-        try sender.apply(
-            .settleDeliveries(region: receiver.region, zip(batch.pending, results).map { Settlement($0, $1) }))
-    }
-
-    /// Delivers until nothing is pending.
-    ///
-    /// - Returns: The number of batches, or nil if the limit of 100 batches is reached.
-    @discardableResult
-    static func all(from sender: RegionFixture, to receiver: RegionFixture) throws -> Int? {
-        var delivery = try TestDelivery(from: sender, to: receiver)
-        for count in 0..<100 {
-            guard let batch = try delivery.next() else { return count }
-            try delivery.settle(batch, try receiver.apply(batch.command))
-        }
-        return nil
     }
 }

@@ -48,7 +48,7 @@ struct ReplicaFindingsTests {
         try TestDelivery.all(from: home, to: away)
         #expect(try poll(after: 21).isEmpty)
         let second = try readCount()
-        _ = try home.fixture.put("s3", "v2", value: "two")
+        _ = try home.put("s3", "v2", value: "two")
         #expect(try poll(after: 21).map(\.code) == ["region-lagging"] && readCount() == second + 1)
     }
 

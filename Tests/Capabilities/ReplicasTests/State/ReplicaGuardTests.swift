@@ -67,8 +67,8 @@ struct ReplicaGuardTests {
         var request = ReplicaRequest([.init(region: "away")], isForced: true)
         request.requester = [7]
         try home.create("s", "ours", replicas: request)
-        var delivery = try TestDelivery(from: home, to: away)
-        var pending = try #require(try delivery.next()?.pending.first)
+        let delivery = try TestDelivery(from: home, to: away)
+        var pending = try #require(try home.store.pendingDeliveries(to: "away", after: 0).first)
         #expect(pending.requester == [7])
 
         let query = NameConflictQuery.encodeRequest([Self.key])
@@ -78,7 +78,7 @@ struct ReplicaGuardTests {
         #expect(occupant != nil && occupants == [occupant])
         pending.allowOverwrite(of: occupants[0])
         if isChanged { try away.fixture.apply(.putResourcePolicy(Self.theirs, policy: "{}")) }
-        let copy = pending.copy.mapValues { _, value in ReplicaValue(value: value, fingerprint: .of("f")) }
+        let copy = try away.store.encryptedReplica(of: try home.store.decryptDelivery(pending))
         #expect(
             try away.apply(.deliver(from: "home", session: delivery.session, [copy]))
                 == .deliveries([isChanged ? .incomplete : .done]))
@@ -98,10 +98,10 @@ struct ReplicaGuardTests {
     @Test("a full history loses only the versions that the plan lists")
     func fullHistory() throws {
         try home.create("s", "one", replicas: ReplicaRequest([.init(region: "away")]))
-        for number in 2...StateLimits.versionsPerSecretMax { _ = try home.fixture.put("s", "v\(number)") }
+        for number in 2...StateLimits.versionsPerSecretMax { _ = try home.put("s", "v\(number)") }
         try takeOver()
         for number in 1...StateLimits.labelsPerSecretMax {
-            _ = try away.fixture.put("s", "new\(number)", stages: ["L\(number)"])
+            _ = try away.put("s", "new\(number)", stages: ["L\(number)"])
         }
         let before = try versions(in: home)
         let plan = try home.store.rejoinPlan("away", keepingHistory: true)
@@ -129,12 +129,10 @@ struct ReplicaGuardTests {
     @Test("a replica keeps its newer versions when its primary is restored from a snapshot")
     func olderPrimary() throws {
         try home.create("s", "one", replicas: ReplicaRequest([.init(region: "away")]))
-        var delivery = try TestDelivery(from: home, to: away)
-        let old = try #require(try delivery.next())
-        _ = try home.fixture.put("s", "v2")
-        let new = try #require(try delivery.next())
-        try away.apply(new.command)
-        try away.apply(old.command)
+        let old = try #require(try TestDelivery(from: home, to: away).next())
+        _ = try home.put("s", "v2")
+        try TestDelivery.all(from: home, to: away)
+        try away.apply(.deliver(from: "home", session: try TestDelivery(from: home, to: away).session, old.copies))
         #expect(try away.fixture.labels("s") == ["v1": ["AWSCURRENT"]])
         #expect(try versions(in: away) == ["v1", "v2"])
     }

@@ -41,7 +41,7 @@ struct ReplicaReadTests {
         #expect(after.lastAccessedDay == nil && after.changedAt == before.changedAt)
         #expect(try TestDelivery.all(from: home, to: away) == 0)
 
-        _ = try home.fixture.put("s", "v2", value: "two")
+        _ = try home.put("s", "v2", value: "two")
         try TestDelivery.all(from: home, to: away)
         try read(in: away, on: today, version: "v2")
         #expect(try TestDelivery.all(from: away, to: home) == 0 && days == [today])
@@ -93,12 +93,13 @@ struct ReplicaReadTests {
             return try !place.store.pendingAuditRecords(of: NodeID(1), limit: 1).isEmpty
         }
         try read(in: away, on: today)
-        var delivery = try TestDelivery(from: away, to: home)
+        let delivery = try TestDelivery(from: away, to: home)
+        let pending = try away.store.pendingDeliveries(to: home.region, after: 0)
         let batch = try #require(try delivery.next())
         #expect(try !leavesRecord(batch.command, in: home) && days == [today])
         #expect(
             try !leavesRecord(
-                .settleDeliveries(region: home.region, batch.pending.map { Settlement($0, .done) }), in: away))
+                .settleDeliveries(region: home.region, pending.map { Settlement($0, .done) }), in: away))
         #expect(try away.fixture.rowCount("deliveries") == 0)
         #expect(batch.command.effects(in: .tested).permissions == .unchanged)
     }

@@ -33,14 +33,14 @@ struct ReplicaTests {
         #expect(
             away.store.arn(of: record).description == "arn:aws:secretsmanager:us-east-1:123456789012:secret:s-AbC123")
 
-        _ = try home.fixture.put("s", "v2", value: "two")
+        _ = try home.put("s", "v2", value: "two")
         try home.fixture.apply(.tagResource(.of("s"), [SecretTag(key: TagKey("a"), value: "b")]))
         try home.fixture.apply(.putResourcePolicy(.of("s"), policy: "{}"))
         try home.fixture.apply(.updateSecret(UpdateSecret(secret: .of("s"), description: "d", type: "t")))
         #expect(try home.store.backlog(of: away.region).count == 1, "however many changes there were")
         #expect(try TestDelivery.all(from: home, to: away) == 1)
         #expect(try away.content("s") == home.content("s") && away.content("s")?.policy == "{}")
-        _ = try home.fixture.put("s", "v3", value: "three")
+        _ = try home.put("s", "v3", value: "three")
         try home.fixture.apply(.deleteResourcePolicy(.of("s")))
         try home.fixture.apply(.untagResource(.of("s"), [TagKey("a")]))
         try TestDelivery.all(from: home, to: away)
@@ -59,7 +59,7 @@ struct ReplicaTests {
             try home.replication("s")?.replicas.map(\.region) == [third.region, away.region],
             "in the order in which they were asked for")
         try TestDelivery.all(from: home, to: away)
-        _ = try home.fixture.put("s", "v2", value: "two")
+        _ = try home.put("s", "v2", value: "two")
         try TestDelivery.all(from: home, to: third)
         #expect(try home.status("s", in: third.region) == .inSync && third.content("s") == home.content("s"))
         #expect(
@@ -73,10 +73,10 @@ struct ReplicaTests {
     func nothingTwice() throws {
         try home.create("s", "one", replicas: toAway)
         try TestDelivery.all(from: home, to: away)
-        _ = try home.fixture.put("s", "v2", value: "two")
-        var delivery = try TestDelivery(from: home, to: away)
+        _ = try home.put("s", "v2", value: "two")
+        let delivery = try TestDelivery(from: home, to: away)
         let batch = try #require(try delivery.next())
-        guard case .stored(let content) = batch.pending[0].copy.change else {
+        guard case .stored(let content) = batch.copies[0].change else {
             Issue.record("the whole secret is sent")
             return
         }
@@ -120,8 +120,8 @@ struct ReplicaTests {
             return
         }
         #expect(try away.apply(.promote(.of("s"))) == .failed(.region(.notReplica)))
-        _ = try away.fixture.put("s", "v2", value: "away")
-        _ = try home.fixture.put("s", "v3", value: "home")
+        _ = try away.put("s", "v2", value: "away")
+        _ = try home.put("s", "v3", value: "home")
         // The former primary sends its change before it learns of the promotion.
         try TestDelivery.all(from: home, to: away)
         try TestDelivery.all(from: away, to: home)
@@ -140,12 +140,12 @@ struct ReplicaTests {
     @Test("a promoted replica ignores a forced request made before the primary knew", arguments: [false, true])
     func promotionBeforeForce(isSettled: Bool) throws {
         try home.create("s", "one", replicas: toAway)
-        var delivery = try TestDelivery(from: home, to: away)
+        let delivery = try TestDelivery(from: home, to: away)
         let batch = try #require(try delivery.next())
         let outcome = try away.apply(batch.command)
-        if isSettled { try delivery.settle(batch, outcome) }
+        if isSettled { try delivery.settle(outcome) }
         _ = try away.apply(.promote(.of("s")))
-        _ = try away.fixture.put("s", "v2", value: "away")
+        _ = try away.put("s", "v2", value: "away")
         try home.apply(.addReplicas(.of("s"), ReplicaRequest(toAway.targets, isForced: true)))
         try TestDelivery.all(from: home, to: away)
         #expect(
@@ -159,7 +159,7 @@ struct ReplicaTests {
         #expect(
             try away.apply(.promote(.of("s"))).failure == nil
                 && away.fixture.apply(.deleteSecret(.of("s"), .immediately)).failure == nil)
-        _ = try home.fixture.put("s", "v2")
+        _ = try home.put("s", "v2")
         // The former primary's change recreates the replica before it learns of the promotion.
         try TestDelivery.all(from: home, to: away)
         #expect(try away.replication("s")?.primaryRegion == home.region)
@@ -172,14 +172,14 @@ struct ReplicaTests {
     func promotionDuringDelivery() throws {
         try home.create("s", "one", replicas: toAway)
         try TestDelivery.all(from: home, to: away)
-        _ = try home.fixture.put("s", "v2")
+        _ = try home.put("s", "v2")
         _ = try away.apply(.promote(.of("s")))
-        var delivery = try TestDelivery(from: home, to: away)
+        let delivery = try TestDelivery(from: home, to: away)
         let batch = try #require(try delivery.next())
         let outcome = try away.apply(batch.command)
         #expect(outcome == .deliveries([.detached]))
-        _ = try home.fixture.put("s", "v3")
-        try delivery.settle(batch, outcome)
+        _ = try home.put("s", "v3")
+        try delivery.settle(outcome)
         #expect(try home.store.backlog(of: away.region).count == 0 && delivery.next() == nil)
         #expect(try home.replication("s")?.replicas.isEmpty == true)
     }
@@ -225,7 +225,7 @@ struct ReplicaTests {
         try away.create("s", "theirs", suffix: "TheiRs")
         try home.create("s", "ours")
         for number in 2...6 {
-            _ = try home.fixture.put(
+            _ = try home.put(
                 "s", "v\(number)", value: String(repeating: "x", count: 60_000), stages: ["L\(number)"])
         }
         try home.apply(.addReplicas(.of("s"), toAway))
@@ -242,7 +242,8 @@ struct ReplicaTests {
         try TestDelivery.all(from: home, to: away)
         #expect(try home.status("s", in: away.region) == .inSync)
 
-        let command = CreateSecret(secret: .of("t"), version: .of("v1", "v", in: "t"))
+        let command = CreateSecret(
+            secret: .of("t"), version: home.version("v1", "v", of: .of("t"), in: StoreFixture.otherAccount))
         try home.fixture.apply(.region(.createSecret(command, toAway)), account: StoreFixture.otherAccount)
         try TestDelivery.all(from: home, to: away)
         let record = try #require(try home.store.record(at: .of("t", account: StoreFixture.otherAccount)))
@@ -260,13 +261,13 @@ struct ReplicaTests {
         try TestDelivery.all(from: home, to: away)
         let before = try away.content("s")
         for number in 2...9 {
-            _ = try home.fixture.put("s", "v\(number)", value: "\(number)\(long)", stages: ["L\(number)"])
+            _ = try home.put("s", "v\(number)", value: "\(number)\(long)", stages: ["L\(number)"])
         }
-        var delivery = try TestDelivery(from: home, to: away)
+        let delivery = try TestDelivery(from: home, to: away)
         var count = 0
         while let batch = try delivery.next() {
             #expect(try away.content("s") == before)
-            try delivery.settle(batch, try away.apply(batch.command))
+            try delivery.settle(try away.apply(batch.command))
             count += 1
             guard count < 10 else { break }
         }
@@ -279,9 +280,9 @@ struct ReplicaTests {
         try home.apply(.removeReplicas(.of("s"), regions: [away.region]))
         try TestDelivery.all(from: home, to: away)
         try home.apply(.addReplicas(.of("s"), toAway))
-        var again = try TestDelivery(from: home, to: away)
+        let again = try TestDelivery(from: home, to: away)
         let first = try #require(try again.next())
-        try again.settle(first, try away.apply(first.command))
+        try again.settle(try away.apply(first.command))
         #expect(
             try away.fixture.labels("s").values.contains(["AWSCURRENT"]), "the current value is there before the others"
         )
@@ -302,7 +303,9 @@ struct ReplicaTests {
                 try home.store.region(away.region)?.isPaused == true, "its secrets may be older than their replicas")
             #expect(try TestDelivery.all(from: home, to: away) == 0)
             try home.apply(.setPaused(false, region: away.region))
-            #expect(try TestDelivery.all(from: home, to: away) == 1)
+            #expect(try home.store.backlog(of: away.region).count == 2)
+            #expect(try TestDelivery.all(from: home, to: away) == 0, "the digests match")
+            #expect(try home.store.backlog(of: away.region).count == 0)
             return
         }
         let new = try RegionFixture(away.region)
@@ -316,9 +319,9 @@ struct ReplicaTests {
     @Test("deliveries from an earlier session are refused")
     func fence() throws {
         try home.create("s", "one", replicas: toAway)
-        var old = try TestDelivery(from: home, to: away)
+        let old = try TestDelivery(from: home, to: away)
         let late = try #require(try old.next())
-        _ = try home.fixture.put("s", "v2", value: "two")
+        _ = try home.put("s", "v2", value: "two")
         try TestDelivery.all(from: home, to: away)
         #expect(try away.apply(late.command) == .failed(.region(.sessionEnded)))
         #expect(try away.content("s") == home.content("s"))
@@ -328,14 +331,14 @@ struct ReplicaTests {
     func removedRegion() throws {
         try home.create("s", "one", replicas: toAway)
         try TestDelivery.all(from: home, to: away)
-        _ = try home.fixture.put("s", "v2")
+        _ = try home.put("s", "v2")
         #expect(
             try home.apply(.removeRegion(region: away.region)) == .done
                 && away.apply(.removeRegion(region: home.region)) == .done)
         #expect(try home.replication("s")?.replicas.isEmpty == true && home.fixture.rowCount("deliveries") == 0)
-        #expect(try away.fixture.put("s", "v3") == .failed(.region(.isReplica)))
+        #expect(try away.put("s", "v3") == .failed(.region(.isReplica)))
         #expect(try away.apply(.promote(.of("s"))).failure == nil)
-        #expect(try away.fixture.put("s", "v3").failure == nil && away.fixture.rowCount("deliveries") == 0)
+        #expect(try away.put("s", "v3").failure == nil && away.fixture.rowCount("deliveries") == 0)
     }
 
     @Test(
@@ -344,22 +347,22 @@ struct ReplicaTests {
     func takeover(formerSendsFirst: Bool) throws {
         try home.create("s", "one", replicas: toAway)
         try TestDelivery.all(from: home, to: away)
-        _ = try home.fixture.put("s", "v2", value: "never arrived")
+        _ = try home.put("s", "v2", value: "never arrived")
         try home.fixture.apply(.updateSecret(UpdateSecret(secret: .of("s"), kmsKeyID: "alias/own")))
         #expect(try away.apply(.takeOver(.of("s"))).failure == nil)
-        _ = try away.fixture.put("s", "v3", value: "three")
+        _ = try away.put("s", "v3", value: "three")
 
         if formerSendsFirst { try TestDelivery.all(from: home, to: away) }
         try TestDelivery.all(from: away, to: home)
         #expect(
             try home.replication("s")?.primaryRegion == away.region
                 && away.status("s", in: home.region) == .failed(.superseded))
-        #expect(try home.fixture.put("s", "v4") == .failed(.region(.isReplica)))
+        #expect(try home.put("s", "v4") == .failed(.region(.isReplica)))
         #expect(try home.content("s")?.versions["v2"]?.value == "never arrived")
         let lost = try home.store.rejoinPlan(away.region, keepingHistory: true).secrets
         #expect(lost.map(\.undeliveredVersions) == [[VersionID("v2")]] && lost.map(\.secret) == [.of("s")])
         // A later change does not overwrite the former primary either.
-        _ = try away.fixture.put("s", "v5", value: "five")
+        _ = try away.put("s", "v5", value: "five")
         try TestDelivery.all(from: away, to: home)
         #expect(try home.fixture.labels("s")["v2"] == ["AWSCURRENT"])
 
@@ -374,7 +377,7 @@ struct ReplicaTests {
         try TestDelivery.all(from: home, to: away)
         #expect(
             try away.replication("s")?.primaryRegion == home.region
-                && away.fixture.put("s", "v6") == .failed(.region(.isReplica)))
+                && away.put("s", "v6") == .failed(.region(.isReplica)))
     }
 
     @Test("a former primary can be kept as a standalone secret")
@@ -385,8 +388,8 @@ struct ReplicaTests {
         try TestDelivery.all(from: away, to: home)
         #expect(
             try home.apply(.promote(.of("s"))).failure == nil
-                && home.fixture.put("s", "v2", value: "ours").failure == nil)
-        _ = try away.fixture.put("s", "v3", value: "theirs")
+                && home.put("s", "v2", value: "ours").failure == nil)
+        _ = try away.put("s", "v3", value: "theirs")
         try TestDelivery.all(from: away, to: home)
         #expect(
             try home.fixture.labels("s")["v2"] == ["AWSCURRENT"]
@@ -398,7 +401,7 @@ struct ReplicaTests {
         #expect(try away.replication("s")?.replicas.isEmpty == true)
         try home.apply(.addReplicas(.of("s"), ReplicaRequest(toAway.targets, isForced: true)))
         try TestDelivery.all(from: home, to: away)
-        #expect(try away.content("s") == home.content("s") && home.fixture.put("s", "v4").failure == nil)
+        #expect(try away.content("s") == home.content("s") && home.put("s", "v4").failure == nil)
     }
 
     @Test("a former primary dropped by its successor becomes standalone, with a new change time")

@@ -33,21 +33,21 @@ struct RegionRestoreTests {
     @Test("a digest shows whether a replica matches its primary")
     func digests() throws {
         try home.apply(.setHistoryID(of: "away", to: 1))
-        _ = try home.fixture.put("t", "v2", value: "two")
+        _ = try home.put("t", "v2", value: "two")
         #expect(try comparisons() == [.done, .incomplete])
-        var delivery = try TestDelivery(from: home, to: away)
+        let delivery = try TestDelivery(from: home, to: away)
         let batch = try #require(try delivery.next())
         try away.apply(batch.command)
-        #expect(try comparisons() == [.done, .done], "only the answer was lost")
+        #expect(try comparisons() == [.done], "the digest has settled s, and only the answer for t was lost")
     }
 
     @Test("a replica restored from a snapshot stays, although its primary removed it")
     func orphan() throws {
         try home.apply(.removeReplicas(.of("s"), regions: ["away"]))
         // The other region acknowledges the removal, then loses it in a restore.
-        var delivery = try TestDelivery(from: home, to: away)
-        let batch = try #require(try delivery.next())
-        try delivery.settle(batch, .deliveries([.done]))
+        let delivery = try TestDelivery(from: home, to: away)
+        _ = try #require(try delivery.next())
+        try delivery.settle(.deliveries([.done]))
         _ = try away.fixture.createCluster()
         _ = try away.fixture.cluster(.refound(by: .newcomer(.of("new"))))
         try TestDelivery.all(from: away, to: home)

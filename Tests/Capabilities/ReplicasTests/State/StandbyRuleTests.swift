@@ -24,6 +24,7 @@ struct StandbyRuleTests {
         try home.pair(with: away)
         try away.apply(.accounts(.share(with: "home")))
         try home.apply(.accounts(.follow("away")))
+        try TestDelivery.all(from: away, to: home)
         try home.apply(.setLevel(.v0_10, region: "away"))
         try home.fixture.apply(.standby(.addRules(region: "away", [Self.allNames])))
     }

@@ -1,7 +1,6 @@
 import RegionLinks
 import ByteCodec
 import LMDB
-import SeededRandom
 import Testing
 
 @testable import Standby
@@ -56,68 +55,21 @@ struct SwitchOverTests {
         try [a, b].filter { try $0.replication(name)?.primaryRegion == nil }.map(\.region)
     }
 
-    @Test("random steps with lost and repeated messages", arguments: sampled(1...8))
-    func randomSteps(seed: UInt64) throws {
-        var generator = SplitMix(seed: seed)
-        var lastTokens = Dictionary(uniqueKeysWithValues: Self.names.map { ($0, "v1") })
-        var sentHandovers: [(handover: Handover, source: RegionFixture, target: RegionFixture)] = []
-        for step in 0..<200 {
-            let (source, target) = generator.chance(50) ? (a, b) : (b, a)
-            switch Int.random(in: 0..<10, using: &generator) {
-            case 0, 1:
-                let name = Self.names[Int.random(in: Self.names.indices, using: &generator)]
-                if try source.fixture.put(name, "t\(step)").failure == nil { lastTokens[name] = "t\(step)" }
-            case 2:
-                var delivery = try TestDelivery(from: source, to: target)
-                if let batch = try delivery.next() { try target.apply(batch.command) }
-            case 3, 4: try source.drain(to: target)
-            case 5, 6:
-                try source.apply(switchOver: .begin(target: target.region))
-                try source.advance(to: target)
-            case 7:
-                guard let handover = try source.demoteAll() else { break }
-                sentHandovers.append((handover, source, target))
-                if generator.chance(30) { break }
-                try target.accept(handover, from: source)
-                if generator.chance(70) { try source.completeSwitchOver() }
-            case 8:
-                if let id = try source.store.activeSwitchOver()?.id { try source.apply(switchOver: .abort(id: id)) }
-            default:
-                guard let sent = sentHandovers.randomElement(using: &generator) else { break }
-                try sent.target.accept(sent.handover, from: sent.source)
-            }
-            #expect(try [a, b].count { try $0.store.accountsHome()?.region == $0.region } <= 1)
-            for name in Self.names {
-                let primaries = try primaries(of: name)
-                try #require(primaries.count <= 1)
-                for region in [a, b] where primaries == [region.region] {
-                    try #require(
-                        try region.fixture.record(name)?.version(labelled: .current)?.id.rawValue == lastTokens[name])
-                }
-            }
-        }
-        for (source, target) in [(a, b), (b, a)] {
-            try source.drain(to: target)
-            if let handover = try source.demoteAll() { try target.accept(handover, from: source) }
-        }
-        for name in Self.names { #expect(try primaries(of: name).count == 1) }
-    }
-
     @Test("the fence refuses only what would have to reach the target, until an abort")
     func fenceAndAbort() throws {
         try fence()
-        for name in Self.names { #expect(try a.fixture.put(name, "v2").failure == Self.fenced) }
+        for name in Self.names { #expect(try a.put(name, "v2").failure == Self.fenced) }
         #expect(try a.create("ruled-3", "0").failure == Self.fenced)
         #expect(try a.apply(.addReplicas(.of("local"), ReplicaRequest([.init(region: "b")]))).failure == Self.fenced)
-        #expect(try a.fixture.put("local", "v2").failure == nil)
+        #expect(try a.put("local", "v2").failure == nil)
         #expect(try a.create("local-2", "0").failure == nil)
         try a.apply(switchOver: .abort(id: try #require(try a.store.activeSwitchOver()).id))
-        for name in Self.names { #expect(try a.fixture.put(name, "v2").failure == nil) }
+        for name in Self.names { #expect(try a.put(name, "v2").failure == nil) }
     }
 
     @Test("the handover waits for the last change, and cannot be aborted")
     func handoverNeedsDrain() throws {
-        _ = try a.fixture.put("ruled-1", "v2")
+        _ = try a.put("ruled-1", "v2")
         try fence()
         try a.advance(to: b)
         #expect(try a.store.activeSwitchOver()?.phase == .fenced)
@@ -130,11 +82,11 @@ struct SwitchOverTests {
 
     @Test("the former primary follows without a rejoin, and keeps its versions")
     func formerPrimaryFollows() throws {
-        for token in ["v2", "v3", "v4"] { _ = try a.fixture.put("ruled-1", token) }
+        for token in ["v2", "v3", "v4"] { _ = try a.put("ruled-1", token) }
         try a.drain(to: b)
         try beginHandover()
         try b.accept(try #require(try a.demoteAll()), from: a)
-        _ = try b.fixture.put("ruled-1", "v5")
+        _ = try b.put("ruled-1", "v5")
         try b.drain(to: a)
         #expect(try a.content("ruled-1") == b.content("ruled-1"))
         #expect(try a.fixture.record("ruled-1")?.versions.map(\.id.rawValue) == ["v1", "v2", "v3", "v4", "v5"])
@@ -166,7 +118,7 @@ struct SwitchOverTests {
         try b.accept(handover, from: a)
         for name in Self.names {
             #expect(try primaries(of: name) == ["a"])
-            #expect(try a.fixture.put(name, "v2").failure == nil)
+            #expect(try a.put(name, "v2").failure == nil)
         }
     }
 
@@ -326,11 +278,6 @@ extension RegionFixture {
     fileprivate func drain(to target: RegionFixture) throws {
         while try store.standbyRecords(.outgoing).contains(where: { $0.backfill != nil }) {
             try fixture.apply(.standby(.backfill(region: target.region)))
-        }
-        if let home = try store.accountsHome(), home.region == region {
-            let session = try TestDelivery(from: self, to: target).session
-            try target.apply(.accounts(.announceHome(home, session: session)))
-            try apply(.settleAccounts(region: target.region, try store.pendingAccounts(for: target.region)))
         }
         try TestDelivery.all(from: self, to: target)
     }

@@ -1,0 +1,56 @@
+@testable import ParameterStore
+@testable import Replicas
+@testable import Secrets
+@testable import Standby
+@testable import State
+
+/// The part that a log entry plays in the protocol.
+struct Cause {
+    enum Kind: String, CaseIterable {
+        case write, delivery, handover, promotion, detachment, rejoin, other
+    }
+
+    var kind = Kind.other
+    /// The session in which another region has delivered the entry.
+    var session: UInt64?
+    /// The region for which the entry begins a session, or settles deliveries.
+    var region: String?
+    /// The numbers of the items that the entry settles as delivered.
+    var deliveredNumbers: [UInt64] = []
+
+    init(_ command: Command) {
+        switch command.value {
+        case is SecretCommand, is ParameterCommand: kind = .write
+        case let command as AccountCommand:
+            // Each region's operator may change root keys.
+            if case .changeIdentities = command { kind = .write }
+        case let command as RegionCommand:
+            switch command {
+            case .createSecret, .addReplicas, .removeReplicas: kind = .write
+            case .beginPromotion, .takeOver: kind = .promotion
+            case .promote: kind = .detachment
+            case .rejoinAsPlanned: kind = .rejoin
+            case .settleDeliveries(let name, let settlements):
+                region = name
+                deliveredNumbers = settlements.filter { $0.result == .done }.map(\.resourceNumber)
+            case .beginSession(let name): region = name
+            case .deliver(_, let number, _), .accounts(.storePart(_, _, let number)),
+                .accounts(.announceHome(_, let number)):
+                (kind, session) = (.delivery, number)
+            default: break
+            }
+        case let command as ParameterReplicaCommand:
+            switch command {
+            case .deliver(_, let number, _): (kind, session) = (.delivery, number)
+            case .takeOver: kind = .promotion
+            case .detach: kind = .detachment
+            default: break
+            }
+        case let command as SwitchOverCommand:
+            if case .takeOver(_, let number, _) = command { (kind, session) = (.handover, number) }
+        case let command as StandbyCommand:
+            if case .storeIncomingRules(_, let number, _) = command { (kind, session) = (.delivery, number) }
+        default: break
+        }
+    }
+}

@@ -1,0 +1,355 @@
+import LMDB
+
+@testable import Replicas
+
+@testable import State
+
+/// What a cluster's history includes. A restored cluster starts with the knowledge of its snapshot.
+struct Knowledge {
+    /// By item ID: the values that the cluster has held, and those that their writers knew.
+    var values: [String: Set<String>] = [:]
+    /// By key ID: the home and epoch under which a client's revocation took effect here.
+    var revocations: [String: String] = [:]
+    /// The IDs of the items whose primary was here until another region took over.
+    var cededItems: Set<String> = []
+    /// The IDs of the items that have been here with their primary elsewhere.
+    var followedItems: Set<String> = []
+    /// By item ID: the regions that shared the item when it was deleted here.
+    var deletions: [String: Set<String>] = [:]
+    /// Whether the region rejoined before the new home had sent the account, and has not followed since.
+    var hasRejoinedEarly = false
+}
+
+/// Observes every entry of every cluster, and checks the rules that must hold at all times.
+final class Ledger {
+    /// An applied entry. The cluster's view is the state after it.
+    private struct Entry {
+        let cluster: SimulatedCluster
+        let before: ClusterContents
+        let cause: Cause
+        /// The cluster that delivered the entry, if any.
+        let sender: SimulatedCluster?
+    }
+
+    /// An item or region as one cluster has it.
+    struct Key: Hashable {
+        let cluster: String
+        let subject: String
+
+        init(_ cluster: SimulatedCluster, _ subject: String) {
+            self.cluster = cluster.name
+            self.subject = subject
+        }
+    }
+
+    /// Stands for the accounts where an item's name or ID is expected.
+    static let accounts = "accounts"
+
+    let network: SimulatedNetwork
+    private(set) var violations: [Violation] = []
+    private(set) var coverage: Set<String> = []
+    private(set) var lastChangeAt: Int64 = 0
+    /// The values that a client has deleted or written to a practice copy, or whose loss the operator has confirmed.
+    var expendableValues: Set<String> = []
+    /// The IDs of the items that a promotion, a detachment or a restore may have given a second primary.
+    private(set) var forkedItems: Set<String> = []
+    private(set) var detachedItems: Set<String> = []
+    /// The cluster whose delivery last changed an item, by name.
+    private(set) var lastSenders: [Key: SimulatedCluster] = [:]
+
+    /// Every content that an item has had as a primary.
+    private var histories: [Key: [String]] = [:]
+    /// By region: every ID and content that it has stored.
+    private var storedContents: [String: Set<[String]>] = [:]
+    /// How far each replica has come in a primary's history.
+    private var positions: [[Key]: Int] = [:]
+    /// For each value, the values of its item that its writer knew.
+    private var ancestors: [String: Set<String>] = [:]
+    private var revokedKeys: Set<String> = []
+    private var sessions: [Key: UInt64] = [:]
+
+    init(network: SimulatedNetwork) { self.network = network }
+
+    func report(_ violation: Violation) {
+        guard !violations.contains(violation) else { return }
+        network.scheduler.log("VIOLATION \(violation)")
+        violations.append(violation)
+    }
+
+    private func report(_ rule: Violation.Rule, _ text: String, _ knownFault: KnownFault? = nil) {
+        report(Violation(rule: rule, text: text, knownFault: knownFault))
+    }
+
+    func recordFork(of cluster: SimulatedCluster) {
+        forkedItems.formUnion(cluster.view.items.values.map(\.id) + [Self.accounts])
+    }
+
+    /// Starts to observe a new or restored cluster.
+    func observe(_ cluster: SimulatedCluster) throws {
+        try cluster.view.update(from: cluster.store)
+        for item in cluster.view.items.values { remember(item, in: cluster) }
+        if cluster.isRestored, !cluster.isPracticeCopy { recordFork(of: cluster) }
+        cluster.log.didApply = { [self] mutation, outcome in
+            do {
+                let cause = Cause(mutation.command)
+                if cause.kind == .handover, outcome.regionAnswer != nil {
+                    cluster.acceptedHandovers.append(mutation.command)
+                }
+                try check(cause, outcome, in: cluster)
+            } catch {
+                report(.noUnlistedLoss, "\(cluster.name) cannot be read: \(error)")
+            }
+        }
+    }
+
+    private func check(_ cause: Cause, _ outcome: Outcome, in cluster: SimulatedCluster) throws {
+        let sender = cause.session.flatMap { network.senders[$0] }
+        let entry = Entry(cluster: cluster, before: cluster.view, cause: cause, sender: sender)
+        try cluster.view.update(from: cluster.store)
+        checkSession(of: entry, outcome)
+        try checkQueue(after: entry)
+        guard cluster.view != entry.before else { return }
+        lastChangeAt = network.scheduler.milliseconds
+        coverage.insert(cause.kind.rawValue)
+        checkAccounts(after: entry)
+        for name in ClusterContents.names {
+            let (old, new) = (entry.before.items[name], cluster.view.items[name])
+            guard old != new else { continue }
+            log(entry, new?.summary ?? "\(name) is gone")
+            if let old {
+                checkWriter(of: old, in: entry)
+                recordDeletion(of: old, in: entry)
+                try checkLoss(of: old, in: entry)
+            }
+            if let new {
+                remember(new, in: cluster)
+                checkRole(of: new, after: entry)
+                if old?.id != new.id { checkReturn(of: new, in: entry) }
+                if !new.isPrimary, old?.content != new.content { checkOrder(of: new, after: entry) }
+            }
+            if old?.content != new?.content || sender != nil && new?.origin != nil {
+                lastSenders[Key(cluster, name)] = sender
+            }
+        }
+    }
+
+    func stalePracticeData(named name: String, in cluster: SimulatedCluster) -> KnownFault? {
+        lastSenders[Key(cluster, name)]?.isPracticeCopy == true ? .standbyStaysStaleAfterPracticeCopy : nil
+    }
+
+    /// Whether the entry is the first in which a restored cluster changes this replica.
+    private func isFirstAfterRestore(_ entry: Entry, for item: Item) -> Bool {
+        entry.sender?.isRestored == true && lastSenders[Key(entry.cluster, item.name)] !== entry.sender
+    }
+
+    private func log(_ entry: Entry, _ text: String) {
+        let source = entry.sender.map { " from \($0.name)" } ?? ""
+        network.scheduler.log(
+            "\(entry.cluster.name) #\(entry.cluster.log.entries.count) \(entry.cause.kind.rawValue)\(source): \(text)")
+    }
+
+    private func remember(_ item: Item, in cluster: SimulatedCluster) {
+        let key = Key(cluster, item.id)
+        if item.isPrimary, histories[key]?.last != item.content { histories[key, default: []].append(item.content) }
+        if !item.isPrimary { cluster.knowledge.followedItems.insert(item.id) }
+        storedContents[cluster.region, default: []].insert([item.id, item.content])
+        let known = cluster.knowledge.values[item.id] ?? []
+        for value in item.values.subtracting(known) {
+            if ancestors[value] == nil {
+                ancestors[value] = known.union([value])
+                if cluster.isPracticeCopy { expendableValues.insert(value) }
+            }
+            cluster.knowledge.values[item.id, default: []].formUnion(ancestors[value] ?? [])
+        }
+    }
+
+    // MARK: Delivery
+
+    private func checkQueue(after entry: Entry) throws {
+        guard let region = entry.cause.region else { return }
+        let store = entry.cluster.store
+        for name in ClusterContents.names {
+            guard let item = entry.cluster.view.items[name], entry.cause.deliveredNumbers.contains(item.number),
+                item.replica(in: region) != nil,
+                storedContents[region]?.contains([item.id, item.content]) != true,
+                try store.environment.read({ try store.deliveryRow(to: region, item.number, in: $0) }) == nil
+            else { continue }
+            report(.queue, "\(entry.cluster.name) no longer queues \(item.summary), which \(region) has never stored")
+        }
+    }
+
+    private func checkSession(of entry: Entry, _ outcome: Outcome) {
+        let cluster = entry.cluster
+        if case .session(let number, _)? = outcome.regionAnswer, let region = entry.cause.region {
+            sessions[Key(cluster, region)] = number
+        }
+        guard let sender = entry.sender else { return }
+        let isCurrent = sessions[Key(cluster, sender.region)] == entry.cause.session
+        if !isCurrent { coverage.insert("endedSession") }
+        if case .failed = outcome, cluster.view == entry.before { return }
+        if !isCurrent { report(.sessions, "\(cluster.name) accepts an ended session of \(sender.name)") }
+        if sender.isRestored, !sender.resumedRegions.contains(cluster.region) {
+            report(.copyChangesNothing, "\(sender.name) delivers to \(cluster.name) before it is resumed")
+        } else if sender.isPracticeCopy, let original = network[sender.region], network.canReach(cluster, original) {
+            report(
+                .succession, "\(cluster.name) follows \(sender.name) while \(original.name) answers",
+                .practiceCopyTakesOverStandby)
+        }
+    }
+
+    // MARK: Items
+
+    private func checkWriter(of old: Item, in entry: Entry) {
+        let cluster = entry.cluster
+        let new = cluster.view[old]
+        guard entry.cause.kind == .write else {
+            if let new, new.isPrimary, new.content != old.content {
+                report(.oneWriter, "\(cluster.name) has \(new.summary) without a write")
+            }
+            if old.isPrimary, new?.isPrimary != true { cluster.knowledge.cededItems.insert(old.id) }
+            return
+        }
+        if !old.isPrimary { report(.oneWriter, "\(cluster.name) accepts a write to \(old.summary)") }
+        if let target = entry.before.fenceTarget, old.replica(in: target) != nil {
+            report(.switchOver, "\(cluster.name) accepts a write to \(old.id) behind its fence")
+        }
+        // Removing a former primary as a replica makes it independent.
+        if let new,
+            old.replicas.contains(where: { $0.conflictPolicy == .takeOver && new.replica(in: $0.region) == nil })
+        {
+            detachedItems.insert(old.id)
+        }
+    }
+
+    private func recordDeletion(of old: Item, in entry: Entry) {
+        let cluster = entry.cluster
+        guard cluster.view[old] == nil else { return }
+        if entry.cause.kind == .write {
+            expendableValues.formUnion(cluster.knowledge.values[old.id] ?? [])
+            cluster.knowledge.deletions[old.id] = Set(old.replicas.map(\.region) + [cluster.region])
+        } else {
+            cluster.knowledge.deletions[old.id] = entry.sender?.knowledge.deletions[old.id]
+        }
+    }
+
+    private func checkRole(of item: Item, after entry: Entry) {
+        let cluster = entry.cluster
+        guard let old = entry.before[item] else { return }
+        if old.origin != nil, item.origin != nil, item.epoch < old.epoch {
+            let isDetached = item.epoch == 0 && detachedItems.contains(item.id)
+            report(
+                .epochs, "\(item.id) in \(cluster.name) goes back from epoch \(old.epoch) to \(item.epoch)",
+                isFirstAfterRestore(entry, for: item)
+                    ? .restoreForgetsTakeover : isDetached ? .detachmentResetsEpoch : nil)
+        }
+        guard item.isPrimary, !old.isPrimary else { return }
+        let kind = entry.cause.kind
+        let hasJustRejoined = old.replication?.hasJustRejoined == true
+        if kind == .promotion || kind == .handover, item.epoch <= old.epoch {
+            report(
+                .epochs, "\(cluster.name) takes \(item.id) over from epoch \(old.epoch) with epoch \(item.epoch)",
+                hasJustRejoined ? .promotionAfterRejoinDetaches : nil)
+        }
+        if kind == .promotion || kind == .detachment { forkedItems.insert(item.id) }
+        if kind == .detachment || old.origin == nil || hasJustRejoined { detachedItems.insert(item.id) }
+        let primaries = network.production.filter { $0.view[item]?.isPrimary == true }
+        if primaries.count > 1, !forkedItems.contains(item.id) {
+            report(.oneWriter, "\(item.id) has the primaries \(primaries.map(\.name))")
+        }
+        if kind == .handover, let former = entry.sender?.view[item], former.isPrimary, former.epoch < item.epoch,
+            !detachedItems.contains(item.id)
+        {
+            report(.switchOver, "\(cluster.name) takes over while its source has \(former.summary)")
+        }
+        if kind == .handover, let source = entry.sender, let last = histories[Key(source, item.id)]?.last,
+            last != item.content
+        {
+            report(
+                .switchOver, "\(cluster.name) takes over \(item.summary), but \(source.name) had \(last)",
+                stalePracticeData(named: item.name, in: cluster))
+        }
+    }
+
+    private func checkOrder(of item: Item, after entry: Entry) {
+        guard let sender = entry.sender else {
+            return report(.noStepBack, "\(item.id) changes in \(entry.cluster.name) without a delivery")
+        }
+        let pair = [Key(sender, item.id), Key(entry.cluster, item.id)]
+        guard let position = histories[pair[0]]?[(positions[pair] ?? 0)...].firstIndex(of: item.content) else {
+            return report(
+                .noStepBack, "\(entry.cluster.name) has \(item.summary), which is no later state of \(sender.name)")
+        }
+        positions[pair] = position
+        coverage.insert(ClusterContents.secretNames.contains(item.name) ? "secretReplica" : "parameterReplica")
+    }
+
+    /// A replica has only labelled versions, so it may drop a value that its primary has knowingly replaced.
+    private func checkLoss(of old: Item, in entry: Entry) throws {
+        guard !entry.cluster.isPracticeCopy else { return }
+        var lost = old.values.subtracting(expendableValues).subtracting(entry.sender?.knowledge.values[old.id] ?? [])
+        for cluster in network.production { lost.subtract(cluster.view.items[old.name]?.values ?? []) }
+        for cluster in network.production where !lost.isEmpty { lost.subtract(try cluster.store.replacedValues()) }
+        guard !lost.isEmpty else { return }
+        report(
+            .noUnlistedLoss, "\(entry.cluster.name) drops the last copy of \(lost.sorted()) of \(old.id)",
+            isFirstAfterRestore(entry, for: old) ? .resumeDestroysNewerVersions : nil)
+    }
+
+    /// A detached item is another one with the same ID, and may take the deleted one's name.
+    private func checkReturn(of item: Item, in entry: Entry) {
+        let cluster = entry.cluster
+        guard let regions = cluster.knowledge.deletions.removeValue(forKey: item.id), let sender = entry.sender,
+            regions.contains(sender.region), !detachedItems.contains(item.id)
+        else { return }
+        let fault: KnownFault = sender.isRestored ? .resumeRevivesDeletedItem : .takeoverRevivesDeletedItem
+        report(
+            .staysRevoked, "\(sender.name) brings the deleted \(item.id) back to \(cluster.name)",
+            forkedItems.contains(item.id) && sender.knowledge.deletions[item.id] == nil ? fault : nil)
+    }
+
+    // MARK: Accounts
+
+    private func checkAccounts(after entry: Entry) {
+        let cluster = entry.cluster
+        let (old, new) = (entry.before, cluster.view)
+
+        if entry.cause.kind == .rejoin, old.home != new.home, new.accountSyncState == nil {
+            cluster.knowledge.hasRejoinedEarly = true
+        }
+        if new.accountSyncState == .follows { cluster.knowledge.hasRejoinedEarly = false }
+        guard old.activeKeys != new.activeKeys || old.home != new.home else { return }
+        log(
+            entry,
+            "accounts of \(new.home?.region ?? "nobody"), epoch \(new.home?.promotionEpoch ?? 0): \(new.activeKeys.sorted())"
+        )
+
+        if entry.cause.kind == .promotion { forkedItems.insert(Self.accounts) }
+        let homes = network.production.filter { $0.view.home?.region == $0.region }
+        if homes.count > 1, !forkedItems.contains(Self.accounts) {
+            report(.oneWriter, "the accounts have the homes \(homes.map(\.name))")
+        }
+        if entry.cause.kind == .write, let home = old.home, home.region != cluster.region || old.fenceTarget != nil {
+            report(
+                .oneWriter, "\(cluster.name) changes accounts that are fenced or have another home",
+                cluster.knowledge.hasRejoinedEarly ? .earlyRejoinLeavesAccountWritable : nil)
+        }
+        checkRevocations(after: entry)
+    }
+
+    private func checkRevocations(after entry: Entry) {
+        let cluster = entry.cluster
+        let (old, new) = (entry.before.activeKeys, cluster.view.activeKeys)
+        let author = "\((entry.sender ?? cluster).name) at epoch \(cluster.view.home?.promotionEpoch ?? 0)"
+        for key in new.subtracting(old).sorted() {
+            guard let revoker = cluster.knowledge.revocations.removeValue(forKey: key) else { continue }
+            // The sender may have revoked the key itself after it had sent it.
+            let isUnaware = author != revoker && [nil, author].contains(entry.sender?.knowledge.revocations[key])
+            let fault: KnownFault = entry.sender?.isRestored == true ? .resumeRevivesKey : .takeoverRevivesKey
+            report(
+                .staysRevoked, "\(author) revives \(key) in \(cluster.name), which \(revoker) had revoked",
+                forkedItems.contains(Self.accounts) && isUnaware && key.hasPrefix("USER") ? fault : nil)
+        }
+        if entry.sender == nil, !cluster.isPracticeCopy { revokedKeys.formUnion(old.subtracting(new)) }
+        for key in old.subtracting(new).intersection(revokedKeys) { cluster.knowledge.revocations[key] = author }
+    }
+}

@@ -1,0 +1,98 @@
+import Foundation
+import Processes
+import SeededRandom
+import Testing
+
+@testable import RegionLinks
+@testable import Replicas
+
+private let requestedSeeds = ProcessInfo.processInfo.environment["CONCLAVE_SEEDS"]
+
+/// `CONCLAVE_SEEDS` as `7` or `1..1000`, or else the seeds of a long or a default run.
+private func chosenSeeds() throws -> ClosedRange<UInt64> {
+    guard let text = requestedSeeds else { return isLongRun ? 1...100 : 1...2 }
+    let bounds = text.components(separatedBy: "..").map { UInt64($0) }
+    guard bounds.count <= 2, let first = bounds[0], let last = bounds[bounds.count - 1], first <= last else {
+        throw SetUpFailure(description: "CONCLAVE_SEEDS must be a seed or a range like 1..100")
+    }
+    return first...last
+}
+
+private func simulate(seed: UInt64) async throws -> RegionWorld.Report {
+    try await runBlocking { try RegionWorld.run(seed: seed) }
+}
+
+@Suite("Three simulated regions", .serialized)
+struct RegionSimulationTests {
+    /// What a long run must have done at least once.
+    private static let events: [String] = [
+        ["election", "cut", "abort", "restore", "resume", "practiceCopy", "repeatedHandover", "endedSession", "fetch"],
+        ["secretReplica", "parameterReplica"],
+        SimulatedNetwork.Fault.allCases.map(\.rawValue), Cause.Kind.allCases.map(\.rawValue),
+        (0...UInt8.max).compactMap(Delivery.Kind.init).map { "\($0)" },
+    ].flatMap { $0 }
+
+    @Test("no seed breaks a rule, except by a known fault")
+    func seeds() async throws {
+        let seeds = try chosenSeeds()
+        var missingEvents = Set(Self.events)
+        var firstSeeds: [KnownFault: UInt64] = [:]
+        func check(_ report: RegionWorld.Report, of seed: UInt64) {
+            if seeds.count == 1 { print(report.trace.joined(separator: "\n")) }
+            for violation in report.unexpected { Issue.record("CONCLAVE_SEEDS=\(seed): \(violation)") }
+            missingEvents.subtract(report.coverage)
+            for fault in report.violations.compactMap(\.knownFault) where firstSeeds[fault] == nil {
+                firstSeeds[fault] = seed
+                print("Expected failure \(fault), first with seed \(seed)")
+            }
+        }
+        // Two at a time, like the simulator of consensus.
+        for seed in stride(from: seeds.lowerBound, through: seeds.upperBound, by: 2) {
+            async let next = seed < seeds.upperBound ? simulate(seed: seed + 1) : nil
+            check(try await simulate(seed: seed), of: seed)
+            if let report = try await next { check(report, of: seed + 1) }
+        }
+        guard requestedSeeds == nil else { return }
+        #expect(missingEvents.isDisjoint(with: ["handover", "secretReplica", "parameterReplica"]))
+        guard isLongRun else { return }
+        #expect(missingEvents.isEmpty)
+        // Any change of the protocol's timing changes every run, so a rare fault may need further seeds.
+        for seed in (1...400).map({ seeds.upperBound &+ $0 }) where firstSeeds.count < KnownFault.allCases.count {
+            check(try await simulate(seed: seed), of: seed)
+        }
+        for fault in KnownFault.allCases where firstSeeds[fault] == nil {
+            Issue.record("The expected failure \(fault) has not occurred. If it is fixed, delete its case.")
+        }
+    }
+
+    @Test("a seed repeats exactly", arguments: sampled(1...4))
+    func sameSeedSameTrace(seed: UInt64) async throws {
+        let (first, second) = (try await simulate(seed: seed), try await simulate(seed: seed))
+        let difference = zip(first.trace, second.trace).first { $0 != $1 }.map { "\($0) | \($1)" }
+        #expect(difference == nil)
+        #expect(first.trace.count == second.trace.count)
+        #expect(first.unexpected == [])
+    }
+}
+
+#if CONCLAVE_MUTANTS
+    @Suite("Planted mistakes in the region protocol", .serialized)
+    struct RegionMutantTests {
+        @Test(
+            "some seed notices the mistake",
+            arguments: isLongRun
+                ? PlantedRegionFault.allCases : [.followerChangesAccounts])
+        func isNoticed(fault: PlantedRegionFault) async throws {
+            for seed: UInt64 in 1...100 {
+                let report = try await runBlocking {
+                    try RegionFaultInjector.$plantedFault.withValue(fault) { try RegionWorld.run(seed: seed) }
+                }
+                guard let violation = report.unexpected.first else { continue }
+                print("Mutant \(fault), seed \(seed): \(violation)")
+                if isLongRun { #expect(try await simulate(seed: seed).unexpected == []) }
+                return
+            }
+            Issue.record("No seed notices \(fault).")
+        }
+    }
+#endif
