@@ -84,7 +84,7 @@ def script_flags(root: Path, script: str) -> set[str]:
     """
     text = (root / script).read_text()
     accepted = [*re.findall(r"^\s*(-[\w\s|=*-]+)\)", text, re.MULTILINE), *re.findall(r"[=!]= \"?(--[\w-]+)", text)]
-    for file in (root / PARSERS[script]).glob("*.py") if script in PARSERS else ():
+    for file in (root / PARSERS[script]).rglob("*.py") if script in PARSERS else ():
         accepted += ["--help", *re.findall(r"(?:add_argument|Group)\(\s*\"(--[\w-]+)", file.read_text())]
     return set(re.findall(r"--[\w-]+", " ".join(accepted)))
 
