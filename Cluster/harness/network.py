@@ -210,6 +210,10 @@ class LoopbackNetwork:
     def cut(self, links: Iterable[tuple[int, int]]) -> None:
         self._proxies.cut(links)
 
+    def has_held_back(self) -> bool:
+        """Whether a cut that is in force has stopped a message."""
+        return bool(self._proxies.held)
+
     def reconnect(self, links: Iterable[tuple[int, int]]) -> None:
         self._proxies.reconnect(links)
 

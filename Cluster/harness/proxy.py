@@ -42,6 +42,8 @@ class LinkProxies:
         self._thread = threading.Thread(target=self._loop.run_forever, name="proxies", daemon=True)
         self._thread.start()
         self._cut: set[tuple[int, int]] = set()
+        # The cut links that have held something back since they were last healed.
+        self.held: set[tuple[Optional[int], Optional[int]]] = set()
         self._slow: set[tuple[int, int]] = set()
         self._refused: set[tuple[int, int]] = set()
         # The caller's end of each open connection, with the slots of the caller and the called node.
@@ -70,6 +72,7 @@ class LinkProxies:
     def reconnect(self, links: Iterable[tuple[int, int]]) -> None:
         """Ends the cut of these links only."""
         self._cut = self._cut - set(links)
+        self.held &= self._cut
         self._loop.call_soon_threadsafe(self._wake)
 
     def slow(self, links: Iterable[tuple[int, int]]) -> None:
@@ -88,6 +91,7 @@ class LinkProxies:
 
     def heal(self) -> None:
         self._cut, self._slow, self._refused = set(), set(), set()
+        self.held = set()
         self._loop.call_soon_threadsafe(self._wake)
 
     def stop(self) -> None:
@@ -160,6 +164,7 @@ class LinkProxies:
         if link in self._slow:
             await asyncio.sleep(SLOW_SECONDS)
         while any(link[0] in (source, ANY_NODE) and link[1] in (target, ANY_NODE) for source, target in self._cut):
+            self.held.add(link)
             await self._changed.wait()
 
     def _caller(self, port: int, dialled: int) -> Optional[int]:

@@ -15,6 +15,7 @@ from harness.disasters.ledger.records import (
     TAG,
     VALUE,
     Check,
+    ClockError,
     Fact,
     Moment,
     Outcome,
@@ -78,7 +79,9 @@ def test_acknowledged_call_must_not_vanish(history, fact, value, check):
 @pytest.mark.parametrize("is_named", [False, True])
 def test_plan_excuses_what_it_names_except_a_revived_key(history, fact, value, check, is_named):
     history.record("a", {fact: value}, 2)
-    history.recoveries.append(Recovery("rejoin", "b", "a", frozenset({fact} if is_named else START.keys() - {fact})))
+    history.recoveries.append(
+        Recovery("rejoin", "b", "a", 10, frozenset({fact} if is_named else START.keys() - {fact}))
+    )
     assert serve(history, "a", START) == ([] if is_named and fact != KEY else [check])
 
 
@@ -88,16 +91,43 @@ def test_plan_excuses_what_it_names_except_a_revived_key(history, fact, value, c
 def test_recovery_is_a_cause_only_in_its_target_and_for_values_of_its_source(history, target, value, causes):
     history.record("a", {SECRET: "v2"}, 2)
     history.record("a", {SECRET: "v3"}, 3)
-    history.recoveries.append(Recovery("rejoin", "b", target))
+    history.recoveries.append(Recovery("rejoin", "b", target, 10))
     assert [violation.causes for violation in history.observe("a", View({SECRET: value}), 4)] == [causes]
 
 
 @pytest.mark.parametrize(("other_holder", "expected"), [("c", []), ("copy", [Check.VALUE_DESTROYED])])
 def test_displaced_value_must_stay_recoverable_in_production(history, other_holder, expected):
     history.record("a", {SECRET: "v2"}, 2)
-    history.recoveries.append(Recovery("rejoin", "b", "a", frozenset({SECRET})))
+    history.recoveries.append(Recovery("rejoin", "b", "a", 10, frozenset({SECRET})))
     assert serve(history, "a", START, {"v1", "v2"}) == serve(history, other_holder, {}, {"v2"}) == []
     assert serve(history, "a", START, {"v1"}) == expected
+
+
+def test_recovery_excuses_no_loss_of_what_its_source_wrote_later(history):
+    history.recoveries.append(Recovery("promote", "b", "a", 10, frozenset({SECRET})))
+    history.record("b", {SECRET: "v2"}, 11)
+    assert serve(history, "a", {SECRET: "v2"}) == []
+    assert serve(history, "a", START) == [Check.VALUE_REVERTED]
+
+
+@pytest.mark.parametrize(
+    ("error", "warns", "causes"),
+    [
+        (ClockError(100, 120, is_of_leader=True), True, []),
+        (ClockError(100, 120, is_of_leader=True), False, [{"clock-error"}]),
+        (ClockError(100, 120, is_of_leader=False), True, [{"clock-error"}]),
+        (ClockError(100, 20, is_of_leader=True), True, [set()]),
+        (ClockError(201, 120, is_of_leader=True), True, [set()]),
+    ],
+)
+def test_clock_error_explains_only_a_shift_within_its_reach(history, error, warns, causes):
+    right, shifted = {SECRET: "v2"}, {SECRET: "v1"}
+    history.clock_errors["a"].append(error)
+    history.record("a", right, 110)
+    restore = Restore("a", right, shifted, moment=200, warns_of_clocks=warns)
+    undo = Undo("a", Moment(200, "a", {"a": right}), right, shifted, warns_of_clocks=warns)
+    assert [violation.causes for violation in check_restore(history, restore)] == causes
+    assert [violation.causes for violation in check_undo(history, undo)] == causes
 
 
 def test_values_need_a_call_but_passwords_only_an_order(history):
@@ -162,9 +192,7 @@ def test_undo_recreates_a_secret_with_its_last_policy(history):
     ("restored", "options", "expected"),
     [
         (START, {}, []),
-        ({SECRET: None}, {"faults": {"clock-error"}}, [Check.RESTORE_DIFFERS]),
         ({SECRET: None}, {"warns_of_clocks": True}, [Check.RESTORE_DIFFERS]),
-        ({SECRET: None}, {"faults": {"clock-error"}, "warns_of_clocks": True}, []),
         (None, {}, []),
         (None, {"is_promised": True}, [Check.RESTORE_REFUSED]),
         (START, {"latest": {KEY: DENIED}}, [Check.RESTORE_OMITS_REVOCATION]),

@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from harness.disasters.coverage import Coverage
-from harness.disasters.expected import FIXED_FAULTS, OPEN_FAULTS, Expectations
+from harness.disasters.expected import KNOWN_FAULTS, OPEN_FAULTS, Expectations
 from harness.disasters.generator import generate
 from harness.disasters.ledger.records import Check, Violation
 from harness.disasters.script import GRAMMAR, Script
@@ -32,12 +32,13 @@ def test_script_shows_its_expected_failure_and_no_unknown_one(script):
             # SIGKILL would leave the database and the runners behind.
             run.terminate()
     assert run.returncode == 0, output
-    assert (f"Expected failure {script.stem}:" in output) >= (script.stem in OPEN_FAULTS), output
+    if script.stem in OPEN_FAULTS:
+        assert f"Expected failure {script.stem}:" in output, output
 
 
 def test_every_known_fault_has_a_valid_script():
     valid = {script.stem for script in SCRIPTS if Script.parse(script.read_text()).steps}
-    assert valid >= set(OPEN_FAULTS).union(*FIXED_FAULTS.values())
+    assert valid >= KNOWN_FAULTS
 
 
 def test_expected_failure_needs_its_cause_or_details():
@@ -76,11 +77,14 @@ def test_invalid_step_is_refused(line, message):
         Script.parse(f"regions 1 1\n{line}")
 
 
-def test_pair_counts_only_while_its_fault_is_in_force():
+def test_pair_counts_only_while_a_fault_with_an_effect_is_in_force():
     coverage = Coverage()
     coverage.fault_took_effect("cut")
-    coverage.command_ran("promote", was_interrupted=True)
+    coverage.command_ran("promote", -9)
+    coverage.fault_took_effect("cut")
+    coverage.command_ran("undo", 0)
+    coverage.retract("cut")
     coverage.in_force.clear()
-    coverage.command_ran("rejoin")
+    coverage.command_ran("rejoin", 0)
     assert set(coverage.pairs) == {("promote", "cut"), ("promote", "interrupt"), ("rejoin", "none")}
     assert "2 of 80 pairs" in str(coverage)

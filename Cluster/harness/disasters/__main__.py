@@ -20,7 +20,7 @@ from support.databases import PostgreSQL, running_database
 from ..program import REPOSITORY, executable
 from ..system import run as run_program
 from .coverage import Coverage
-from .expected import Expectations
+from .expected import KNOWN_FAULTS, Expectations
 from .generator import generate
 from .run import Run
 from .script import Script
@@ -39,14 +39,14 @@ def parse_arguments() -> tuple[argparse.Namespace, dict[str, Script]]:
     parser = argparse.ArgumentParser(prog="./Cluster/chaos")
     parser.add_argument("--disasters", action="store_true")
     source = parser.add_mutually_exclusive_group()
-    source.add_argument("--seed", "--seeds", type=seeds, default="1")
+    source.add_argument("--seeds", "--seed", type=seeds, default="1")
     source.add_argument("--replay", type=Path, nargs="+")
     parser.add_argument("--steps", type=int, default=50)
     parser.add_argument("--print", action="store_true")
     parser.add_argument("--keep", action="store_true")
     options = parser.parse_args()
     if not options.replay:
-        return options, {f"seed-{seed}": generate(seed, options.steps) for seed in options.seed}
+        return options, {f"seed-{seed}": generate(seed, options.steps) for seed in options.seeds}
     try:
         return options, {file.stem: Script.parse(file.read_text()) for file in options.replay}
     except (OSError, ValueError) as error:
@@ -61,6 +61,7 @@ class Campaign:
         self._keeps_files = keeps_files
         self._expected = Expectations(run_program([executable(), "--version"]).strip())
         self._coverage = Coverage()
+        self._unfinished: list[str] = []
         # By expected failure, the scripts that have shown it.
         self._found: dict[str, list[str]] = defaultdict(list)
 
@@ -82,7 +83,10 @@ class Campaign:
                 print(f"kept: {folder}")
             else:
                 shutil.rmtree(folder)
-        print(f"{name}: {('passed', 'FAILED', 'the run itself failed')[status]}", flush=True)
+        progress = f"reached step {run.started_count} of {len(script.steps)}, and skipped {run.skipped_count}"
+        if run.started_count < len(script.steps):
+            self._unfinished.append(name)
+        print(f"{name}: {('passed', 'FAILED', 'the run itself failed')[status]}; {progress}", flush=True)
         return status
 
     def _judge(self, name: str, run: Run) -> int:
@@ -97,12 +101,17 @@ class Campaign:
         for failure in found:
             self._found[failure].append(name)
         if status == PASSED and self._expected.is_missing(name, run.world.violations):
-            print(f"VIOLATION: the expected failure {name} did not occur. If it is fixed, remove it from expected.py.")
+            print(f"VIOLATION: the expected failure {name} did not occur. If it is fixed, move it to FIXED_FAULTS.")
             return VIOLATED
+        if name in KNOWN_FAULTS and run.skipped_count and not run.unexpected:
+            print("The script of a known fault must not skip a step.")
+            return BROKEN
         return VIOLATED if run.unexpected else status
 
     def print_summary(self) -> None:
         print(f"\n{self._coverage}")
+        if self._unfinished:
+            print(f"Ended early: {', '.join(self._unfinished)}")
         for failure, names in sorted(self._found.items()):
             print(f"Expected failure {failure}: {', '.join(names)}")
 

@@ -8,7 +8,6 @@ import shutil
 import time
 from collections.abc import Collection
 from contextlib import suppress
-from itertools import permutations
 from pathlib import Path
 
 from botocore.exceptions import ClientError
@@ -16,7 +15,7 @@ from botocore.exceptions import ClientError
 from ..system import HarnessError
 from .commands import switch_over_to
 from .ledger.health import check_fixes, check_notified, refused_region
-from .ledger.records import ACCESS, LOGIN, PARAMETERS, TAG, VALUE, Fact, Recovery, Violation
+from .ledger.records import ACCESS, LOGIN, PARAMETERS, VALUE, Fact, Recovery, Violation
 from .plans import run_confirmed
 from .reader import item_named
 from .script import ROLES, NotApplicable, Step
@@ -144,17 +143,27 @@ class Operator:
             self._pair_again(site, finding)
         elif finding.code == "standby-replica-orphaned" and site is not world.copy:
             world.detached.add(item)
+            self._record_detachment(site)
         elif finding.code == "standby-name-conflict" and _lasts(site, finding):
             other = world.in_region(next(name for name in REGIONS if name != site.region and name in finding.text))
-            if item in PARAMETERS and other.has_majority:
-                role = ROLES[world.production.index(site if other is world.primary else other)]
+            # The printed fix keeps this region's secret. Of two parameters, the operator keeps the primary's.
+            kept, dropped = (other, site) if item in PARAMETERS and other is world.primary else (site, other)
+            named = frozenset(Fact(item, aspect) for aspect in (VALUE, ACCESS))
+            world.history.recoveries.append(Recovery("overwrite", kept.name, dropped.name, time.time(), named))
+            if item in PARAMETERS:
+                deletion = Step("delete", item, {"in": ROLES[world.production.index(dropped)]})
                 with suppress(NotApplicable):
-                    error = self._workload.delete(Step("delete", item, {"in": role}))
-                    world.say(f"  {finding.code} in {site}: delete {item} in={role} {error}")
-            # The operator has compared the two, and accepts the loss of one.
-            named = frozenset(Fact(item, aspect) for aspect in (VALUE, TAG, ACCESS))
+                    world.say(f"  {finding.code} in {site}: {deletion} {self._workload.delete(deletion)}")
+
+    def _record_detachment(self, site: Site) -> None:
+        """Other replicas follow one that becomes independent."""
+        world = self._world
+        if not any((other.command, other.source) == ("detach", site.name) for other in world.history.recoveries):
+            has_primary = any(view.owned for view in world.observe_all().values())
             world.history.recoveries += [
-                Recovery("overwrite", source.name, target.name, named) for source, target in permutations((site, other))
+                Recovery("detach", site.name, other.name, time.time(), circumstance="" if has_primary else "no-primary")
+                for other in world.production
+                if other is not site
             ]
 
     def _pair_again(self, site: Site, finding: Finding) -> None:
@@ -200,8 +209,6 @@ class Operator:
         is_first_schedule = "--every" in arguments and not site.timeline and result.status == 0
         if is_first_schedule and holds_within(NOTIFICATION_SECONDS, lambda: site.timelines() - known):
             (site.timeline,) = site.timelines() - known
-            if site is world.copy:
-                site.backup_faults["copy-schedule"] = time.time()
         return result.summary
 
     def _recover(self, site: Site, arguments: list[str], interrupt: int) -> str:
@@ -210,6 +217,8 @@ class Operator:
         group, name = arguments[:2]
         if group != "region":
             site.start_runner()
+            if site is world.copy:
+                world.rotations.resumed_copies.add(site.name)
         if group != "region" and site is world.primary:
             for former in map(world.in_region, world.superseded):
                 if not world.are_linked(site, former):
@@ -224,14 +233,20 @@ class Operator:
             return result.summary
         if name == "rejoin":
             source = world.in_region(arguments[2])
-            world.history.recoveries.append(Recovery("rejoin", source.name, site.name, named))
+            circumstance = "rolled-back-primary" if source.region in world.rolled_back else ""
+            world.history.recoveries.append(
+                Recovery("rejoin", source.name, site.name, time.time(), named, circumstance)
+            )
             if site is not world.copy:
                 world.superseded.discard(site.region)
         else:
             source = site
             command = "copy-resume" if site is world.copy else "resume" if is_owner else "standby-resume"
             targets = [world.in_region(arguments[2])] if group == "region" else world.production
-            world.history.recoveries += [Recovery(command, site.name, target.name, named) for target in targets]
+            world.history.recoveries += [
+                Recovery(command, site.name, target.name, time.time(), named) for target in targets
+            ]
+            world.rolled_back.update(target.region for target in targets if is_owner)
         world.await_deliveries(source)
         world.observe_all()
         return ""
@@ -248,8 +263,9 @@ class Operator:
         """Lets a critical finding last until the receiver has it."""
 
         def violations() -> list[Violation]:
-            messages = [post.json["data"] for post in list(self._world.receiver.posts)]
+            messages = [post.json["data"] for post in self._world.receiver.posts[self._world.earlier_posts[site] :]]
             events = [event for data in messages if data["region"] == site.region for event in data["events"]]
+            events = [event for event in events if event["finding"]["subject"] == finding.subject]
             return check_notified(site.name, finding.code, [(e["type"], e["finding"]["code"]) for e in events])
 
         def is_due() -> bool:

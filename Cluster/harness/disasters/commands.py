@@ -3,19 +3,32 @@
 from __future__ import annotations
 
 import time
+from collections.abc import Callable
+from functools import partial
 
-from .ledger.records import LOGIN, PARAMETERS, PASSWORD, SECRETS, Check, Recovery
+from .ledger.records import LOGIN, PARAMETERS, PASSWORD, SECRETS, Check, Recovery, Violation
 from .ledger.undo import Undo, check_undo
 from .plans import near_end, run_confirmed
 from .reader import item_named
 from .restores import format_time
 from .script import NotApplicable, Step
-from .site import Site
+from .site import Result, Site
 from .workload import user_arn
-from .world import World
+from .world import GRACE_SECONDS, World
 
 # The operator interrupts a command that waits this long, for example for a region that is down.
 PATIENCE_SECONDS = 15
+
+
+def insist(world: World, name: str, run: Callable[[], Result]) -> Result:
+    """Runs a command that must work while the regions are green and undisturbed, at least at its second attempt."""
+    result = run()
+    if result.status <= 0 or world.coverage.in_force or world.history.recoveries or world.detached:
+        return result
+    time.sleep(GRACE_SECONDS)
+    if not any(site.findings() for site in world.production) and (result := run()).status > 0:
+        world.report([Violation(Check.COMMAND_REFUSED, name, result.summary)])
+    return result
 
 
 def switch_over(world: World, step: Step) -> str:
@@ -25,12 +38,16 @@ def switch_over(world: World, step: Step) -> str:
 def switch_over_to(world: World, source: Site, target: Site, interrupt: int = 0) -> str:
     """Leaves an interrupted switch-over unfinished, until `status` advises to repeat it."""
     patience = PATIENCE_SECONDS * (3 if world.are_linked(source, target) else 0.2)
-    world.rotations.hand_over(target.name, time.time())
-    result = source.run(
-        ["conclave", "region", "switch-over", "--to", target.region, "--data-dir", source.node.data],
-        lambda output, seconds: 0 < interrupt <= output.count("\n") or seconds > patience,
-    )
-    world.coverage.command_ran("switch-over", was_interrupted=result.was_killed)
+    command = ["conclave", "region", "switch-over", "--to", target.region, "--data-dir", source.node.data]
+
+    def interruption(output: str, seconds: float) -> bool:
+        return 0 < interrupt <= output.count("\n") or seconds > patience
+
+    began = time.time()
+    result = insist(world, "switch-over", lambda: source.run(command, interruption))
+    if "cannot switch over" not in result.stderr:
+        world.rotations.hand_over(target.name, began)
+    world.coverage.command_ran("switch-over", result.status)
     return result.summary
 
 
@@ -40,16 +57,17 @@ def promote(world: World, step: Step) -> str:
         raise NotApplicable("the primary works")
     if site.region in world.superseded:
         raise NotApplicable(f"{site} has not rejoined")
-    return promote_site(world, site, world.primary, int(step["interrupt"]))
-
-
-def promote_site(world: World, site: Site, former: Site, interrupt: int = 0) -> str:
+    former, interrupt = world.primary, int(step["interrupt"])
     result, named = run_confirmed(world, site, "promote", ["region", "promote", "--from", former.region], interrupt)
     if LOGIN in world.observe(site).owned:
         world.make_primary(site)
         world.superseded = world.superseded - {site.region} | {former.region}
         world.rotations.risks.add("promote")
-        world.history.recoveries += [Recovery("promote", site.name, s.name, named) for s in world.production[1:]]
+        world.history.recoveries += [
+            Recovery("promote", site.name, s.name, time.time(), named) for s in world.production[1:]
+        ]
+    elif not world.rolled_back and not world.detached:
+        world.report([Violation(Check.COMMAND_REFUSED, "promote", result.summary or f"{site} has not taken over")])
     return result.summary
 
 
@@ -59,8 +77,8 @@ def rotate_keys(world: World, step: Step) -> str:
     # The rotation waits for nodes that are down.
     options = [] if site.live_nodes == site.nodes else ["--no-wait"]
     interruption = near_end(interrupt, 1) if interrupt else lambda _, seconds: seconds > PATIENCE_SECONDS
-    result = site.operate("operator", "rotate-keys", *options, interruption=interruption)
-    world.coverage.command_ran("rotate-keys", was_interrupted=result.was_killed)
+    result = insist(world, step.name, partial(site.operate, "operator", step.name, *options, interruption=interruption))
+    world.coverage.command_ran("rotate-keys", result.status)
     return result.summary
 
 
@@ -74,13 +92,16 @@ def undo(world: World, step: Step) -> str:
     command += ["--principal", user_arn(step["by"])] if step["by"] else []
     before = world.observe(site)
     began = time.time()
-    was_interrupted = False
     if interrupt := int(step["interrupt"]):
         # The first dry run also waits for the backup.
         seconds = min(site.operate(*command, "--dry-run").seconds for _ in range(2))
-        was_interrupted = site.operate(*command, "--yes", interruption=near_end(interrupt, seconds)).was_killed
-    result = site.operate(*command, "--yes")
-    world.coverage.command_ran("undo", was_interrupted=was_interrupted)
+        first = site.operate(*command, "--yes", interruption=near_end(interrupt, seconds))
+        world.coverage.command_ran("undo", first.status)
+    run = partial(site.operate, *command, "--yes")
+    # An undo rightly refuses an author without changes, a gap, and a moment before a successor's first snapshot.
+    may_refuse = step["by"] or site.backup_faults or site.name != site.region
+    result = run() if may_refuse else insist(world, "undo", run)
+    world.coverage.command_ran("undo", result.status)
     after = world.reader.read(site).state
     rows = result.json.get("items", [])
     is_primary = LOGIN in before.owned
@@ -94,8 +115,7 @@ def undo(world: World, step: Step) -> str:
         is_complete=result.status == 0 and result.json["source"] == "backup",
         left_alone=frozenset(item_named(row["name"]) for row in rows if row["action"] == "leave"),
         replicas=frozenset(world.detached if is_primary else (*SECRETS, *PARAMETERS)),
-        has_clock_error="clock-error" in site.backup_faults,
-        warns_of_clocks="clock-error" in site.backup_faults and "clock" in result.stdout + result.stderr,
+        warns_of_clocks="clock" in result.stdout + result.stderr,
     )
     violations = list(check_undo(world.history, record))
     world.report(violations)

@@ -13,13 +13,26 @@ FAULTS = ("kill", "pause", "stall", "cut", "skew", "damage", "lose", "truncate",
 class Coverage:
     faults: Counter[str] = field(default_factory=Counter)
     pairs: Counter[tuple[str, str]] = field(default_factory=Counter)
+    refusals: Counter[str] = field(default_factory=Counter)
     in_force: set[str] = field(default_factory=set)
+    # The pairs at the time when each fault last began.
+    _pairs_before: dict[str, Counter[tuple[str, str]]] = field(default_factory=dict)
 
     def fault_took_effect(self, fault: str) -> None:
         self.faults[fault] += 1
         self.in_force.add(fault)
+        self._pairs_before[fault] = self.pairs.copy()
 
-    def command_ran(self, command: str, *, was_interrupted: bool = False) -> None:
+    def retract(self, fault: str) -> None:
+        """Forgets the last fault of this kind, which has ended before it had an effect."""
+        self.faults[fault] -= 1
+        added = self.pairs - self._pairs_before[fault]
+        self.pairs -= Counter({pair: count for pair, count in added.items() if pair[1] == fault})
+
+    def command_ran(self, command: str, status: int) -> None:
+        """Takes the command's exit status, which is negative if it was interrupted."""
+        was_interrupted = status < 0
+        self.refusals[command] += status > 0
         self.faults["interrupt"] += was_interrupted
         met = self.in_force | ({"interrupt"} if was_interrupted else set())
         self.pairs.update((command, fault) for fault in met or {"none"})
@@ -27,11 +40,17 @@ class Coverage:
     def add(self, other: Coverage) -> None:
         self.faults += other.faults
         self.pairs += other.pairs
+        self.refusals += other.refusals
 
     def __str__(self) -> str:
         columns = (*FAULTS, "none")
-        rows: list[list[object]] = [["", *columns], ["took effect", *(self.faults[fault] or "-" for fault in FAULTS)]]
-        rows += [[command, *(self.pairs[command, fault] or "-" for fault in columns)] for command in COMMANDS]
+        rows: list[list[object]] = [
+            ["", *columns, "refused"],
+            ["took effect", *(self.faults[fault] or "-" for fault in FAULTS)],
+        ]
+        for command in COMMANDS:
+            counts = [*(self.pairs[command, fault] for fault in columns), self.refusals[command]]
+            rows.append([command, *(count or "-" for count in counts)])
         lines = [f"{row[0]:12}" + "".join(f"{cell:>10}" for cell in row[1:]) for row in rows]
         met = sum(fault != "none" for _, fault in self.pairs)
         return "\n".join([*lines, f"{met} of {len(COMMANDS) * len(FAULTS)} pairs of a command and a fault have met."])

@@ -47,11 +47,17 @@ OPEN_FAULTS = {
     "clock-error-shifts-undo": [Symptom(Check.UNDO_WRONG, "clock-error")],
     "lost-backup-file-stays-green": [Symptom(Check.RESTORE_REFUSED, "lost-file")],
     "rejoin-drops-revocations": _lost_revocations("rejoin"),
+    "rejoin-omits-values-lost-in-a-restore": [Symptom(Check.VALUE_REVERTED, "rolled-back-primary")],
+    "orphan-fix-overwrites-newer-region": [
+        Symptom(Check.VALUE_REVERTED, "no-primary"),
+        Symptom(Check.DENY_REVERTED, "no-primary"),
+    ],
+    "accounts-without-home-stay-green": [Symptom(Check.REGIONS_DIFFER, "no-primary", "^key-")],
     "promotion-gives-contradictory-fixes": [Symptom(Check.FIXES_CONTRADICT, "promote")],
     "drill-fails-on-replaced-secret": [
         Symptom(Check.FINDING_STAYS, None, r"^backup-unproved .* has (\d+) secrets with \d+ values, and a restore \1 ")
     ],
-    "copy-rotates-production-password": [Symptom(Check.TWO_ROTATORS, None, r"^\S+-copy-")],
+    "copy-rotates-production-password": [Symptom(Check.TWO_ROTATORS, "copy-resume")],
 }
 
 # By release, the faults that have been fixed since. Their scripts must pass with any other executable.
@@ -63,6 +69,9 @@ FIXED_FAULTS = {
         "stalled-node-applies-abandoned-write": [Symptom(Check.LATE_EFFECT, "stall")],
     }
 }
+
+
+KNOWN_FAULTS = set(OPEN_FAULTS).union(*FIXED_FAULTS.values())
 
 
 class Expectations:

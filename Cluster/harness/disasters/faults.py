@@ -9,7 +9,8 @@ from pathlib import Path
 
 from ..system import HarnessError, wait_for
 from .ledger.history import LATE_SECONDS
-from .ledger.records import PASSWORD, VALUE
+from .ledger.records import PASSWORD, VALUE, ClockError
+from .restores import is_shipped, promise_of
 from .script import NotApplicable, Step
 from .site import TIMEOUT_SECONDS, SiteNode
 from .workload import Workload
@@ -35,6 +36,8 @@ class Faults:
         if any(site.is_destroyed for site in self._world.production):
             raise NotApplicable("a region is already destroyed")
         site = self._world.in_role(step.target)
+        if site.has_majority and "lost-file" not in site.backup_faults and is_shipped(site):
+            self._world.last_shipped[site] = promise_of(self._world, site, 0)
         self._world.destroy(site)
         for node in site.nodes:
             _confirm_dead(node)
@@ -71,7 +74,8 @@ class Faults:
         node = site.select(step["node"])[0]
         _set_clock(node, int(step["seconds"]))
         self._skewed.add(node)
-        site.backup_faults["clock-error"] = time.time()
+        error = ClockError(time.time(), int(step["seconds"]), site.current_leader() is node)
+        self._world.history.clock_errors[site.name].append(error)
 
     def heal(self, _: Step | None = None) -> None:
         """Ends all of these faults but a destruction, and starts what the operator has stopped."""
@@ -95,8 +99,10 @@ class Faults:
         world.coverage.in_force -= {"kill", "pause", "stall", "cut", "skew"}
 
     def _confirm_cut(self) -> None:
-        """Confirms that no value written since the cut has crossed it."""
+        """Confirms that the cut has stopped a message, and that no value written since has crossed it."""
         world = self._world
+        if not world.shared.network.has_held_back():
+            world.coverage.retract("cut")
         is_inside = {site.name: site.region in world.cut_off for site in world.sites}
         for name, view in world.observe_all().items():
             for fact, value in view.state.items():

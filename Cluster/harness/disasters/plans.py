@@ -41,7 +41,7 @@ def run_confirmed(
     if plan := result.json.get("plan"):
         named = frozenset(named_losses(result.json))
         result = site.operate(*arguments, "--accept-data-loss", "--plan", plan, interruption=interruption)
-    world.coverage.command_ran(name, was_interrupted=result.was_killed)
+    world.coverage.command_ran(name, result.status)
     if result.was_killed:
         result, more = run_confirmed(world, site, name, arguments)
         named |= more

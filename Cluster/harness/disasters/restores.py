@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
+import re
 import shutil
 import time
+from dataclasses import replace
 from datetime import datetime, timezone
 from pathlib import Path
 
-from .ledger.backups import Restore, check_restore
-from .ledger.records import Moment, State
+from .ledger.backups import BackupPromise, Restore, check_restore
+from .ledger.records import Check, Moment, Violation
 from .plans import named_losses
 from .script import CannotContinue, NotApplicable, Step
 from .site import TIMEOUT_SECONDS, Result, Site, parse_time
@@ -36,19 +38,21 @@ def restore(world: World, step: Step) -> str:
     original = _original(world, lost, moment)
     site = world.add_site(lost.region, "successor")
     result = _restore_moment(world, site, original, step)
-    if result.status == 0:
-        expected = moment.states.get(original.name, {}) if moment else {}
-        _check(world, site, original, result, expected)
-    else:
-        practised = tuple(s.timeline for s in world.sites if s.name in world.history.copies and s.timeline)
+    _check(world, site, original, result, moment, world.last_shipped.get(original))
+    if result.status:
+        practised = tuple(_copy_timelines(world))
         files = [file for file in sorted(site.backup.glob("*.snapshot")) if not file.name.startswith(practised)]
         attempts = [(file, options) for file in reversed(files) for options in (["--at", "latest"], [])]
-        if not any(_run(site, file, options).status == 0 for file, options in attempts):
-            _check(world, site, original, result, {}, is_promised="lost-file" not in _faults(world, original))
+        results = (_run(site, file, options) for file, options in attempts)
+        fallback = next((other for other in results if other.status == 0), None)
+        if fallback is None:
+            if "lost-file" not in original.backup_faults:
+                world.report([Violation(Check.RESTORE_REFUSED, original.name, result.summary)])
             raise CannotContinue(f"no snapshot of {site.region} can be restored")
-        _start(site)
+        _check(world, site, original, fallback, None, None)
     site.start_runner()
     world.production[world.production.index(lost)] = site
+    world.rolled_back.add(site.region)
     world.rotations.risks.add("restore")
     world.coverage.in_force.discard("destroy")
     return result.summary
@@ -60,17 +64,15 @@ def practice(world: World, step: Step) -> str:
     moment = world.moments.get(step.target)
     original = _original(world, running, moment)
     world.discard_copy()
-    is_current = original is running and bool(running.timeline)
-    if is_current:
+    promise = None
+    if original is running and running.timeline:
         time.sleep(max(0, running.backup_faults.get("lost-file", 0) + NOTICE_SECONDS - time.time()))
-    before = world.observe(running).state
-    is_complete = is_current and holds_within(SHIPPING_SECONDS, lambda: is_shipped(running), every=1)
-    is_promised = is_complete and (moment is None or _is_listed(running, moment)) and not running.findings()
+        promise = promise_of(world, running, SHIPPING_SECONDS)
     site = world.add_site(running.region, "copy")
     result = _restore_moment(world, site, original, step)
-    latest = dict(before.items() & world.observe(running).state.items()) if is_promised else {}
-    expected = moment.states.get(original.name, {}) if moment else latest
-    _check(world, site, original, result, expected, latest, is_promised=is_promised)
+    if promise:
+        promise = replace(promise, latest=dict(promise.latest.items() & world.observe(running).state.items()))
+    _check(world, site, original, result, moment, promise)
     world.copy = None if result.status else site
     return result.summary
 
@@ -81,19 +83,30 @@ def _original(world: World, latest: Site, moment: Moment | None) -> Site:
     return then[0] if then else latest
 
 
-def _is_listed(site: Site, moment: Moment) -> bool:
-    ranges = site.operate("operator", "snapshot", "list").json.get("ranges", [])
-    own = [row for row in ranges if row["timeline"] == site.timeline]
-    return any(parse_time(row["from"]) <= moment.time <= parse_time(row["to"]) for row in own)
+def promise_of(world: World, site: Site, seconds: float) -> BackupPromise | None:
+    """Returns None unless the cluster is green, and has shipped everything within `seconds`."""
+    before = world.observe(site).state
+    if not holds_within(seconds, lambda: is_shipped(site), every=1) or site.findings():
+        return None
+    rows = site.operate("operator", "snapshot", "list").json.get("ranges", [])
+    ranges = [(parse_time(row["from"]), parse_time(row["to"])) for row in rows if row["timeline"] == site.timeline]
+    # A rotation or a delivery may have changed something meanwhile.
+    return BackupPromise(dict(before.items() & world.observe(site).state.items()), ranges)
 
 
 def _restore_moment(world: World, site: Site, original: Site, step: Step) -> Result:
     moment = world.moments.get(step.target)
     options = ["--at", format_time(moment.time) if moment else "latest"]
     result = _run(site, site.backup, options, int(step["interrupt"]))
-    world.coverage.command_ran(step.name, was_interrupted=result.was_killed)
+    world.coverage.command_ran(step.name, result.status)
     if result.was_killed:
         result = _run(site, site.backup, options)
+        if result.status and str(site.node.data) in result.stderr:
+            world.say(f"  the repeated restore refuses: {result.summary}")
+            if not re.search("delete|remove|empty", result.stderr):
+                world.report([Violation(Check.COMMAND_REFUSED, "restore", result.summary, frozenset(["interrupt"]))])
+            shutil.rmtree(site.node.data)
+            result = _run(site, site.backup, options)
     if result.status and "name the snapshot" in result.stderr:
         # The backup has several timelines, and the operator knows which is the original's.
         for file in sorted(site.backup.glob(f"{original.timeline}-*.snapshot"), reverse=True):
@@ -103,14 +116,17 @@ def _restore_moment(world: World, site: Site, original: Site, step: Step) -> Res
 
 
 def _run(site: Site, source: Path, options: list[str], interrupt: int = 0) -> Result:
-    """Restores into an empty data directory. An interruption comes when that has `interrupt` entries."""
+    """An interruption comes when the data directory has `interrupt` entries."""
     node = site.node
-    shutil.rmtree(node.data, ignore_errors=True)
     return site.operate(
         *("operator", "snapshot", "restore", source, *options),
         *("--seal-key-file", site.seal_key, "--peer-listen", node.peer_address, "--listen", node.addresses.api),
         interruption=(lambda *_: len(list(node.data.glob("*"))) >= interrupt) if interrupt else None,
     )
+
+
+def _copy_timelines(world: World) -> set[str]:
+    return {site.timeline for site in world.sites if site.name in world.history.copies and site.timeline}
 
 
 def _start(site: Site) -> None:
@@ -119,19 +135,8 @@ def _start(site: Site) -> None:
     site.node.wait_until_serving(TIMEOUT_SECONDS)
 
 
-def _faults(world: World, original: Site) -> frozenset[str]:
-    return frozenset(fault for site in world.sites if site.region == original.region for fault in site.backup_faults)
-
-
 def _check(
-    world: World,
-    site: Site,
-    original: Site,
-    result: Result,
-    expected: State,
-    latest: State | None = None,
-    *,
-    is_promised: bool = False,
+    world: World, site: Site, original: Site, result: Result, moment: Moment | None, promise: BackupPromise | None
 ) -> None:
     """Starts the cluster if the command has restored it, and has the ledger judge the result."""
     restored = None
@@ -140,15 +145,19 @@ def _check(
         with world.isolated(site):
             _start(site)
             restored = world.observe(site).state
+    time_asked = moment.time if moment else None
+    latest = promise.latest if promise else {}
     record = Restore(
         original.name,
-        expected,
+        moment.states.get(original.name, {}) if moment else latest,
         restored,
         output=result.summary,
-        is_promised=is_promised,
-        latest={} if "known only up to" in result.stderr else latest or {},
+        is_promised=promise is not None and promise.covers(time_asked),
+        latest={} if "known only up to" in result.stderr else latest,
         named=frozenset(named_losses(result.json)),
-        faults=_faults(world, original),
+        moment=time_asked,
+        has_lost_file="lost-file" in original.backup_faults,
+        has_copy_timeline=bool(_copy_timelines(world) & site.timelines()),
         warns_of_clocks="clock" in result.stdout + result.stderr,
     )
     world.report(check_restore(world.history, record))

@@ -40,6 +40,8 @@ class Run:
         self._reported_count = 0
         # The steps that have run, without the skipped ones.
         self.executed = Script(script.sizes, [])
+        self.started_count = 0
+        self.skipped_count = 0
         has_skew = any(step.name == "skew" for step in script.steps)
         if has_skew and not clock.LIBRARY:
             raise HarnessError("libfaketime is missing: apt-get install faketime")
@@ -67,6 +69,7 @@ class Run:
     def _run_step(self, step: Step) -> None:
         world = self.world
         self._say(str(step))
+        self.started_count += 1
         # Steps after the first unexpected violation are not needed to replay it.
         executed = [] if self.unexpected else self.executed.steps
         executed.append(step)
@@ -79,6 +82,7 @@ class Run:
                 world.observe_all()
         except NotApplicable as reason:
             executed.pop()
+            self.skipped_count += 1
             self._say(f"  skipped: {reason}")
         finally:
             self._check_processes()

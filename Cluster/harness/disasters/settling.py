@@ -11,11 +11,9 @@ from .ledger.records import LOGIN, Violation
 from .restores import restore
 from .script import CannotContinue, Step
 from .site import Finding, Site
-from .world import World
+from .world import GRACE_SECONDS, World
 
 POLL_SECONDS = 2
-# With `short-schedules`, a finding shows this long after its cause.
-GRACE_SECONDS = 6
 # How long green regions may differ, or a login may fail, before a finding is due. A lag is one after 20 seconds.
 GREEN_SECONDS = 30
 # How long the same findings may last, and how long findings may keep changing.
@@ -52,6 +50,7 @@ def settle(world: World, faults: Faults, operator: Operator) -> None:
     world.history.recoveries.clear()
     world.rotations.risks.clear()
     world.superseded.clear()
+    world.rolled_back.clear()
     world.coverage.in_force.clear()
 
 

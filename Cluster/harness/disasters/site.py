@@ -220,11 +220,14 @@ class Site(NodeGroup[SiteNode]):
         result = self.operate("status")
         if "findings" not in result.json:
             return [Finding("no-status", "warning", self.name, result.stderr, "")]
-        return [
+        findings = [
             Finding(row["code"], row["severity"], row["subject"], row["text"], row["advice"])
             for row in result.json["findings"]
-            if row["severity"] != "advice" and row["code"] != "disk-slow"
+            if row["severity"] != "advice"
         ]
+        if not findings and (result.status or not all(node.is_healthy for node in self.live_nodes)):
+            return [Finding("unhealthy", "warning", self.name, "The cluster is not green, and has no finding.", "")]
+        return [finding for finding in findings if finding.code != "disk-slow"]
 
     def operate(self, *arguments: object, interruption: Interruption | None = None) -> Result:
         """Runs a command on a node's data directory, with JSON output."""

@@ -11,6 +11,7 @@ from typing import Any
 from ..network import Addresses
 from ..system import NotInTime, wait_for
 from .coverage import Coverage
+from .ledger.backups import BackupPromise
 from .ledger.history import History
 from .ledger.records import ITEMS, LOGIN, Moment, View, Violation
 from .ledger.rotations import Rotations
@@ -21,6 +22,8 @@ from .site import Infrastructure, Site
 REGIONS = ("us-east-1", "eu-west-1", "ap-south-1")
 # How long a step waits for replication. No check depends on it.
 DELIVERY_SECONDS = 5
+# With `short-schedules`, a finding shows this long after its cause.
+GRACE_SECONDS = 6
 
 
 def slots(region: str) -> range:
@@ -50,9 +53,15 @@ class World:
         self.cut_off: set[str] = set()
         # The regions that another has taken over from, until they rejoin.
         self.superseded: set[str] = set()
+        # The regions that a restore has taken back in time since they last settled, directly or by deliveries.
+        self.rolled_back: set[str] = set()
         # The items of which the operator has made a replica independent.
         self.detached: set[str] = set()
         self.moments: dict[str, Moment] = {}
+        # What the backup of a destroyed cluster was said to hold, if it was green and all was shipped.
+        self.last_shipped: dict[Site, BackupPromise | None] = {}
+        # How many messages the receiver had when each site was created.
+        self.earlier_posts: dict[Site, int] = {}
         self.history = History()
         self.rotations = Rotations()
         self.violations: list[Violation] = []
@@ -67,6 +76,7 @@ class World:
             self._addresses[slot] = self.shared.network.add(slot)
         name = f"{region}-{kind}-{len(self.sites)}" if kind else region
         self.sites.append(Site(name, region, {slot: self._addresses[slot] for slot in chosen}, self.shared))
+        self.earlier_posts[self.sites[-1]] = len(self.receiver.posts)
         if kind == "copy":
             self.history.copies.add(name)
         return self.sites[-1]

@@ -10,6 +10,17 @@ from .records import ALLOWED, DENIED, Check, Fact, State, Violation
 
 
 @dataclass(frozen=True)
+class BackupPromise:
+    """What a green cluster with all changes shipped says that its backup holds."""
+
+    latest: State
+    ranges: list[tuple[float, float]]
+
+    def covers(self, moment: float | None) -> bool:
+        return moment is None or any(start <= moment <= end for start, end in self.ranges)
+
+
+@dataclass(frozen=True)
 class Restore:
     original: str
     # The original's state at the requested moment, as far as it is known.
@@ -22,24 +33,38 @@ class Restore:
     # The original's state at the end of its backup, if that is known, and what the command lists as undone.
     latest: State = field(default_factory=dict)
     named: frozenset[Fact] = frozenset()
-    # The faults that have struck the original's clocks or its backup.
-    faults: frozenset[str] = frozenset()
+    # None for the latest state.
+    moment: float | None = None
+    has_lost_file: bool = False
+    # Whether a practice copy has shipped to the same place.
+    has_copy_timeline: bool = False
     warns_of_clocks: bool = False
 
 
 def check_restore(history: History, restore: Restore) -> Iterator[Violation]:
-    if restore.warns_of_clocks and "clock-error" in restore.faults:
-        return
+    lost_file = frozenset(["lost-file"] if restore.has_lost_file else [])
     if restore.restored is None:
         if restore.is_promised:
-            yield Violation(Check.RESTORE_REFUSED, restore.original, restore.output, restore.faults)
+            yield Violation(Check.RESTORE_REFUSED, restore.original, restore.output, lost_file)
         return
     for fact, value in restore.restored.items():
         writers = {change.cluster for change in history.changes[fact] if change.value == value}
         is_of_copy = writers and writers <= history.copies and not history.has_served(restore.original, fact, value)
         details = f"the restore of {restore.original} has {value} as {fact}"
-        if is_of_copy or restore.expected.get(fact, value) != value:
-            details += ", which a copy wrote" if is_of_copy else f", in place of {restore.expected[fact]}"
-            yield Violation(Check.RESTORE_DIFFERS, fact.item, details, restore.faults)
+        if is_of_copy:
+            causes = {"copy-schedule"} if restore.has_copy_timeline else set()
+            yield Violation(Check.RESTORE_DIFFERS, fact.item, f"{details}, which a copy wrote", frozenset(causes))
+        elif restore.expected.get(fact, value) != value:
+            if restore.moment is None:
+                is_in_copy = any(history.has_served(copy, fact, value) for copy in history.copies)
+                causes = {*lost_file, *(["copy-schedule"] if restore.has_copy_timeline and is_in_copy else [])}
+            else:
+                errors = history.clock_errors_behind(restore.original, restore.moment, fact, value)
+                # Moments follow the leader's clock, and the command must say if that was wrong.
+                if restore.warns_of_clocks and any(error.is_of_leader for error in errors):
+                    continue
+                causes = {"clock-error"} if errors else set()
+            details += f", in place of {restore.expected[fact]}"
+            yield Violation(Check.RESTORE_DIFFERS, fact.item, details, frozenset(causes))
         elif (value, restore.latest.get(fact)) == (ALLOWED, DENIED) and fact not in restore.named:
-            yield Violation(Check.RESTORE_OMITS_REVOCATION, fact.item, details, restore.faults)
+            yield Violation(Check.RESTORE_OMITS_REVOCATION, fact.item, details, lost_file)

@@ -17,7 +17,6 @@ def check_damage(file: str, log: str, *, is_verified: bool, has_sound_copy: bool
 
 def check_green_regions(history: History, views: dict[str, View], detached: Collection[str]) -> Iterator[Violation]:
     """`detached`: the items of which the operator has made a replica independent."""
-    causes = _recent_commands(history)
     for item in ITEMS:
         if item in detached:
             continue
@@ -28,9 +27,24 @@ def check_green_regions(history: History, views: dict[str, View], detached: Coll
         first, *others = states.values()
         owners = [cluster for cluster, view in views.items() if item in view.owned]
         if any(other != first for other in others):
-            yield Violation(Check.REGIONS_DIFFER, item, f"{item} is {states}", causes)
+            yield Violation(
+                Check.REGIONS_DIFFER, item, f"{item} is {states}", _causes_of_difference(history, item, views)
+            )
         elif item in (*SECRETS, LOGIN) and first.get(VALUE) and len(owners) != 1:
-            yield Violation(Check.NOT_ONE_PRIMARY, item, f"the primaries of {item} are {owners}", causes)
+            yield Violation(
+                Check.NOT_ONE_PRIMARY, item, f"the primaries of {item} are {owners}", _recent_commands(history)
+            )
+
+
+def _causes_of_difference(history: History, item: str, views: dict[str, View]) -> frozenset[str]:
+    """A recovery is a cause only if its target serves a disputed value that its source had."""
+    causes = {recovery.circumstance for recovery in history.recoveries} - {""}
+    for recovery in history.recoveries:
+        for fact, value in views.get(recovery.target, View()).state.items():
+            is_disputed = fact.item == item and any(view.state.get(fact) != value for view in views.values())
+            if is_disputed and history.has_served(recovery.source, fact, value):
+                causes.add(recovery.command)
+    return frozenset(causes)
 
 
 def lasting_finding(history: History, code: str, details: str) -> Violation:
@@ -59,4 +73,4 @@ def check_notified(cluster: str, code: str, events: Iterable[tuple[str, str]]) -
 
 
 def _recent_commands(history: History) -> frozenset[str]:
-    return frozenset(recovery.command for recovery in history.recoveries)
+    return frozenset(cause for recovery in history.recoveries for cause in recovery.causes)

@@ -15,6 +15,7 @@ from .records import (
     VALUE,
     Change,
     Check,
+    ClockError,
     Fact,
     Outcome,
     Recovery,
@@ -40,6 +41,7 @@ class History:
         self.copies: set[str] = set()
         # The recoveries since the regions were last green and equal.
         self.recoveries: list[Recovery] = []
+        self.clock_errors: dict[str, list[ClockError]] = defaultdict(list)
         # By cluster, the changes that explain what it last served. They have one value; there are several if it repeats.
         self._current: dict[str, dict[Fact, list[Change]]] = defaultdict(dict)
         # By cluster, all that it has served, oldest first.
@@ -64,6 +66,20 @@ class History:
             change
             for change in self.changes[fact]
             if change.time > time and change.cluster not in self.copies and change.outcome != Outcome.EXPIRED
+        ]
+
+    def clock_errors_behind(self, cluster: str, moment: float, fact: Fact, value: str | None) -> list[ClockError]:
+        """Returns the clock errors that could make the cluster take `value` for that of the moment."""
+        changes = [change for change in self.changes[fact] if change.time < moment]
+        return [
+            error
+            for error in self.clock_errors[cluster]
+            if any(
+                change.time > max(error.time - LATE_SECONDS, moment - error.seconds - LATE_SECONDS)
+                and any(ancestor.value == value for ancestor in change.ancestors)
+                for change in changes
+            )
+            and error.time < moment
         ]
 
     def record(
@@ -92,8 +108,14 @@ class History:
 
     def _advance(self, cluster: str, fact: Fact, value: str | None, time: float) -> Iterator[Violation]:
         before = self._current[cluster].get(fact, [])
-        recovery = self._recovery_that_brought(cluster, fact, value)
-        causes = frozenset([recovery.command] if recovery else [])
+        # A recovery does not account for the loss of what its source wrote afterwards.
+        recoveries = [
+            other
+            for other in self.recoveries
+            if other.target == cluster and not all(c.cluster == other.source and c.time > other.time for c in before)
+        ]
+        recovery = self._recovery_that_brought(fact, value, recoveries)
+        causes = recovery.causes if recovery else frozenset()
         serves = f"{cluster} serves {value} as {fact}"
         matching = [change for change in self.changes[fact] if change.value == value]
         if not matching:
@@ -108,8 +130,11 @@ class History:
             yield Violation(Check.LATE_EFFECT, fact.item, serves, frozenset(["stall"]))
         elif before and all(change.cluster in self.copies for change in matching):
             production = self._served.keys() - self.copies
+            resumes = frozenset(
+                r.command for r in self.recoveries if (r.source, r.target) == (matching[0].cluster, cluster)
+            )
             if cluster in production and not any(self.has_served(other, fact, value) for other in production):
-                yield Violation(Check.COPY_WRITE_SERVED, fact.item, serves, causes)
+                yield Violation(Check.COPY_WRITE_SERVED, fact.item, serves, resumes)
         later = [change for change in matching if any(may_follow(change, earlier) for earlier in before)]
         self._current[cluster][fact] = later or matching
         self._served[cluster].append((fact, value))
@@ -118,21 +143,22 @@ class History:
         lost = before[0].value
         if fact.aspect == VALUE and lost is not None:
             self._displaced[cluster, fact.item, lost] = causes
-        if check := self._broken_by_step_back(cluster, fact, lost, value, recovery):
+        is_named = any(fact in other.named for other in recoveries)
+        if check := self._broken_by_step_back(fact, lost, value, recovery, is_named=is_named):
             yield Violation(check, fact.item, f"{serves}, in place of {lost}", causes)
 
-    def _recovery_that_brought(self, cluster: str, fact: Fact, value: str | None) -> Recovery | None:
-        found = [r for r in self.recoveries if r.target == cluster and self.has_served(r.source, fact, value)]
+    def _recovery_that_brought(self, fact: Fact, value: str | None, recoveries: list[Recovery]) -> Recovery | None:
+        found = [r for r in recoveries if self.has_served(r.source, fact, value)]
         # A standby delivers nothing, so it is the cause only if there is no other.
         found.sort(key=lambda recovery: recovery.command != "standby-resume")
         return found[-1] if found else None
 
     def _broken_by_step_back(
-        self, cluster: str, fact: Fact, lost: str | None, value: str | None, recovery: Recovery | None
+        self, fact: Fact, lost: str | None, value: str | None, recovery: Recovery | None, *, is_named: bool
     ) -> Check | None:
         if fact.item in ACCESS_KEYS and value == ALLOWED:
             return Check.KEY_REVIVED
-        if any(other.target == cluster and fact in other.named for other in self.recoveries):
+        if is_named:
             return None
         if fact.aspect == ACCESS:
             return Check.DENY_REVERTED if (lost, value) == (DENIED, ALLOWED) else None

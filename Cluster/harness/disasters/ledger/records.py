@@ -73,14 +73,30 @@ class Moment:
 
 
 @dataclass(frozen=True)
+class ClockError:
+    """A node's clock was ahead by `seconds`, from `time` on."""
+
+    time: float
+    seconds: int
+    is_of_leader: bool
+
+
+@dataclass(frozen=True)
 class Recovery:
     """A confirmed command after which `target` may take over data from `source`."""
 
     command: str
     source: str
     target: str
+    time: float
     # The facts whose loss the plan has named.
     named: frozenset[Fact] = frozenset()
+    # What is unusual about the situation, if anything.
+    circumstance: str = ""
+
+    @property
+    def causes(self) -> frozenset[str]:
+        return frozenset(filter(None, (self.command, self.circumstance)))
 
 
 class Check(Enum):
@@ -103,6 +119,7 @@ class Check(Enum):
     REGION_REFUSED = "R26", "paired regions refuse each other"
     FINDING_STAYS = "R26", "a finding outlasts its fix"
     FIXES_CONTRADICT = "R26", "two fixes contradict each other"
+    COMMAND_REFUSED = "R27", "a command fails although nothing stands in its way"
     REGIONS_DIFFER = "R10", "green regions differ"
     NOT_ONE_PRIMARY = "R1", "green regions do not have exactly one primary"
     RESTORE_DIFFERS = "R17", "a restore differs from its moment"

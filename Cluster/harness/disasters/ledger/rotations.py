@@ -11,6 +11,8 @@ class Rotations:
     def __init__(self) -> None:
         # What may have cost the password since it last logged in: "promote", "restore", or a wrong "undo".
         self.risks: set[str] = set()
+        # The practice copies whose rotations the operator has resumed, because a fix said so.
+        self.resumed_copies: set[str] = set()
         self._handovers: list[tuple[float, str]] = []
 
     def hand_over(self, cluster: str, time: float) -> None:
@@ -27,7 +29,8 @@ class Rotations:
                 rotator = cluster
                 handed_over_at = min(at for at, target in self._handovers if at > handed_over_at and target == cluster)
             else:
-                yield Violation(Check.TWO_ROTATORS, cluster, f"{cluster} set the password that {rotator} rotates")
+                causes = frozenset(["copy-resume"] if cluster in self.resumed_copies else [])
+                yield Violation(Check.TWO_ROTATORS, cluster, f"{cluster} set the password of {rotator}", causes)
 
     def check_login(self, cluster: str, *, is_accepted: bool, has_finding: bool) -> list[Violation]:
         """A password may be lost with a region, but the refused login must then be a finding."""

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 
 from .history import History
-from .records import ACCESS, ALLOWED, DENIED, PASSWORD, VALUE, Check, Fact, Moment, State, Violation
+from .records import ACCESS, ALLOWED, DENIED, PASSWORD, VALUE, Check, ClockError, Fact, Moment, State, Violation
 
 
 @dataclass(frozen=True)
@@ -23,7 +23,6 @@ class Undo:
     left_alone: frozenset[str] = frozenset()
     # The items whose primary is another region.
     replicas: frozenset[str] = frozenset()
-    has_clock_error: bool = False
     warns_of_clocks: bool = False
 
 
@@ -37,7 +36,7 @@ def check_undo(history: History, undo: Undo) -> Iterator[Violation]:
             check = Check.UNDO_REVERTED_PASSWORD if is_reverted else None
         elif fact.aspect != VALUE:
             check = _check_attribute(history, undo, fact)
-        elif undo.warns_of_clocks or after in _right_values(history, undo, fact):
+        elif after in _right_values(history, undo, fact) or _is_admitted_shift(history, undo, fact):
             check = None
         else:
             written_since = {before, *(change.value for change in history.since(undo.moment.time, fact))}
@@ -80,8 +79,19 @@ def _right_values(history: History, undo: Undo, fact: Fact) -> set[str | None]:
     return right
 
 
+def _clock_errors(history: History, undo: Undo, fact: Fact) -> list[ClockError]:
+    if fact.aspect != VALUE or not fact.item.lstrip("/").startswith(undo.prefix):
+        return []
+    return history.clock_errors_behind(undo.cluster, undo.moment.time, fact, undo.after[fact])
+
+
+def _is_admitted_shift(history: History, undo: Undo, fact: Fact) -> bool:
+    """Moments follow the leader's clock, and the command must say if that was wrong (regions.md R17)."""
+    return undo.warns_of_clocks and any(error.is_of_leader for error in _clock_errors(history, undo, fact))
+
+
 def _causes(history: History, undo: Undo, fact: Fact) -> frozenset[str]:
-    causes = {"clock-error"} if undo.has_clock_error else set()
+    causes = {"clock-error"} if _clock_errors(history, undo, fact) else set()
     changes = history.since(undo.moment.time, fact)
     local_values = {change.value for change in changes if change.cluster == undo.cluster}
     has_arrived = undo.before[fact] not in {undo.moment.states[undo.cluster].get(fact), *local_values}
