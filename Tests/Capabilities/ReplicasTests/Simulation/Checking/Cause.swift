@@ -13,10 +13,14 @@ struct Cause {
     var kind = Kind.other
     /// The session in which another region has delivered the entry.
     var session: UInt64?
-    /// The region for which the entry begins a session, or settles deliveries.
+    /// The region for which the entry begins a session, stores a history ID or settles deliveries.
     var region: String?
     /// The numbers of the items that the entry settles as delivered.
     var deliveredNumbers: [UInt64] = []
+
+    /// The history ID that `region` has reported.
+    var historyID: UInt64?
+    var beginsHandover = false
 
     init(_ command: Command) {
         switch command.value {
@@ -33,6 +37,7 @@ struct Cause {
             case .settleDeliveries(let name, let settlements):
                 region = name
                 deliveredNumbers = settlements.filter { $0.result == .done }.map(\.resourceNumber)
+            case .setHistoryID(let name, let id): (region, historyID) = (name, id)
             case .beginSession(let name): region = name
             case .deliver(_, let number, _), .accounts(.storePart(_, _, let number)),
                 .accounts(.announceHome(_, let number)):
@@ -47,6 +52,7 @@ struct Cause {
             default: break
             }
         case let command as SwitchOverCommand:
+            if case .beginHandover = command { beginsHandover = true }
             if case .takeOver(_, let number, _) = command { (kind, session) = (.handover, number) }
         case let command as StandbyCommand:
             if case .storeIncomingRules(_, let number, _) = command { (kind, session) = (.delivery, number) }

@@ -66,6 +66,7 @@ final class Ledger {
     /// For each value, the values of its item that its writer knew.
     private var ancestors: [String: Set<String>] = [:]
     private var revokedKeys: Set<String> = []
+    private var historyIDs: [Key: UInt64] = [:]
     private var sessions: [Key: UInt64] = [:]
 
     init(network: SimulatedNetwork) { self.network = network }
@@ -108,6 +109,8 @@ final class Ledger {
         try cluster.view.update(from: cluster.store)
         checkSession(of: entry, outcome)
         try checkQueue(after: entry)
+        try checkNewHistory(after: entry)
+        if cause.beginsHandover, outcome == .done { checkDrain(of: cluster) }
         guard cluster.view != entry.before else { return }
         lastChangeAt = network.scheduler.milliseconds
         coverage.insert(cause.kind.rawValue)
@@ -175,6 +178,29 @@ final class Ledger {
                 try store.environment.read({ try store.deliveryRow(to: region, item.number, in: $0) }) == nil
             else { continue }
             report(.queue, "\(entry.cluster.name) no longer queues \(item.summary), which \(region) has never stored")
+        }
+    }
+
+    /// After a restore of either side, every replica that differs must be queued again.
+    private func checkNewHistory(after entry: Entry) throws {
+        let cluster = entry.cluster
+        guard let id = entry.cause.historyID, let region = entry.cause.region,
+            historyIDs.updateValue(id, forKey: Key(cluster, region)) != id, let other = network[region]
+        else { return }
+        for item in ClusterContents.names.compactMap({ cluster.view.items[$0] }) {
+            guard item.replica(in: region)?.status == .inSync, other.view[item]?.content != item.content,
+                try cluster.store.environment.read({ try cluster.store.deliveryRow(to: region, item.number, in: $0) })
+                    == nil
+            else { continue }
+            report(.equalRegions, "\(cluster.name) does not queue \(item.id), which differs in \(other.name)")
+        }
+    }
+
+    private func checkDrain(of cluster: SimulatedCluster) {
+        guard let target = cluster.view.fenceTarget else { return }
+        for item in ClusterContents.names.compactMap({ cluster.view.items[$0] })
+        where item.replica(in: target) != nil && storedContents[target]?.contains([item.id, item.content]) != true {
+            report(.switchOver, "\(cluster.name) begins its handover before \(target) has \(item.summary)")
         }
     }
 

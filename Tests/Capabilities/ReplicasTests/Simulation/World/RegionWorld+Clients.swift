@@ -15,7 +15,9 @@ import Keyring
 extension RegionWorld {
     func callAsClient() throws {
         let running = network.clusters.filter(\.isRunning)
-        let name = scheduler.pick(ClusterContents.names + [Ledger.accounts])
+        // The other names run into conflicts, which would block most switch-overs.
+        let names = features.contains(.fenceRaces) ? ["ruled-1", "ruled-2"] : ClusterContents.names + [Ledger.accounts]
+        let name = scheduler.pick(names)
         let primaries = running.filter { $0.view.items[name]?.isPrimary ?? false }
         var cluster = scheduler.pick(running)
         if primaries.isEmpty {

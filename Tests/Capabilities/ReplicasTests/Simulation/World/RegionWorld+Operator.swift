@@ -46,7 +46,8 @@ extension RegionWorld {
     /// Drives a switch-over as its command does. The command is interrupted after a few requests.
     func switchOver(_ source: SimulatedCluster, to region: String? = nil) {
         let target = region ?? otherRegion(than: source)
-        let requestsMax = scheduler.draw(1...6)
+        let requestsMax = features.contains(.fenceRaces) ? 6 : scheduler.draw(1...6)
+        if features.contains(.fenceRaces), region == nil { raceFence(of: source, to: target) }
         run("switch-over", target, in: source) { handler in
             var status = try await handler.beginSwitchOver(to: target)
             for _ in 0..<requestsMax where status.state != .completed && status.problem == nil {
@@ -59,6 +60,15 @@ extension RegionWorld {
                 _ = try await handler.promote(from: target)
             } else if status.state != .handover {
                 _ = try await handler.abortSwitchOver(to: target, id: status.id)
+            }
+        }
+    }
+
+    private func raceFence(of source: SimulatedCluster, to target: String) {
+        run("write until the fence for", target, in: source) { _ in
+            for _ in 0..<50 where source.view.fenceTarget == nil {
+                if try source.store.activeSwitchOver()?.report != nil { try self.callAsClient() }
+                try await self.scheduler.sleep(milliseconds: 25)
             }
         }
     }

@@ -21,6 +21,8 @@ final class RegionWorld: @unchecked Sendable {
         case secondStandby
         /// `a` cannot dial `b`, which therefore fetches its changes.
         case oneWayLink
+        /// Clients write in bursts just before a fence, and their deliveries are lost. Slow, so only one seed has it.
+        case fenceRaces
     }
 
     struct Report: Equatable {
@@ -40,6 +42,7 @@ final class RegionWorld: @unchecked Sendable {
     let network: SimulatedNetwork
     let ledger: Ledger
     let features: [Feature]
+
     let directory: String
     var snapshots: [String: SimulatedCluster.Snapshot] = [:]
     var commands: [Task<Void, Never>] = []
@@ -67,12 +70,14 @@ final class RegionWorld: @unchecked Sendable {
         self.scheduler = scheduler
         network = SimulatedNetwork(scheduler: scheduler)
         ledger = Ledger(network: network)
+
         // The seeds of the default run are sure to have switch-overs, alone and with everything else.
         features =
             switch seed {
             case 1: [.elections, .switchOvers, .secondStandby]
-            case 2: Feature.allCases
-            default: Feature.allCases.filter { scheduler.chance($0 == .practiceCopies ? 15 : 50) }
+            case 2: Feature.allCases.filter { $0 != .fenceRaces }
+            case 5: [.switchOvers, .secondStandby, .fenceRaces]
+            default: Feature.allCases.filter { $0 != .fenceRaces && scheduler.chance($0 == .practiceCopies ? 15 : 50) }
             }
         scheduler.log("seed \(seed) with \(features.map { "\($0)" }.joined(separator: " "))")
         // On a disk, the sync after each entry would take most of the time.
@@ -122,6 +127,7 @@ final class RegionWorld: @unchecked Sendable {
         }
         for cluster in network.clusters { try saveSnapshot(of: cluster) }
         network.enabledFaults = SimulatedNetwork.Fault.allCases.filter { _ in scheduler.chance(60) }
+        if features.contains(.fenceRaces) { network.enabledFaults = [.lostRequest] }
     }
 
     func addCluster(_ region: String, isPracticeCopy: Bool = false) throws -> SimulatedCluster {
