@@ -7,7 +7,7 @@ internal import Telemetry
 /// to that loop.
 ///
 /// The loop polls its sockets between two ticks, so bytes that it reads arrived after the tick before last. The
-/// exceptions are measured: connections with a backlog at every tick, and all connections after a stall.
+/// exceptions are measured: connections with a backlog at every tick, and all after a stall or a late tick.
 final class ArrivalMonitor {
     let stalls: StallDetector
     private let logger: Logger?
@@ -54,8 +54,13 @@ final class ArrivalMonitor {
     /// Call it every `StallDetector.heartbeatIntervalNanoseconds`.
     func tick() {
         let time = heartbeat()
+        // After a busy period, dating fresh requests by the last tick would use up their timeout.
+        let isLate = time > lastTick + StallDetector.thresholdNanoseconds
+        if isLate {
+            for connection in connections.values where connection.hasUnhandledInput { connection.watchBacklog() }
+        }
         backlogged = backlogged.filter { $0.value.measureBacklog() }
-        (earliestArrival, lastTick) = (lastTick, time)
+        (earliestArrival, lastTick) = (isLate ? time : lastTick, time)
     }
 
     /// Returns the number of bytes in a channel's receive buffer.

@@ -23,7 +23,8 @@ import Testing
             monitor.heartbeat()
         }
         monitor.tick()
-        #expect(!request.hasStalled && monitor.earliestArrival == 0)
+        #expect(!request.hasStalled)
+        #expect(monitor.earliestArrival == 10_000_000_000, "later requests have not waited through the busy period")
         clock.advance(3)
         #expect(request.hasStalled)
         monitor.tick()
