@@ -10,6 +10,7 @@ from __future__ import annotations
 
 import argparse
 import os
+import re
 import shutil
 import signal
 import ssl
@@ -132,6 +133,11 @@ def prepare_tree(commit: str, tree: Path, binary: Path) -> None:
     # The release's ./Cluster/up would otherwise install its older packages into this checkout's virtual environment.
     shutil.copy(REPOSITORY / "Tests/Clients/requirements.txt", tree / "Tests/Clients")
     shutil.copy(__file__, tree / "Tests/Clients/compatibility.py")
+    # The tests of old data and upgrades must expect this build's version and level.
+    constants = "Tests/Clients/support/release.py"
+    if (tree / constants).exists():
+        with (tree / constants).open("a") as file:
+            file.writelines(re.findall(r"^(?:VERSION|LEVEL) = .*\n", (REPOSITORY / constants).read_text(), re.M))
 
 
 def run_pytest(folder: Path, arguments: list[str]) -> int:
