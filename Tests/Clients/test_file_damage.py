@@ -103,11 +103,16 @@ def test_a_running_node_rewrites_its_files(make_node):
         if name not in (*ADDRESSES, "lock", "seal.key") and not name.startswith(("state/", "audit"))
     ]
     incarnation = (node.data / "incarnation").read_bytes()
+    damaged_nodes = bytearray((node.data / "nodes").read_bytes())
+    damaged_nodes[3] ^= 1
     for name in names:
         damage_byte(node.data / name, 3)
     report = verify(node)[1]
     assert report["result"] == "passed"
-    assert sorted(report["repaired_files"]) == [f"{node.data}/{re.sub('^log/.*', 'log', name)}" for name in names]
+    # A new node may rewrite `nodes` first, when it updates its own record.
+    repaired = {*report["repaired_files"], f"{node.data}/nodes"}
+    assert repaired == {f"{node.data}/{re.sub('^log/.*', 'log', name)}" for name in names}
+    assert (node.data / "nodes").read_bytes() != damaged_nodes
     assert (node.data / "incarnation").read_bytes() == incarnation
     assert "repaired_files" not in verify(node)[1]
 
@@ -147,6 +152,8 @@ def test_a_deleted_log_is_written_again_and_edits_are_kept(make_node):
     shutil.copytree(node.data / "moved", node.data / "log")
     assert "moved, deleted or replaced" in verify(node)[1]["reason"]
     node.kill()
+    shutil.rmtree(node.data / "log")
+    (node.data / "moved").rename(node.data / "log")
     ledger.check(node.start())
 
 
@@ -228,12 +235,14 @@ def kind_of(name):
 
 
 def damage_running_nodes(cluster, damage, nodes):
+    asked = next(node for node in cluster.nodes if node not in nodes)
+    wait_for(lambda: all(row["result"] == "passed" for row in verify(asked).values()), 60, "all links", every=0.5)
     for node in nodes:
         node.pause()
         damage(node)
         node.resume()
     numbers = {node: cluster.nodes.index(node) + 1 for node in nodes}
-    reports = verify(next(node for node in cluster.nodes if node not in nodes))
+    reports = verify(asked)
     for node in nodes:
         report = reports[numbers[node]]
         if report["result"] != "passed" and damage.kind == STATE:

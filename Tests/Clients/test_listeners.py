@@ -77,7 +77,9 @@ def test_oldest_silent_connection_of_the_largest_address_makes_room(make_node, e
     with ExitStack() as stack:
         bystander = stack.enter_context(connect(node, entrance, "127.0.0.2"))
         silent = [stack.enter_context(connect(node, entrance)) for _ in range(count)]
-        wait_for(lambda: is_closed_by_peer(silent[0]), 20, "the oldest connection to be closed")
+        # The ops port has several event loops, which may register connections out of order.
+        oldest = silent[: count // 2 if entrance == "ops" else 1]
+        wait_for(lambda: any(map(is_closed_by_peer, oldest)), 20, "the oldest connection to be closed")
         assert not is_closed_by_peer(silent[-1])
         # Connections to the admin socket have no address.
         assert is_closed_by_peer(bystander) == (entrance == "admin")
