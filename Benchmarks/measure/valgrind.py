@@ -1,4 +1,4 @@
-"""Counts a node's instructions. Unlike time, this figure is unaffected by a busy machine."""
+"""Counts a node's instructions. Use an idle machine, since a slower run includes more of the node's periodic work."""
 
 from __future__ import annotations
 
