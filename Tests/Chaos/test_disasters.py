@@ -7,6 +7,7 @@ from pathlib import Path
 
 import pytest
 
+from harness.disasters.__main__ import parse_arguments
 from harness.disasters.coverage import Coverage
 from harness.disasters.expected import KNOWN_FAULTS, OPEN_FAULTS, Expectations
 from harness.disasters.generator import generate
@@ -75,6 +76,36 @@ def test_seeds_repeat_and_draw_every_step():
 def test_invalid_step_is_refused(line, message):
     with pytest.raises(ValueError, match=message):
         Script.parse(f"regions 1 1\n{line}")
+
+
+def test_script_may_have_a_bom_and_crlf(tmp_path, monkeypatch):
+    file = tmp_path / "windows.steps"
+    file.write_text("regions 1 1\r\nrotate\r\n", encoding="utf-8-sig")
+    monkeypatch.setattr("sys.argv", ["chaos", "--replay", str(file)])
+    _, scripts = parse_arguments()
+    assert str(scripts["windows"]) == "regions 1 1\nrotate\n"
+
+
+@pytest.mark.parametrize(
+    ("arguments", "message"),
+    [
+        ("--seeds 5..1", "ascending range"),
+        ("--seeds 1-3", "such as 1..20"),
+        ("--replay missing", "missing: No such file"),
+        ("--replay utf-16", "utf-16: save the script as UTF-8"),
+        ("--replay utf-8 empty", "empty: a script begins"),
+        ("--replay utf-8 utf-8", "also named 'utf-8'"),
+    ],
+)
+def test_invalid_argument_is_explained(arguments, message, tmp_path, monkeypatch, capsys):
+    monkeypatch.chdir(tmp_path)
+    Path("empty").touch()
+    for encoding in ("utf-8", "utf-16"):
+        Path(encoding).write_text("regions 1 1\n", encoding=encoding)
+    monkeypatch.setattr("sys.argv", ["chaos", *arguments.split()])
+    with pytest.raises(SystemExit):
+        parse_arguments()
+    assert message in capsys.readouterr().err
 
 
 def test_pair_counts_only_while_a_fault_with_an_effect_is_in_force():

@@ -11,7 +11,7 @@ import tempfile
 import textwrap
 import traceback
 from collections import defaultdict
-from contextlib import ExitStack
+from contextlib import ExitStack, suppress
 from pathlib import Path
 from typing import Any
 
@@ -30,9 +30,10 @@ PASSED, VIOLATED, BROKEN = 0, 1, 2
 
 def seeds(text: str) -> range:
     first, _, last = text.partition("..")
-    if found := range(int(first), int(last or first) + 1):
-        return found
-    raise ValueError(text)
+    with suppress(ValueError):
+        if found := range(int(first), int(last or first) + 1):
+            return found
+    raise argparse.ArgumentTypeError(f"'{text}' is not a number or an ascending range, such as 1..20")
 
 
 def parse_arguments() -> tuple[argparse.Namespace, dict[str, Script]]:
@@ -47,10 +48,19 @@ def parse_arguments() -> tuple[argparse.Namespace, dict[str, Script]]:
     options = parser.parse_args()
     if not options.replay:
         return options, {f"seed-{seed}": generate(seed, options.steps) for seed in options.seeds}
-    try:
-        return options, {file.stem: Script.parse(file.read_text()) for file in options.replay}
-    except (OSError, ValueError) as error:
-        parser.error(str(error))
+    scripts = {}
+    for file in options.replay:
+        if file.stem in scripts:
+            parser.error(f"{file}: another script is also named '{file.stem}'")
+        try:
+            scripts[file.stem] = Script.parse(file.read_text(encoding="utf-8-sig"))
+        except OSError as error:
+            parser.error(f"{file}: {error.strerror}")
+        except UnicodeDecodeError:
+            parser.error(f"{file}: save the script as UTF-8")
+        except ValueError as error:
+            parser.error(f"{file}: {error}")
+    return options, scripts
 
 
 class Campaign:
