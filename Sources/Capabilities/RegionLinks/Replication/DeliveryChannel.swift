@@ -5,9 +5,10 @@ internal import State
 /// One subject of a delivery session besides accounts and secrets. Since ``FeatureLevel/v0_10``.
 ///
 /// A channel is created for each session, and must start from the replicated state alone. Its requests reach the other
-/// region whichever side dials, and never while that region is paused. Any error ends the session.
+/// region whichever side dials, as far as its ``access`` allows. Any error ends the session.
 package protocol DeliveryChannel: Sendable {
     static var kind: Delivery.Kind { get }
+    static var access: ChannelAccess { get }
 
     init(to region: String, of localCluster: LocalClusterContext)
 
@@ -28,6 +29,19 @@ package protocol DeliveryChannel: Sendable {
         async throws -> ByteBuffer
 }
 
+/// When a ``DeliveryChannel`` runs.
+package enum ChannelAccess: Sendable {
+    /// Only in a delivery session, so never while this cluster has paused the region.
+    case session
+    /// Also while the region is paused, provided that it accepts this cluster. Such a request has the session 0, and
+    /// answering it must change nothing. Since ``FeatureLevel/v0_11``.
+    case whilePaused
+    /// Like `whilePaused`, but also in a restored copy. The answer must contain no value.
+    case fromCopy
+}
+
 extension DeliveryChannel {
+    package static var access: ChannelAccess { .session }
+
     package func requestsBeforeValues() -> [SecretBytes] { [] }
 }

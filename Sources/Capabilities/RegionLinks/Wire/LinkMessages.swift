@@ -142,6 +142,10 @@ package struct Delivery {
         case standbyKeys = 11
         /// See ``SwitchOverChannel``.
         case switchOver = 9
+        /// See ``ComparisonChannel``. This kind and the next need `FeatureLevel.v0_11`.
+        case comparison = 52
+        /// See ``ResumeChannel``.
+        case resume = 54
     }
 
     var session: UInt64

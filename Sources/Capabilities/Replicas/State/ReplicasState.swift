@@ -11,7 +11,8 @@ package enum ReplicasState {
     /// - Parameter commands: Further command families that write these tables, which the module `Standby` defines.
     package static func description(adding commands: [any StateCommand.Type] = []) -> StateDescription {
         StateDescription(
-            commands: [RegionCommand.self, AccountReplicaCommand.self, StandbyCommand.self] + commands,
+            commands: [RegionCommand.self, AccountReplicaCommand.self, StandbyCommand.self, SuccessionCommand.self]
+                + commands,
             answers: [RegionAnswer.self],
             refusals: [RegionFailure.self, StandbyFailure.self, SwitchOverFailure.self],
             tables: [.regions, .replication, .deliveries], observers: [PairedRegions()],
@@ -34,7 +35,7 @@ extension TableDescription {
     /// Row type byte, then the row's name -> sealed ``RegionRecord``, ``RegionTokenRecord``, ``AccountLink``,
     /// ``ReplacedSecret`` and others.
     ///
-    /// The type bytes 1 to 6 and 16 to 27 are taken, and are never reused.
+    /// The type bytes 1 to 6, 16 to 27 and 50 to 63 are taken, and are never reused.
     static let regions = TableDescription("regions", snapshotOrder: 14, sweep: .regionRows, verify: nil)
     /// Resource number -> sealed ``SecretReplication``.
     package static let replication = TableDescription(

@@ -7,6 +7,12 @@ package protocol APIRefusal: StateRefusal {
     var apiError: APIError { get }
 }
 
+extension TimelineFailure: APIRefusal {
+    package var apiError: APIError {
+        APIError(.invalidRequest, "This cluster is superseded, and is read-only. Call must be made to its successor.")
+    }
+}
+
 extension APIError {
     /// Maps each store failure to an AWS error. There is no `default`, so that a new failure must be given a message.
     package init(_ failure: StoreFailure) {

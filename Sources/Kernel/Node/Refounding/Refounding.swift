@@ -86,7 +86,7 @@ package struct Refounding: Sendable {
         let survey = Survey(opened.state)
         try write(
             to: opened.take(), behind: survey.last, term: opened.state.hardState.term.next,
-            alone(after: survey.membership), founder: .survivor(settings.id), at: time, endsRecovery: survey.isDamaged)
+            alone(after: survey.membership), founder: .survivor(settings.id), at: time, forkingAt: survey.commit, endsRecovery: survey.isDamaged)
     }
 
     // MARK: Both
@@ -98,24 +98,27 @@ package struct Refounding: Sendable {
 
     private func write(
         to log: WriteAheadLog<PosixLogDirectory>, behind last: EntryID, term: Term, _ alone: Membership, founder: Founder, at time: Timestamp,
-        reset: SnapshotMeta? = nil, endsRecovery: Bool = false
+        reset: SnapshotMeta? = nil, forkingAt commit: LogIndex? = nil, endsRecovery: Bool = false
     ) throws {
-        var mutation = Mutation(
-            account: .nobody, at: time, keyTerm: store.keyring.currentTerm, level: FeatureLevel(rawValue: alone.featureLevel),
-            command: .cluster(.refound(by: founder)))
-        // It goes on record as soon as the node runs with a trail.
-        mutation.origin = MutationOrigin(node: settings.id, trailLength: 0, callRecord: nil)
+        let level = FeatureLevel(rawValue: alone.featureLevel)
+        var commands: [any StateCommand] = [ClusterCommand.refound(by: founder)]
+        if let commit, level >= .v0_11 { commands.insert(TimelineCommand.forkAfterRecovery(commitIndex: commit.raw), at: 0) }
         // The log may retire the keys that the state is still at.
         let keyring = store.keyring.copy()
         keyring.activate(term: keyring.terms.upperBound)
-        let command = Raft.Command(keyring.sealLogEntry(mutation.encode().span.bytes), featureLevel: alone.featureLevel)
-        let membership = EntryID(term: term, index: last.index.next)
-        let refounding = EntryID(term: term, index: membership.index.next)
-        let entries = [Entry(id: membership, body: .membership(alone)), Entry(id: refounding, body: .command(command))]
+        var id = EntryID(term: term, index: last.index.next)
+        var entries = [Entry(id: id, body: .membership(alone))]
+        for command in commands {
+            var mutation = Mutation(account: .nobody, at: time, keyTerm: store.keyring.currentTerm, level: level, command: .init(command))
+            // It goes on record as soon as the node runs with a trail.
+            mutation.origin = MutationOrigin(node: settings.id, trailLength: 0, callRecord: nil)
+            id = EntryID(term: term, index: id.index.next)
+            entries.append(Entry(id: id, body: .command(Raft.Command(keyring.sealLogEntry(mutation.encode().span.bytes), featureLevel: alone.featureLevel))))
+        }
         try log.append([
             LogWrite(
                 sequence: WriteSequence(1), hardState: HardState(term: term, vote: settings.id), reset: reset, truncateFrom: nil, entries: entries,
-                commit: refounding.index, endsRecovery: endsRecovery)
+                commit: id.index, endsRecovery: endsRecovery)
         ])
         _ = try log.sync()
     }

@@ -39,8 +39,9 @@ package struct StateDescription: Sendable {
         commands: [
             AccountCommand.self, ClusterCommand.self, RekeyCommand.self, AnchorTrailCommand.self,
             SetAuditSwitch.self, MigrationStep.self,
-            ClusterAccountCommand.self,
+            ClusterAccountCommand.self, TimelineCommand.self,
         ],
+        refusals: [TimelineFailure.self],
         tables: [
             .accounts, .accessKeys, .identities, .nodes, .joinTokens, .cluster, .audit, .proposals, .proposalOrder,
             .meta,

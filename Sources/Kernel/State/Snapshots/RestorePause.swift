@@ -4,9 +4,9 @@ package import LMDB
 /// A restored cluster runs no function and performs no scheduled deletion until its operator resumes it. The original
 /// may still be running, and the purpose of the restore may be to recover exactly what is overdue for deletion.
 ///
-/// The pause is one row of the table `cluster`. Only a restore writes it, so a node that has seen no pause never sees
-/// one later. `apply` therefore need not enforce it: it is enough that the leader proposes nothing, and that no node
-/// hands an invocation to a runner.
+/// The pause is one row of the table `cluster`. It also begins when a paired region rejects the cluster; see
+/// ``ClusterTimeline``. `apply` does not enforce it: the leader proposes nothing, and no node hands an invocation to a
+/// runner.
 enum RestorePause {
     static let key = ShortBytes { $0.write(raw: "rotationsPaused".utf8.span.bytes) }
     /// The row's content, which is only its format number.
@@ -85,7 +85,12 @@ extension StateStore {
 }
 
 extension Transition {
+    /// Also declares the succession, unless a region has rejected the cluster since the operator last did so.
     package mutating func endRestorePause(in txn: inout WriteTransaction) throws {
+        if mutation.level >= .v0_11 {
+            guard try store.timeline(in: txn).rejectedBy == nil else { throw StoreFailure.refusal(TimelineFailure()) }
+            try declareSuccession(in: &txn)
+        }
         let key = RestorePause.key
         let resumedKey = RestorePause.resumedKey
         let time = mutation.at

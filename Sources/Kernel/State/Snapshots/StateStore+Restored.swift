@@ -4,14 +4,21 @@ internal import Keyring
 package import LMDB
 
 extension StateStore {
-    /// Removes a newly restored state's ability to act as the original cluster: it gets its own session key, the
-    /// ``RestorePause`` begins, and each ``StateObserver`` updates its rows.
+    /// Removes a newly restored state's ability to act as the original cluster: it gets its own timeline and session
+    /// key, the ``RestorePause`` begins, and each ``StateObserver`` updates its rows.
     ///
     /// Runs before the new cluster's log begins, and not as a mutation, which would have the snapshot's feature level,
     /// whose rules must not change. Other nodes get these rows with their first snapshot. Releases before 0.9 keep the
     /// rows and ignore them.
-    package func separateFromOriginal() throws {
+    ///
+    /// - Parameter isSalvaged: Whether rows may be lost. The timeline then inherits no entry for certain.
+    package func separateFromOriginal(isSalvaged: Bool = false, timelineID: TimelineID = .random()) throws {
         try environment.write { txn in
+            let forkIndex = isSalvaged ? 0 : try position(in: txn).appliedIndex
+            var timeline = try timeline(in: txn).forked(as: timelineID, at: forkIndex)
+            timeline.role = .copy
+            timeline.rejectedBy = nil
+            try sealOutsideLog(timeline.row, in: tables.cluster, key: ClusterTimeline.key, &txn)
             let key = SessionKeys.Key(number: try sessionKeys(in: txn).current.number + 1, seed: SecureRandom.bytes(32))
             try sealOutsideLog(SessionKeys(current: key).encode(), in: tables.cluster, key: StateKeys.sessionKeys, &txn)
             try sealOutsideLog(RestorePause.row, in: tables.cluster, key: RestorePause.key, &txn)
@@ -20,7 +27,7 @@ extension StateStore {
         try environment.synchronize()
     }
 
-    /// Stores a sealed row, bypassing the log and the state hash. Only for ``separateFromOriginal()`` and ``Salvage``.
+    /// Stores a sealed row, bypassing the log and the state hash. Only for a restore and ``Salvage``.
     package func sealOutsideLog(_ row: [UInt8], in table: StateTable, key: ShortBytes, _ txn: inout WriteTransaction)
         throws
     {

@@ -74,6 +74,7 @@ extension Transition {
     /// Runs the command. All checks come before the first change.
     fileprivate mutating func execute(in txn: inout WriteTransaction) throws -> Outcome {
         do {
+            try checkNotSuperseded(in: txn)
             try checkAccess(in: txn)
             let rewindTarget = try sweepRewindTarget(in: txn)
             let outcome = try mutation.command.value.apply(in: &self, &txn)

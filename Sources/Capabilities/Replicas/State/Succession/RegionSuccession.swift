@@ -1,0 +1,119 @@
+package import ByteCodec
+package import Encodings
+package import LMDB
+package import State
+
+/// Records which cluster this one accepts as a paired region. A cluster shares its ID and CA with its restored copies,
+/// so only timelines distinguish them. Sealed, in the table `regions`. Since ``FeatureLevel/v0_11``.
+package struct RegionSuccession: Equatable, Sendable {
+    /// A cluster that was accepted before. It is remembered so that it can be told of its successor.
+    package struct Predecessor: Equatable, Sendable {
+        package var timeline: TimelineID
+        package var members: RegionMembership
+        package var endpoints: [NodeAddress]
+    }
+
+    private static let format: UInt8 = 1
+    static let predecessorsMax = 16
+
+    /// The accepted cluster's timeline when it was accepted; nil if that cluster has reported none.
+    package var timeline: ClusterTimeline?
+    /// Oldest first. Never includes ``timeline``.
+    package var predecessors: [Predecessor] = []
+    /// The timeline that the local operator accepts whether or not the accepted cluster answers. It is used once.
+    package var approvedTimeline: TimelineID?
+    /// Whether another cluster has claimed the region since the accepted one last sent a request.
+    package var isChallenged = false
+    /// This cluster's own timeline, once the region has accepted its succession.
+    package var acceptedLocalTimeline: TimelineID?
+
+    /// Whether the accepted cluster has replaced the one with this timeline.
+    package func supersedes(_ id: TimelineID) -> Bool {
+        timeline?.descends(from: id) == true || predecessors.contains { $0.timeline == id }
+    }
+
+    static func key(of region: String) -> ShortBytes {
+        ShortBytes {
+            $0.write(UInt8(50))
+            $0.write(region)
+        }
+    }
+
+    func encode(to writer: inout [UInt8]) {
+        writer.write(Self.format)
+        writer.write(optional: timeline) { $0.write($1) }
+        writer.write(list: predecessors) {
+            $0.write($1.timeline)
+            $0.write($1.members)
+            $0.write(list: $1.endpoints) { $0.write($1) }
+        }
+        writer.write(optional: approvedTimeline) { $0.write($1) }
+        writer.write(isChallenged)
+        writer.write(optional: acceptedLocalTimeline) { $0.write($1) }
+    }
+}
+
+extension RegionSuccession {
+    fileprivate init(from reader: inout ByteReader) throws(DecodingFailure) {
+        try reader.expect(Self.format)
+        timeline = try reader.flag() ? try reader.clusterTimeline() : nil
+        predecessors = try reader.list(max: Self.predecessorsMax) { reader throws(DecodingFailure) in
+            Predecessor(
+                timeline: try reader.timelineID(), members: try reader.regionMembership(),
+                endpoints: try reader.storedEndpoints())
+        }
+        approvedTimeline = try reader.flag() ? try reader.timelineID() : nil
+        isChallenged = try reader.flag()
+        acceptedLocalTimeline = try reader.flag() ? try reader.timelineID() : nil
+    }
+}
+
+/// A region's answer to a cluster that claims to be its paired region. The raw values are stored and sent.
+package enum SuccessionVerdict: UInt8, Sendable {
+    case accepted = 1
+    /// The cluster that it would replace still answers.
+    case refused = 2
+    /// Another cluster has replaced it.
+    case superseded = 3
+
+    package init(from reader: inout ByteReader) throws(DecodingFailure) {
+        guard let verdict = Self(rawValue: try reader.number()) else { throw .unknownValue }
+        self = verdict
+    }
+}
+
+extension StateStore {
+    package func succession(ofRegion name: String) throws -> RegionSuccession {
+        try environment.read { txn in try succession(ofRegion: name, in: txn) }
+    }
+
+    func succession(ofRegion name: String, in txn: borrowing some Transaction & ~Copyable) throws -> RegionSuccession {
+        guard let row = try open(tables.regions, key: RegionSuccession.key(of: name).span.bytes, in: txn) else {
+            return RegionSuccession()
+        }
+        return try decode(tables.regions) { try ByteReader.decode(row.span.bytes, RegionSuccession.init(from:)) }
+    }
+
+    /// Returns the timeline of the cluster that may deliver for a region; nil until both have ``FeatureLevel/v0_11``.
+    package func timeline(ofRegion name: String) throws -> ClusterTimeline? { try succession(ofRegion: name).timeline }
+
+    package func timeline(ofRegion name: String, in txn: borrowing some Transaction & ~Copyable) throws
+        -> ClusterTimeline?
+    {
+        try succession(ofRegion: name, in: txn).timeline
+    }
+
+    /// Whether the region has accepted this cluster's succession. An original needs none.
+    package func isSuccessionAccepted(by region: String) throws -> Bool {
+        let timeline = try timeline()
+        return try timeline.role == .original || succession(ofRegion: region).acceptedLocalTimeline == timeline.id
+    }
+}
+
+extension ClusterTimeline {
+    /// Whether this cluster tells a paired region that it is the one that serves its own region.
+    ///
+    /// A restore pauses every region. So a copy's region that is not paused was paired after the restore, or was resumed
+    /// below ``FeatureLevel/v0_11``.
+    package func claimsRegion(towards record: RegionRecord) -> Bool { isActive || role == .copy && !record.isPaused }
+}

@@ -1,0 +1,65 @@
+internal import ByteCodec
+internal import Encodings
+internal import LMDB
+internal import State
+
+extension Transition {
+    mutating func execute(_ command: SuccessionCommand, in txn: inout WriteTransaction) throws {
+        let region = command.region
+        var record = try requireRegion(region, in: txn)
+        var succession = try store.succession(ofRegion: region, in: txn)
+        switch command {
+        case .recordTimeline(_, let timeline):
+            guard succession.timeline == nil else { throw StoreFailure.expired }
+            succession.accept(timeline)
+        case .acceptSuccessor(_, let timeline, let replacedID, let members, let endpoints):
+            guard succession.timeline?.id == replacedID else { throw StoreFailure.expired }
+            succession.predecessors.append(
+                .init(timeline: replacedID ?? .founding, members: record.members, endpoints: record.region.endpoints))
+            succession.accept(timeline)
+            record.members = members
+            record.region.endpoints = endpoints
+            record.session = 0
+            try save(record, in: &txn)
+            recordSystemEvent(
+                ReplicasAuditAction.successorAccepted, ["region": region, "timeline": "\(timeline?.id ?? .founding)"])
+        case .approve(_, let id):
+            succession.approvedTimeline = id == succession.timeline?.id ? nil : id
+        case .setChallenged(_, let isChallenged): succession.isChallenged = isChallenged
+        case .recordVerdict(_, let verdict, let id):
+            let timeline = try store.timeline(in: txn)
+            guard timeline.id == id, timeline.claimsRegion(towards: record) else { return }
+            guard verdict == .accepted else { return try stepDown(after: verdict, of: region, in: &txn) }
+            succession.acceptedLocalTimeline = id
+        }
+        try save(succession, ofRegion: region, in: &txn)
+    }
+
+    /// Leaves the cluster as a restore does, so that it changes nothing elsewhere until its operator resumes it.
+    private mutating func stepDown(after verdict: SuccessionVerdict, of region: String, in txn: inout WriteTransaction)
+        throws
+    {
+        try stepDown(isSuperseded: verdict == .superseded, rejectedBy: region, in: &txn)
+        try resetRegionHistories(isRestored: true, in: &txn)
+        for name in try store.regions(in: txn).map(\.region.name) {
+            var succession = try store.succession(ofRegion: name, in: txn)
+            succession.acceptedLocalTimeline = nil
+            try save(succession, ofRegion: name, in: &txn)
+        }
+    }
+
+    private mutating func save(_ succession: RegionSuccession, ofRegion name: String, in txn: inout WriteTransaction)
+        throws
+    {
+        try seal(tables.regions, key: RegionSuccession.key(of: name).span.bytes, in: &txn, succession.encode)
+    }
+}
+
+extension RegionSuccession {
+    fileprivate mutating func accept(_ newTimeline: ClusterTimeline?) {
+        timeline = newTimeline
+        predecessors = predecessors.filter { $0.timeline != newTimeline?.id }.suffix(Self.predecessorsMax)
+        approvedTimeline = nil
+        isChallenged = false
+    }
+}
