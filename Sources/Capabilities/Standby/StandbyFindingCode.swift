@@ -51,8 +51,10 @@ package enum StandbyFindingCode: String, FindingCode {
         case .standbyReplicaOrphaned:
             FindingEntry(
                 .warning,
-                meaning: "A rule's replica has had no primary since a restore, and may be the last copy.",
-                fix: "[Make it independent](docs/run/standby.md#after-a-restore), and then keep or delete it.")
+                meaning: "A replica has had no primary since a restore or a takeover, and may be the last copy.",
+                fix:
+                    "[Promote the newer region, or make the replica independent](docs/run/standby.md#after-a-restore), "
+                    + "as the finding says.")
         case .standbyKeyMissing:
             FindingEntry(
                 .warning,

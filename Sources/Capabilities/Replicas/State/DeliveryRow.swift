@@ -24,11 +24,14 @@ package struct DeliveryRow: Equatable {
         /// the replica was requested; 0 means that the local secret is the former primary, and will not follow the
         /// region's.
         case detached(requestIndex: UInt64)
-        /// Asks the region for its primary: either the local secret must follow that secret after a takeover, or it was
-        /// restored from a snapshot and checks that it is still a replica.
+        /// Asks the region for its primary: either the local secret must follow that secret after a takeover, or it
+        /// checks that it is still a replica.
         case resendRequested
         /// The local replica was read on that day, and the region has its primary. Since ``FeatureLevel/v0_7``.
         case read(UTCDay)
+
+        /// Makes the region verify its role. No replica has this request index, so earlier releases ignore it.
+        static var roleChanged: Kind { .detached(requestIndex: .max) }
     }
 
     /// The log index of the latest change.
@@ -37,6 +40,8 @@ package struct DeliveryRow: Equatable {
     package var pendingSince: Timestamp
     package var resource: ReplicatedResource
     package var kind: Kind
+    /// Since ``FeatureLevel/v0_11``.
+    var attribution: ChangeAttribution?
 
     /// ``pendingSince``, or nil if only a read notification is pending.
     package var changedSince: Timestamp? { if case .read = kind { nil } else { pendingSince } }
@@ -64,14 +69,19 @@ package struct DeliveryRow: Equatable {
             writer.write(UInt8(7))
             claim.write(to: &writer)
         }
+        attribution?.write(to: &writer)
         return writer
     }
 
-    init(logIndex: UInt64, pendingSince: Timestamp, resource: ReplicatedResource, kind: Kind) {
+    init(
+        logIndex: UInt64, pendingSince: Timestamp, resource: ReplicatedResource, kind: Kind,
+        attribution: ChangeAttribution? = nil
+    ) {
         self.logIndex = logIndex
         self.pendingSince = pendingSince
         self.resource = resource
         self.kind = kind
+        self.attribution = attribution
     }
 
     /// Returns the row's log index if its kind is ``Kind/behind(deliveredUpToValueNumber:)``. Skips the name, since validating it
@@ -105,7 +115,8 @@ package struct DeliveryRow: Equatable {
             default: throw .unknownValue
             }
             return DeliveryRow(
-                logIndex: logIndex, pendingSince: since, resource: resource, kind: kind)
+                logIndex: logIndex, pendingSince: since, resource: resource, kind: kind,
+                attribution: reader.isAtEnd ? nil : try ChangeAttribution(from: &reader))
         }
     }
 }
@@ -141,14 +152,15 @@ package struct PendingDelivery: Sendable {
     var deletion: SecretRecord.Deletion?
 
     /// Whether only a region at ``FeatureLevel/v0_10`` understands the delivery.
-    package var requiresStandbySupport: Bool { isRuleReplica || deletion != nil || copy.level >= .v0_10 }
+    package var requiresStandbySupport: Bool { isRuleReplica || deletion != nil || copy.changeLevel >= .v0_10 }
 
     /// The copy to send instead if the values cannot be delivered.
     package var withoutValues: SecretCopy<SecretBytes>? {
         accessAttributes.map {
             SecretCopy<SecretBytes>(
                 account: copy.account, secret: copy.secret,
-                change: requiresStandbySupport ? .attributesAndDeletion($0, deletion) : .accessAttributes($0))
+                change: requiresStandbySupport ? .attributesAndDeletion($0, deletion) : .accessAttributes($0),
+                header: copy.header)
         }
     }
 }

@@ -18,7 +18,7 @@ package enum ReplicationGroup: RowGroup {
     case failedRuleReplica(in: String, DeliveryResult)
     /// A standby has its own resource with the same name. These rows are also in ``failedRuleReplica(in:_:)``.
     case nameConflict(AccountID)
-    /// A rule's replica whose primary no longer exists.
+    /// A replica whose primary no longer exists.
     case orphaned(AccountID)
 
     package static var table: TableDescription { .replication }

@@ -57,11 +57,11 @@ package struct SecretCopy<Value: Sendable>: Sendable {
         var deletion: SecretRecord.Deletion?
 
         /// What the copy says about the sender's role.
-        func claim(of region: String) -> PrimaryClaim {
+        func claim(of source: CopySource) -> PrimaryClaim {
             let origin = SecretReplication.Origin(
-                region: region, requestIndex: requestIndex, promotionEpoch: promotionEpoch,
+                region: source.region, requestIndex: requestIndex, promotionEpoch: promotionEpoch,
                 otherReplicas: otherReplicas, isRuleReplica: isRuleReplica)
-            return PrimaryClaim(origin: origin, conflictPolicy: conflictPolicy)
+            return PrimaryClaim(origin: origin, conflictPolicy: conflictPolicy, source: source)
         }
     }
 
@@ -79,19 +79,26 @@ package struct SecretCopy<Value: Sendable>: Sendable {
     package var account: AccountID
     package var secret: SecretReference
     package var change: Change
+    package var header: CopyHeader?
 
-    package init(account: AccountID, secret: SecretReference, change: Change) {
+    package init(account: AccountID, secret: SecretReference, change: Change, header: CopyHeader? = nil) {
         self.account = account
         self.secret = secret
         self.change = change
+        self.header = header
     }
+
+    package var attribution: ChangeAttribution? { header?.attribution }
 
     /// Whether the copy only reports a read. Reads are not changes: they do not count as lag, and are not audited as
     /// system events.
     package var isReadNotification: Bool { if case .read = change { true } else { false } }
 
     /// The lowest feature level at which a region understands this copy.
-    var level: FeatureLevel {
+    var level: FeatureLevel { header == nil ? changeLevel : .v0_11 }
+
+    /// Like ``level``, without the header.
+    var changeLevel: FeatureLevel {
         switch change {
         case .stored(let content):
             content.isRuleReplica || content.deletion != nil || content.rotation?.isDormant == true
@@ -177,14 +184,14 @@ extension SecretCopy {
             case .accessAttributes(let protection): .accessAttributes(protection)
             case .attributesAndDeletion(let attributes, let deletion): .attributesAndDeletion(attributes, deletion)
             }
-        return SecretCopy<New>(account: account, secret: secret, change: change)
+        return SecretCopy<New>(account: account, secret: secret, change: change, header: header)
     }
 }
 
 // MARK: Coding
 
-/// The tag in `account | name | suffix | tag | members`, the encoding used both between regions and in the receiver's
-/// log.
+/// The tag in `account | name | suffix | header, if any | tag | members`, the encoding used both between regions and in
+/// the receiver's log.
 private enum CopyTag: UInt8 {
     case stored = 1
     case values = 2
@@ -207,6 +214,7 @@ extension ByteWriter {
     package mutating func write<Value>(_ copy: SecretCopy<Value>, _ writeValue: (inout Self, Value) -> Void) {
         write(copy.account)
         write(copy.secret)
+        copy.header?.write(to: &self)
         switch copy.change {
         case .stored(let content):
             write((content.expectedDigest == nil ? CopyTag.stored : .storedOverwriting).rawValue)
@@ -274,6 +282,7 @@ extension ByteReader {
     ) throws(DecodingFailure) -> SecretCopy<Value> {
         let account = try account()
         let secret = try reference()
+        let header = try CopyHeader.read(from: &self)
         guard let tag = CopyTag(rawValue: try number()) else { throw .unknownValue }
         let change: SecretCopy<Value>.Change
         switch tag {
@@ -311,7 +320,7 @@ extension ByteReader {
         case .attributesAndDeletion:
             change = .attributesAndDeletion(try copiedAccessAttributes(), try flag() ? try scheduledDeletion() : nil)
         }
-        return SecretCopy(account: account, secret: secret, change: change)
+        return SecretCopy(account: account, secret: secret, change: change, header: header)
     }
 
     private mutating func scheduledDeletion() throws(DecodingFailure) -> SecretRecord.Deletion {

@@ -42,6 +42,33 @@ package enum SecretReplication: Equatable, Sendable {
         /// Whether a ``StandbyRule`` created the replica, and no caller has requested it. The API does not show such a
         /// replica. Since ``FeatureLevel/v0_10``.
         package var isRuleReplica = false
+
+        /// Whether the region is known to have had this resource, as a replica or as its primary. A new request is
+        /// not established, since the region may have an independent resource with the same ARN suffix.
+        var isEstablished: Bool {
+            conflictPolicy == .takeOver || deliveredUpToValueNumber != nil || status == .inSync
+                || status == .failed(.superseded)
+        }
+    }
+
+    /// Why a replica has no primary. Raw values are stored, and are never reused.
+    package enum OrphanState: UInt8, Sendable {
+        /// The primary's region has no primary that lists the replica.
+        case noPrimary = 1
+        /// The two regions follow each other, because the other one was restored to a time before it took over.
+        case ahead = 2
+        /// The two regions follow each other, because this one was restored to a time before it took over.
+        case behind = 3
+
+        /// - Parameter result: The answer to `resendRequested`.
+        init?(answer result: DeliveryResult) {
+            switch result {
+            case .detached: self = .noPrimary
+            case .superseded: self = .ahead
+            case .takenOver: self = .behind
+            default: return nil
+            }
+        }
     }
 
     /// What happens to an existing secret that has the replica's name in the target region. Raw values are stored and
@@ -76,15 +103,17 @@ package enum SecretReplication: Equatable, Sendable {
         package var retainedUpToValueNumber: UInt64?
         /// See ``Replica/isRuleReplica``. Stored only for a replica, not for a former primary.
         package var isRuleReplica = false
-        /// Whether the primary's region has answered that it has no such replica, as after a restore of either region.
-        /// Stored only for a rule's replica, and cleared by the next delivery.
-        package var isOrphaned = false
+        /// Set by an answer of the primary's region, and cleared by the next delivery. Below ``FeatureLevel/v0_11``,
+        /// only a rule's replica stores it.
+        package var orphanState: OrphanState?
+        /// The entry of the primary's log up to which the replica may have changes. The index is `.max` if only the
+        /// timeline is known. Since ``FeatureLevel/v0_11``.
+        package var position = TimelinePosition.unknown
 
         package init(
             region: String, requestIndex: UInt64, promotionEpoch: UInt32 = 0,
             otherReplicas: [ReplicaRequest.Target] = [], retainedUpToValueNumber: UInt64? = nil,
-            isRuleReplica: Bool = false,
-            isOrphaned: Bool = false
+            isRuleReplica: Bool = false
         ) {
             self.region = region
             self.requestIndex = requestIndex
@@ -92,9 +121,9 @@ package enum SecretReplication: Equatable, Sendable {
             self.otherReplicas = otherReplicas
             self.retainedUpToValueNumber = retainedUpToValueNumber
             self.isRuleReplica = isRuleReplica
-            self.isOrphaned = isOrphaned
         }
 
+        package var isOrphaned: Bool { orphanState != nil }
         var rank: PromotionRank { PromotionRank(promotionEpoch: promotionEpoch, region: region) }
     }
 
@@ -121,10 +150,15 @@ package enum SecretReplication: Equatable, Sendable {
         if case .replica(let origin) = self { origin.isRuleReplica } else { successor?.isRuleReplica == true }
     }
 
-    package var retainedUpToValueNumber: UInt64? {
-        guard case .replica(let origin) = self else { return nil }
-        return origin.retainedUpToValueNumber
-    }
+    /// Nil unless the resource is a replica.
+    package var origin: Origin? { if case .replica(let origin) = self { origin } else { nil } }
+
+    package var retainedUpToValueNumber: UInt64? { origin?.retainedUpToValueNumber }
+
+    /// Whether the resource was made independent on purpose, and so does not compete with its former primary.
+    var isDetached: Bool { if case .primary(_, let former?) = self { former.promotionEpoch == 0 } else { false } }
+
+    func replica(in region: String) -> Replica? { replicas.first { $0.region == region } }
 
     /// The replica that has taken over from a former primary.
     package var successor: Replica? {
@@ -211,6 +245,15 @@ extension SecretReplication {
                 if hasAccessedDays { writer.write(optional: replica.lastAccessedDay) { $0.write($1) } }
             }
             writer.write(optional: former) { $0.write($1) }
+        case .replica(let origin)
+        where origin.position != .unknown
+            || origin.isOrphaned && !(origin.isRuleReplica && origin.orphanState == .noPrimary):
+            writer.write(UInt8(7))
+            writer.write(origin)
+            writer.write(optional: origin.retainedUpToValueNumber) { $0.write($1) }
+            writer.write(origin.isRuleReplica)
+            writer.write(optional: origin.orphanState) { $0.write($1.rawValue) }
+            writer.write(origin.position)
         case .replica(let origin) where origin.isRuleReplica:
             writer.write(UInt8(origin.isOrphaned ? 6 : 5))
             writer.write(origin)
@@ -311,9 +354,16 @@ extension ByteReader {
         case 2: return .superseded(by: try replica(), promotion: try number())
         case let tag where tag == 5 || tag == 6:
             var origin = try origin()
-            origin.isOrphaned = tag == 6
+            origin.orphanState = tag == 6 ? .noPrimary : nil
             origin.isRuleReplica = true
             if try flag() { origin.retainedUpToValueNumber = try number(UInt64.self) }
+            return .replica(origin)
+        case 7:
+            var origin = try origin()
+            if try flag() { origin.retainedUpToValueNumber = try number(UInt64.self) }
+            origin.isRuleReplica = try flag()
+            if try flag() { origin.orphanState = try enumCase() as SecretReplication.OrphanState }
+            origin.position = try timelinePosition()
             return .replica(origin)
         case 4:
             var origin = try origin()

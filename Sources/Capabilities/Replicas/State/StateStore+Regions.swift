@@ -43,12 +43,15 @@ extension StateStore {
             var byteCount: Int = 0
             var buffer: [UInt8] = []
             var keys = StandbyKeyResolver(store: self)
+            let headers = try CopyHeaderBuilder(to: region, of: self, in: txn)
             try forEachDelivery(to: region, after: number, in: txn) { number, row in
                 if backoff.isBackingOff(number, at: row.logIndex) { return .continue }
                 if !deliveries.isEmpty { deliveries[deliveries.count - 1].isLast = false }
                 guard deliveries.count < StateLimits.deliveriesPerBatchMax, byteCount < StateLimits.deliveryBytesMax
                 else { return .stop }
-                guard let delivery = try delivery(of: row, number, to: region, in: txn, opening: &buffer, keys: &keys)
+                guard
+                    let delivery = try delivery(
+                        of: row, number, to: region, in: txn, opening: &buffer, keys: &keys, headers: headers)
                 else {
                     return .continue
                 }
@@ -250,15 +253,16 @@ extension StateStore {
 extension StateStore {
     private func delivery(
         of row: DeliveryRow, _ secretNumber: UInt64, to region: String, in txn: borrowing ReadTransaction,
-        opening buffer: inout [UInt8], keys: inout StandbyKeyResolver
+        opening buffer: inout [UInt8], keys: inout StandbyKeyResolver, headers: CopyHeaderBuilder
     ) throws -> PendingDelivery? {
         guard let (key, reference) = row.resource.secret else { return nil }
+        let replication = try replication(of: secretNumber, in: txn, opening: &buffer)
         func makeDelivery(_ change: SecretCopy<EncryptedValue>.Change, requestIndex: UInt64 = 0) -> PendingDelivery {
             PendingDelivery(
                 secretNumber: secretNumber,
                 copy: SecretCopy(
                     account: key.account, secret: reference,
-                    change: change),
+                    change: change, header: headers.header(for: row, replication)),
                 logIndex: row.logIndex, requestIndex: requestIndex)
         }
         switch row.kind {
@@ -269,8 +273,7 @@ extension StateStore {
         case .read(let day): return makeDelivery(.read(day))
         case .changed, .behind:
             guard let record = try record(key, in: txn, opening: &buffer), record.number == secretNumber,
-                let replication = try replication(of: secretNumber, in: txn, opening: &buffer),
-                var replica = replication.replicas.first(where: { $0.region == region })
+                let replication, var replica = replication.replica(in: region)
             else { throw StoreError.corrupted(table: tables.deliveries.name) }
             if case .behind(let deliveredUpToValueNumber) = row.kind {
                 replica.deliveredUpToValueNumber = deliveredUpToValueNumber
@@ -389,7 +392,9 @@ extension SecretCopy<EncryptedValue>.Content {
 /// Estimates the size of a delivery in bytes. The size is about the same in this cluster's state, on the wire, and in
 /// the receiver's log.
 extension SecretCopy<EncryptedValue> {
-    fileprivate var byteCount: Int { 64 + secret.name.rawValue.utf8.count + change.byteCount }
+    fileprivate var byteCount: Int {
+        64 + secret.name.rawValue.utf8.count + change.byteCount + (header?.byteCount ?? 0)
+    }
 }
 
 extension SecretCopy<EncryptedValue>.Change {

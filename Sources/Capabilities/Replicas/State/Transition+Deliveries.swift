@@ -26,8 +26,8 @@ import State
 ///     any other secret                       `nameTaken`        replaced             `nameTaken`
 ///
 /// "The same" means a secret with the same ARN suffix. Once either region has taken over, ``PromotionRank``
-/// decides regardless of R's conflict policy. Every "stored" and "replaced" also requires the account, a usable key and
-/// all values.
+/// decides regardless of R's conflict policy, provided that one side knows the other's replica as established. Every
+/// "stored" and "replaced" also requires the account, a usable key and all values.
 extension Transition {
     mutating func receive(
         _ copies: [SecretCopy<ReplicaValue>], from name: String, session: UInt64, in txn: inout WriteTransaction
@@ -42,6 +42,11 @@ extension Transition {
         let key = SecretKey(account: copy.account, name: copy.secret.name)
         let localRecord = try find(key, in: txn)
         var replication = try localRecord.flatMap { try store.replication(of: $0.number, in: txn) }
+        let isSameSecret = localRecord?.suffix == copy.secret.suffix
+        let source = try copySource(in: region, header: copy.header, over: isSameSecret ? replication : nil, txn)
+        if let localRecord, isSameSecret, copy.changesContent {
+            try advancePosition(of: localRecord.localResource, &replication, to: source, in: &txn)
+        }
         switch copy.change {
         case .stored(let content):
             guard try tables.accounts.raw.contains(StateKeys.account(copy.account).span.bytes, in: txn) else {
@@ -56,62 +61,65 @@ extension Transition {
                     return .incomplete
                 }
             }
-            if let localRecord, localRecord.suffix == copy.secret.suffix,
+            if let localRecord, isSameSecret,
                 let result = try resolvePrimaryConflict(
-                    content.claim(of: region), localRecord.localResource, &replication, in: &txn)
+                    content.claim(of: source), localRecord.localResource, &replication, in: &txn)
             {
                 return result
             }
             return try storeReplica(
-                content, as: copy.secret.suffix, of: key, from: region, localRecord, replication, in: &txn)
+                content, as: copy.secret.suffix, of: key, from: source, localRecord, replication, in: &txn)
         case .values(let versions):
-            guard let localRecord, localRecord.suffix == copy.secret.suffix, replication?.isReplica(of: region) == true
+            guard let localRecord, isSameSecret, replication?.isReplica(of: region) == true
             else {
                 return .incomplete
             }
-            return try addReplicaValues(versions, to: localRecord, in: &txn)
+            let retained = source.hasDiverged ? lastValueNumber : replication?.retainedUpToValueNumber
+            return try addReplicaValues(versions, to: localRecord, keeping: retained, in: &txn)
         case .removed:
-            guard let localRecord, localRecord.suffix == copy.secret.suffix else { break }
+            guard let localRecord, isSameSecret else { break }
             if replication?.isReplica(of: region) == true {
                 // Retain a replica that has history, since no other region has those versions. Retain a rule's replica,
                 // since the deletion of its primary may have been a mistake.
-                if try replication?.retainedUpToValueNumber != nil
+                if try source.hasDiverged || replication?.retainedUpToValueNumber != nil
                     || isCoveredByStandbyRule(localRecord, replication, in: txn)
                 {
-                    try retainReplacedSecret(localRecord, replacedBy: region, in: &txn)
+                    try retainReplacedSecret(
+                        localRecord, replacedBy: region, mayBeLastCopy: source.hasDiverged, in: &txn)
                 } else {
                     try remove(localRecord, in: &txn)
                 }
-            }
-            if replication?.successor?.region == region {
+            } else if replication?.successor?.region == region {
                 try releaseSuperseded(localRecord.localResource, in: &txn)
+            } else {
+                try verifyPrimary(of: localRecord.localResource, in: &txn)
             }
         case .primaryDeleted(let claim):
-            guard let localRecord, localRecord.suffix == copy.secret.suffix,
-                try acceptDeletion(of: localRecord.localResource, by: claim.primaryClaim(from: region), in: &txn),
+            guard let localRecord, isSameSecret,
+                try acceptDeletion(of: localRecord.localResource, by: claim.primaryClaim(from: source), in: &txn),
                 // Reads the record again, since accepting the claim may have changed it.
                 let record = try find(key, in: txn)
             else { break }
             try retainReplacedSecret(record, replacedBy: region, mayBeLastCopy: true, in: &txn)
         case .detached(let requestIndex):
-            guard let localRecord, localRecord.suffix == copy.secret.suffix else { break }
+            guard let localRecord, isSameSecret else { break }
             try detachReplica(of: localRecord.localResource, in: region, requestIndex: requestIndex, in: &txn)
         case .resendRequested:
-            guard let localRecord, localRecord.suffix == copy.secret.suffix, replication != nil else {
+            guard let localRecord, isSameSecret, let replication else {
                 return missingReplicaResult
             }
-            return try requeueReplica(localRecord.localResource, replication, to: region, in: &txn)
+            return try requeueReplica(localRecord.localResource, replication, for: source, in: &txn)
         case .read(let day):
-            guard let localRecord, localRecord.suffix == copy.secret.suffix, let replication else { break }
+            guard let localRecord, isSameSecret, let replication else { break }
             try recordReplicaRead(of: localRecord, replication, in: region, on: day, in: &txn)
         case .accessAttributes(let protection):
-            guard let localRecord, localRecord.suffix == copy.secret.suffix, replication?.isReplica(of: region) == true
+            guard let localRecord, isSameSecret, replication?.isReplica(of: region) == true
             else {
                 break
             }
             _ = try setAccessAttributes(protection, deletion: localRecord.deletion, of: localRecord, in: &txn)
         case .attributesAndDeletion(let attributes, let deletion):
-            guard let localRecord, localRecord.suffix == copy.secret.suffix, replication?.isReplica(of: region) == true,
+            guard let localRecord, isSameSecret, replication?.isReplica(of: region) == true,
                 try setAccessAttributes(attributes, deletion: deletion, of: localRecord, in: &txn)
             else { break }
             recordDeliveryEvent(.replicationReceived, on: arn(localRecord), region: region, .done)
@@ -122,14 +130,15 @@ extension Transition {
     // MARK: Replicas
 
     private mutating func storeReplica(
-        _ content: SecretCopy<ReplicaValue>.Content, as suffix: ARNSuffix, of key: SecretKey, from region: String,
+        _ content: SecretCopy<ReplicaValue>.Content, as suffix: ARNSuffix, of key: SecretKey, from source: CopySource,
         _ localRecord: SecretRecord?, _ replication: SecretReplication?, in txn: inout WriteTransaction
     ) throws -> DeliveryResult {
-        var origin = content.claim(of: region).origin
+        let region = source.region
+        let claim = content.claim(of: source)
+        var origin = claim.origin
         // A secret that was deleted and recreated under the same name is a different secret.
         let isSameSecret = localRecord?.suffix == suffix
-        let relation = relation(
-            of: replication, to: origin, isSameResource: isSameSecret, policy: content.conflictPolicy)
+        let relation = relation(of: replication, to: claim, isSameResource: isSameSecret)
         if let localRecord, relation == .unrelated {
             // Never overwrite a secret that has or is a replica, in another region or another account.
             guard content.conflictPolicy == .replace, replication?.isReplicated != true,
@@ -183,7 +192,7 @@ extension Transition {
         } else {
             origin.retainedUpToValueNumber =
                 mutation.level >= .v0_9
-                    && hasUnreplicatedVersions(previousRecord, replication, relation, comparedTo: content)
+                    && hasUnreplicatedVersions(previousRecord, replication, relation, comparedTo: content, from: source)
                 ? lastValueNumber : replication?.retainedUpToValueNumber
         }
         let isPolicyNew = try setContent(
@@ -193,7 +202,7 @@ extension Transition {
             try save(&record, replacing: existingReplica.map { SecretSortKeys($0) }, in: &txn)
         }
         if existingReplica == nil || replication != .replica(origin) {
-            try save(.replica(origin), of: record.localResource, in: &txn)
+            try follow(origin, as: record.localResource, after: existingReplica == nil ? nil : replication, in: &txn)
         }
         return .done
     }
@@ -201,11 +210,17 @@ extension Transition {
     /// Whether the local secret has versions that may exist nowhere else, and must be kept.
     private func hasUnreplicatedVersions(
         _ record: SecretRecord, _ replication: SecretReplication?, _ relation: LocalRelation,
-        comparedTo content: SecretCopy<ReplicaValue>.Content
+        comparedTo content: SecretCopy<ReplicaValue>.Content, from source: CopySource
     ) -> Bool {
-        guard relation == .replica else { return content.isMissingVersion(of: record) }
+        var isMissingVersion: Bool {
+            record.versions.contains { local in
+                !content.versions.contains { mutation.level >= .v0_11 ? $0.hasValue(of: local) : $0.id == local.id }
+            }
+        }
+        guard relation == .replica else { return isMissingVersion }
         // If the operator has just demoted this former primary with `rejoin`, they chose then whether to keep them.
-        return replication?.hasJustRejoined != true && content.isOlder(than: record)
+        guard replication?.hasJustRejoined != true else { return false }
+        return source.hasDiverged && isMissingVersion || source.header == nil && content.isOlder(than: record)
     }
 
     /// Frees the name of a local secret for a replica.
@@ -303,13 +318,18 @@ extension Transition {
     }
 }
 
-extension SecretCopy<ReplicaValue>.Content {
-    fileprivate func isMissingVersion(of record: SecretRecord) -> Bool {
-        record.versions.contains { localVersion in !versions.contains { $0.id == localVersion.id } }
+extension SecretCopy {
+    fileprivate var changesContent: Bool {
+        switch change {
+        case .stored, .values, .accessAttributes, .attributesAndDeletion: true
+        case .removed, .primaryDeleted, .detached, .resendRequested, .read: false
+        }
     }
+}
 
+extension SecretCopy<ReplicaValue>.Content {
     /// Whether the replica's current version is newer than all versions in this copy, as when the primary's region was
-    /// restored from a snapshot.
+    /// restored from a snapshot. Used only for a copy without a position, and only as a reason to keep more.
     fileprivate func isOlder(than record: SecretRecord) -> Bool {
         guard let current = record.version(labelled: .current) else { return false }
         return versions.allSatisfy { $0.createdAt < current.createdAt }

@@ -194,6 +194,17 @@ extension Transition {
                 try enqueueDelivery(replica, of: row.resource, in: &txn)
             }
         }
+        if mutation.level >= .v0_11 {
+            // A restore of that region may have lost a primary, or a takeover that has not reached this region.
+            let numbers = try replicatedNumbers(in: txn) {
+                $0.isReplica(of: name)
+                    || wasRefounded && $0.origin?.otherReplicas.contains { $0.region == name } == true
+            }
+            for number in numbers {
+                if let row = try replicationRow(number, in: txn) { try verifyPrimary(of: row.resource, in: &txn) }
+            }
+            return .done
+        }
         guard wasRefounded, mutation.level >= .v0_10 else { return .done }
         // Checks each of a rule's replicas with its primary, which a restore of that region may have lost.
         for number in try replicatedNumbers(in: txn, where: { $0.isReplica(of: name) && $0.isRuleReplica }) {

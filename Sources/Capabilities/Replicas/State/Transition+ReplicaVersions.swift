@@ -1,3 +1,4 @@
+import Crypto
 import KMS
 import Keyring
 import LMDB
@@ -50,15 +51,29 @@ extension Transition {
             }
         }
         record.versions.sort { $0.valueNumber < $1.valueNumber }
+        var displaced: [SecretVersion] = []
         let keptValueNumbers = Set(record.versions.map(\.valueNumber))
         for version in originalRecord.versions where !keptValueNumbers.contains(version.valueNumber) {
-            try remove(version, in: &txn)
+            try drop(version, for: versions, keeping: retainedUpToValueNumber, in: &displaced, &txn)
         }
+        try retainReplacedVersions(displaced, of: originalRecord, in: &txn)
+    }
+
+    /// Removes a version, or adds it to `displaced` if it must stay recoverable although its ID or its room is taken.
+    private mutating func drop(
+        _ version: SecretVersion, for received: [SecretCopy<ReplicaValue>.Version],
+        keeping retainedUpToValueNumber: UInt64?, in displaced: inout [SecretVersion], _ txn: inout WriteTransaction
+    ) throws {
+        guard mutation.level >= .v0_11, let retainedUpToValueNumber, version.valueNumber <= retainedUpToValueNumber,
+            !received.contains(where: { $0.hasValue(of: version) })
+        else { return try remove(version, in: &txn) }
+        displaced.append(version)
     }
 
     /// Stores values that were sent ahead of their labels. They are unreachable until the labels arrive.
     mutating func addReplicaValues(
-        _ versions: [SecretCopy<ReplicaValue>.Version], to originalRecord: SecretRecord, in txn: inout WriteTransaction
+        _ versions: [SecretCopy<ReplicaValue>.Version], to originalRecord: SecretRecord,
+        keeping retainedUpToValueNumber: UInt64? = nil, in txn: inout WriteTransaction
     ) throws -> DeliveryResult {
         var record = originalRecord
         try store.loadVersions(into: &record, in: txn)
@@ -70,23 +85,28 @@ extension Transition {
         if mutation.level >= .v0_6, try !hasAllValues(versions, with: record, under: key, in: txn) {
             return .incomplete
         }
+        var displaced: [SecretVersion] = []
         for version in versions where try store.matchingVersion(of: record, sameAs: version, under: key, in: txn) == nil
         {
             guard let value = version.value else { return .incomplete }
             // Replace a version with the same ID. It is either a different value, from history that one cluster has
             // lost, or the same value under another key.
             let replacedVersion = record.index(of: version.id).map { record.versions.remove(at: $0) }
-            if let replacedVersion { try remove(replacedVersion, in: &txn) }
+            if let replacedVersion {
+                try drop(replacedVersion, for: versions, keeping: retainedUpToValueNumber, in: &displaced, &txn)
+            }
             // Readers now get a different value, so watchers must be notified.
             if replacedVersion?.isLabelled == true, mutation.level >= .v0_9 { record.touch(at: mutation.at) }
             if record.versions.count >= StateLimits.versionsPerSecretMax,
                 let oldestIndex = record.versions.firstIndex(where: { !$0.isLabelled })
             {
-                try remove(record.versions.remove(at: oldestIndex), in: &txn)
+                let oldest = record.versions.remove(at: oldestIndex)
+                try drop(oldest, for: [], keeping: retainedUpToValueNumber, in: &displaced, &txn)
             }
             record.versions.append(
                 try store(version, value, labels: replacedVersion?.labels ?? [], keyID: record.kmsKeyID, in: &txn))
         }
+        try retainReplacedVersions(displaced, of: originalRecord, in: &txn)
         try save(&record, replacing: SecretSortKeys(originalRecord), in: &txn)
         return .done
     }
@@ -103,5 +123,13 @@ extension Transition {
             id: version.id, createdAt: version.createdAt, labels: labels, kind: version.kind,
             fingerprint: value.fingerprint, valueNumber: valueNumber,
             kmsKeyID: value.value.isEncryptedUnder(nil) ? keyID : nil, expiry: value.expiry, author: version.author)
+    }
+}
+
+extension SecretCopy<ReplicaValue>.Version {
+    /// Whether this is the local version. An ID is not enough, since a client may use it again after a restore.
+    func hasValue(of local: SecretVersion) -> Bool {
+        id == local.id && kind == local.kind
+            && (createdAt == local.createdAt || value?.fingerprint == local.fingerprint)
     }
 }

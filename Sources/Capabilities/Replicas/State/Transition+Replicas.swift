@@ -119,10 +119,11 @@ extension Transition {
         case .primary(let replicas, _)?:
             throw (replicas.allSatisfy(\.isRuleReplica) ? RegionFailure.notReplica : .isPrimary).asFailure
         case .superseded(let successor, _)?:
+            if mutation.level >= .v0_11 { formerPrimary = .init(region: successor.region, requestIndex: 0) }
             guard try store.region(successor.region, in: txn) != nil else { break }
             try enqueueDelivery(
                 successor.region, .detached(requestIndex: 0), of: resource, in: &txn)
-        case .replica(let origin)? where takingOver && origin.requestIndex != 0:
+        case .replica(let origin)? where takingOver && (origin.requestIndex != 0 || mutation.level >= .v0_11):
             let epoch = max(
                 origin.rank.nextPromotionEpoch, try store.region(origin.region, in: txn)?.lastPromotion?.epoch ?? 0)
             formerPrimary = SecretReplication.Origin(
@@ -156,6 +157,10 @@ extension Transition {
             try enqueueDelivery(
                 origin.region, .detached(requestIndex: origin.requestIndex), of: resource,
                 in: &txn)
+            // The replicas of a demoted primary may still follow this region.
+            if origin.isDemoted {
+                try announceRoleChange(of: resource, to: origin.otherReplicas.map(\.region), in: &txn)
+            }
         }
         try movePrimary(resource, to: .primary(replicas, former: formerPrimary), isPromotion: true, in: &txn)
         if !takingOver { try enroll(resource, in: &txn) }
@@ -184,6 +189,10 @@ extension Transition {
             try delete(
                 tables.deliveries, key: StateKeys.delivery(to: replica.region, resource: resource.number).span.bytes,
                 in: &txn)
+            // The successor may not know this replica.
+            if replica.region != successor.region {
+                try announceRoleChange(of: resource, to: [replica.region], in: &txn)
+            }
         }
         try movePrimary(resource, to: .superseded(by: successor, promotion: promotionEpoch), in: &txn)
     }
@@ -257,7 +266,8 @@ extension Transition {
             }
             ?? .changed
         let row = DeliveryRow(
-            logIndex: index, pendingSince: pendingRow?.changedSince ?? mutation.at, resource: resource.id, kind: kind
+            logIndex: index, pendingSince: pendingRow?.changedSince ?? mutation.at, resource: resource.id, kind: kind,
+            attribution: attribution(after: pendingRow?.attribution)
         )
         try save(row, to: replica.region, of: resource.number, in: &txn)
     }
@@ -291,11 +301,11 @@ extension Transition {
         _ region: String, _ kind: DeliveryRow.Kind, of resource: LocalResource,
         in txn: inout WriteTransaction
     ) throws {
-        let since = try store.deliveryRow(to: region, resource.number, in: txn)?.changedSince ?? mutation.at
-        try save(
-            DeliveryRow(logIndex: index, pendingSince: since, resource: resource.id, kind: kind), to: region,
-            of: resource.number,
-            in: &txn)
+        let pendingRow = try store.deliveryRow(to: region, resource.number, in: txn)
+        let row = DeliveryRow(
+            logIndex: index, pendingSince: pendingRow?.changedSince ?? mutation.at, resource: resource.id, kind: kind,
+            attribution: attribution(after: pendingRow?.attribution))
+        try save(row, to: region, of: resource.number, in: &txn)
     }
 
     mutating func save(_ row: DeliveryRow, to region: String, of resourceNumber: UInt64, in txn: inout WriteTransaction)

@@ -7,10 +7,18 @@ package import State
 package struct PrimaryClaim: Equatable, Sendable {
     package var origin: SecretReplication.Origin
     package var conflictPolicy: SecretReplication.ConflictPolicy
+    /// See ``SecretReplication/Replica/isEstablished``.
+    var isEstablished: Bool
+    /// See ``CopySource/hasDiverged``.
+    var hasDiverged: Bool
 
-    package init(origin: SecretReplication.Origin, conflictPolicy: SecretReplication.ConflictPolicy) {
+    package init(origin: SecretReplication.Origin, conflictPolicy: SecretReplication.ConflictPolicy, source: CopySource)
+    {
         self.origin = origin
+        self.origin.position = source.position
         self.conflictPolicy = conflictPolicy
+        isEstablished = conflictPolicy == .takeOver || source.header?.isEstablished == true
+        hasDiverged = source.hasDiverged
     }
 }
 
@@ -20,11 +28,11 @@ package struct TakeoverClaim: Equatable, Sendable {
     var requestIndex: UInt64
     var promotionEpoch: UInt32
 
-    package func primaryClaim(from region: String) -> PrimaryClaim {
+    package func primaryClaim(from source: CopySource) -> PrimaryClaim {
         PrimaryClaim(
             origin: SecretReplication.Origin(
-                region: region, requestIndex: requestIndex, promotionEpoch: promotionEpoch),
-            conflictPolicy: .takeOver)
+                region: source.region, requestIndex: requestIndex, promotionEpoch: promotionEpoch),
+            conflictPolicy: .takeOver, source: source)
     }
 
     package func write(to writer: inout some ByteWriter) {
@@ -49,14 +57,18 @@ extension Transition {
         try checkNotFenced(number, replication, in: txn)
     }
 
-    /// Handles the notice that `region` has promoted its replica, or declines to follow this region.
+    /// Handles the notice that `region` has promoted its replica, declines to follow this region, or has seen roles
+    /// change.
     package mutating func detachReplica(
         of resource: LocalResource, in region: String, requestIndex: UInt64, in txn: inout WriteTransaction
     ) throws {
         var replication = try store.replication(of: resource.number, in: txn)
-        guard let replica = replication?.replicas.first(where: { $0.region == region }),
-            replica.requestIndex == requestIndex || (requestIndex == 0 && replica.conflictPolicy == .takeOver)
-        else { return }
+        guard let replica = replication?.replica(in: region) else { return try verifyPrimary(of: resource, in: &txn) }
+        guard replica.requestIndex == requestIndex || (requestIndex == 0 && replica.conflictPolicy == .takeOver) else {
+            // The replica's status may no longer be true, and a delivery renews it.
+            if mutation.level >= .v0_11 { try enqueueDelivery(replica, of: resource, in: &txn) }
+            return
+        }
         try removeReplicaEntry(of: resource, in: region, &replication, in: &txn)
         // Queue a removal, in case a delivery recreated the replica after it was promoted and deleted.
         try enqueueDelivery(region, .removed, of: resource, in: &txn)
@@ -79,7 +91,7 @@ extension Transition {
             try enqueueDelivery(claim.origin.region, .removed, of: resource, in: &txn)
             return true
         }
-        return relation(of: replication, to: claim.origin, isSameResource: true, policy: .takeOver) != .unrelated
+        return relation(of: replication, to: claim, isSameResource: true) != .unrelated
     }
 
     /// Makes a former primary independent, since the region that took over has removed it from its replicas.
@@ -88,33 +100,8 @@ extension Transition {
         try enroll(resource, in: &txn)
     }
 
-    package var missingReplicaResult: DeliveryResult { mutation.level >= .v0_6 ? .detached : .done }
-
-    package mutating func requeueReplica(
-        _ resource: LocalResource, _ replication: SecretReplication?, to region: String, in txn: inout WriteTransaction
-    ) throws -> DeliveryResult {
-        // After a restore, each region can be a replica of the other. The resource then has no primary.
-        if mutation.level >= .v0_10, replication?.isReplica(of: region) == true { return missingReplicaResult }
-        guard case .primary(var replicas, let formerPrimary)? = replication else { return .done }
-        guard let replicaIndex = replicas.firstIndex(where: { $0.region == region }) else {
-            return missingReplicaResult
-        }
-        // Skip an in-sync replica with no pending delivery. If its region lost it in a restore from backup, that
-        // region's new history ID already triggers a comparison of all its replicas.
-        if mutation.level >= .v0_6, replicas[replicaIndex].status == .inSync,
-            try store.deliveryRow(to: region, resource.number, in: txn) == nil
-        {
-            return .done
-        }
-        replicas[replicaIndex] = try updatingDeliveredWatermark(replicas[replicaIndex], of: resource, in: txn)
-        replicas[replicaIndex].status = .inProgress
-        try save(.primary(replicas, former: formerPrimary), of: resource, in: &txn)
-        try enqueueDelivery(region, .changed, of: resource, in: &txn)
-        return .done
-    }
-
-    /// Resolves the conflict when `region` claims to be the resource's primary, but the local one is not a replica,
-    /// because one or both sides have been promoted.
+    /// Resolves the conflict when `region` claims to be the resource's primary, but the local one does not follow it,
+    /// because one or both sides have been promoted or restored.
     ///
     /// - Returns: The result of the delivery, or nil if the conflict does not prevent storing the resource.
     package mutating func resolvePrimaryConflict(
@@ -124,18 +111,27 @@ extension Transition {
     ) throws -> DeliveryResult? {
         let region = claim.origin.region
         let remoteRank = claim.origin.rank
+        if let origin = replication?.origin {
+            guard mutation.level >= .v0_11, !accepts(claim, asReplicaOf: origin) else { return nil }
+            if origin.region == region || remoteRank > origin.rank { try verifyPrimary(of: resource, in: &txn) }
+            return .nameTaken
+        }
         if case .superseded(var successor, let promotion)? = replication {
-            if claim.conflictPolicy == .takeOver,
+            if claim.isEstablished,
                 remoteRank > PromotionRank(promotionEpoch: promotion, region: successor.region)
             {
-                // Resets the delivered value number, because it applied to the region that took over before.
-                if successor.region != region { successor.deliveredUpToValueNumber = nil }
+                if successor.region != region {
+                    // Resets the delivered value number, because it applied to the region that took over before.
+                    successor.deliveredUpToValueNumber = nil
+                    try announceRoleChange(of: resource, to: [successor.region], in: &txn)
+                }
                 successor.region = region
                 try movePrimary(
                     resource, to: .superseded(by: successor, promotion: claim.origin.promotionEpoch), in: &txn)
             }
             return successor.region == region && claim.conflictPolicy != .replace ? .superseded : nil
         }
+        if isRival(claim, of: replication) { return try compareRanks(claim, resource, replication, in: &txn) }
         guard case .primary(let replicas, let formerPrimary)? = replication else { return nil }
         let replica = replicas.first { $0.region == region }
         let hasTakenOver = replica?.conflictPolicy == .takeOver
@@ -151,19 +147,73 @@ extension Transition {
             !$0.isRuleReplica || $0.status == .inSync || $0.deliveredUpToValueNumber != nil
         }
         let isRankDecisive = comparesEpochs && hasReplicated == true && localEpoch != claim.origin.promotionEpoch
-        // Only a region that was given a replica can take over.
-        if let replica, claim.conflictPolicy == .takeOver || hasTakenOver || isRankDecisive {
-            guard remoteRank > PromotionRank(promotionEpoch: localEpoch, region: store.scope.region) else {
-                return .takenOver
-            }
-            let successor = try updatingDeliveredWatermark(replica, of: resource, in: txn)
-            try markSuperseded(resource, by: successor, promotionEpoch: claim.origin.promotionEpoch, in: &txn)
-            return .superseded
+        if replica != nil, claim.conflictPolicy == .takeOver || hasTakenOver || isRankDecisive {
+            return try compareRanks(claim, resource, replication, in: &txn)
         }
         // A rule's entry stays unless the secret is overwritten, so that both regions report the name conflict.
         if replica?.isRuleReplica == true, claim.conflictPolicy == .none { return nil }
         try removeReplicaEntry(of: resource, in: region, &replication, in: &txn)
         return nil
+    }
+
+    /// Whether the claim comes from another primary of the same resource. It is enough that one side knows of their
+    /// common past, since a restore or a lost delivery may have hidden it from the other (regions.md R1).
+    private func isRival(_ claim: PrimaryClaim, of replication: SecretReplication?) -> Bool {
+        mutation.level >= .v0_11 && claim.conflictPolicy != .replace && replication?.isDetached != true
+            && max(claim.origin.promotionEpoch, replication?.promotionEpoch ?? 0) > 0
+            && (claim.isEstablished || replication?.replica(in: claim.origin.region)?.isEstablished == true)
+    }
+
+    /// Supersedes the local primary, unless it has the higher rank.
+    private mutating func compareRanks(
+        _ claim: PrimaryClaim, _ resource: LocalResource, _ replication: SecretReplication?,
+        in txn: inout WriteTransaction
+    ) throws -> DeliveryResult {
+        let localRank = PromotionRank(promotionEpoch: replication?.promotionEpoch ?? 0, region: store.scope.region)
+        guard claim.origin.rank > localRank else { return .takenOver }
+        let replica =
+            replication?.replica(in: claim.origin.region)
+            ?? SecretReplication.Replica(
+                region: claim.origin.region, conflictPolicy: .none, requestIndex: index, status: .inProgress,
+                isRuleReplica: claim.origin.isRuleReplica)
+        let successor = try updatingDeliveredWatermark(replica, of: resource, in: txn)
+        try markSuperseded(resource, by: successor, promotionEpoch: claim.origin.promotionEpoch, in: &txn)
+        return .superseded
+    }
+
+    /// Whether a replica of the same resource follows the claim.
+    private func accepts(_ claim: PrimaryClaim, asReplicaOf origin: SecretReplication.Origin) -> Bool {
+        let sender = claim.origin
+        guard sender.region != origin.region else {
+            // A restored region that has detached its stale replica must not overwrite the newer one.
+            return claim.isEstablished || !claim.hasDiverged || sender.promotionEpoch >= origin.promotionEpoch
+        }
+        guard sender.promotionEpoch > 0, sender.rank > origin.rank else { return false }
+        if mutation.level >= .v0_11, claim.isEstablished || origin.isOrphaned { return true }
+        return claim.conflictPolicy != .none && origin.otherReplicas.contains { $0.region == sender.region }
+    }
+
+    /// Stores the origin of a replica that has received a complete copy.
+    ///
+    /// - Parameter previous: The former role of the same resource; nil if the resource is new here.
+    package mutating func follow(
+        _ claimed: SecretReplication.Origin, as resource: LocalResource, after previous: SecretReplication?,
+        in txn: inout WriteTransaction
+    ) throws {
+        guard mutation.level >= .v0_11, let former = previous?.origin else {
+            return try save(.replica(claimed), of: resource, in: &txn)
+        }
+        var origin = claimed
+        origin.promotionEpoch = max(claimed.promotionEpoch, former.promotionEpoch)
+        try save(.replica(origin), of: resource, in: &txn)
+        if former.region != origin.region, !origin.otherReplicas.contains(where: { $0.region == former.region }) {
+            try announceRoleChange(of: resource, to: [former.region], in: &txn)
+        }
+        // Only a primary that sends headers can take back its epoch.
+        let hasLostEpoch = origin.promotionEpoch > claimed.promotionEpoch && claimed.position.index != .max
+        // Copies and answers travel in different sessions, so either may be the older one.
+        let isAsking = try store.deliveryRow(to: origin.region, resource.number, in: txn)?.kind == .resendRequested
+        if hasLostEpoch || isAsking || former.isOrphaned { try verifyPrimary(of: resource, in: &txn) }
     }
 
     private mutating func removeReplicaEntry(
@@ -192,16 +242,13 @@ extension Transition {
     }
 
     package func relation(
-        of replication: SecretReplication?, to sender: SecretReplication.Origin, isSameResource: Bool,
-        policy: SecretReplication.ConflictPolicy
+        of replication: SecretReplication?, to claim: PrimaryClaim, isSameResource: Bool
     ) -> LocalRelation {
+        let sender = claim.origin
         switch replication {
         case .replica(let storedOrigin)? where storedOrigin.region == sender.region: return .replica
         case .replica(let storedOrigin)?:
-            let wasPromoted =
-                sender.promotionEpoch > 0 && sender.rank > storedOrigin.rank
-                && storedOrigin.otherReplicas.contains { $0.region == sender.region }
-            return isSameResource && wasPromoted && policy != .none ? .replicaOfFormerPrimary : .unrelated
+            return isSameResource && accepts(claim, asReplicaOf: storedOrigin) ? .replicaOfFormerPrimary : .unrelated
         case .superseded(let successor, _)?:
             let isSuperseded = successor.region == sender.region && (mutation.level < .v0_9 || isSameResource)
             return isSuperseded ? .superseded : .unrelated

@@ -36,6 +36,8 @@ extension Transition {
         let isFinal =
             settlement.result == .done
             ? settlement.isFinalPart : settlement.result != .incomplete && !settlement.result.isRetryable
+        let orphanState =
+            originalRow.kind == .resendRequested ? SecretReplication.OrphanState(answer: settlement.result) : nil
         if isFinal || settlement.result.isRetryable, mutation.origin != nil, originalRow.changedSince != nil,
             try !isRepeatedRuleFailure(settlement, region: region, in: txn)
         {
@@ -45,12 +47,14 @@ extension Transition {
                 error: settlement.result == .done ? nil : "\(settlement.result)")
             // An orphaned replica is kept, since it may be the last copy: it was promoted after the snapshot, or the
             // primary's region was restored too.
-            if originalRow.kind == .resendRequested, settlement.result == .detached {
+            if orphanState == .noPrimary || orphanState != nil && mutation.level >= .v0_11 {
                 auditEvent(.replicaOrphaned, on: resource, region: region, error: nil)
             }
         }
-        if originalRow.kind == .resendRequested, settlement.result == .detached {
-            try markOrphaned(settlement.resourceNumber, from: region, in: &txn)
+        if let orphanState {
+            try markOrphaned(
+                settlement.resourceNumber, as: orphanState, by: region,
+                isCurrent: settlement.logIndex == originalRow.logIndex, in: &txn)
         }
         var row = originalRow
         if case .behind(let valueNumber) = originalRow.kind {
@@ -74,15 +78,6 @@ extension Transition {
         if case .detached = row.kind, let current = try replicationRow(settlement.resourceNumber, in: txn) {
             try enroll(current.resource, in: &txn)
         }
-    }
-
-    /// Records that a rule's replica has no primary in `region` any more.
-    private mutating func markOrphaned(_ number: UInt64, from region: String, in txn: inout WriteTransaction) throws {
-        guard let row = try replicationRow(number, in: txn), case .replica(var origin) = row.replication,
-            origin.region == region, origin.isRuleReplica
-        else { return }
-        origin.isOrphaned = true
-        try save(.replica(origin), of: row.resource, in: &txn)
     }
 
     /// Whether a rule's replica has failed again for the same reason, which needs no further audit record.
@@ -110,8 +105,12 @@ extension Transition {
         if case .behind(let valueNumber) = row.kind { replicas[replicaIndex].deliveredUpToValueNumber = valueNumber }
         let resource = LocalResource(number: settlement.resourceNumber, id: row.resource)
         if settlement.result == .takenOver {
+            // The answer has no epoch, so store the lowest with which that region can have won.
+            let rank = PromotionRank(promotionEpoch: formerPrimary?.promotionEpoch ?? 0, region: store.scope.region)
+            let mayBeTie = mutation.level < .v0_11 || rank.promotionEpoch > 0 && region > rank.region
             return try markSuperseded(
-                resource, by: replicas[replicaIndex], promotionEpoch: formerPrimary?.promotionEpoch ?? 0, in: &txn)
+                resource, by: replicas[replicaIndex],
+                promotionEpoch: mayBeTie ? rank.promotionEpoch : rank.nextPromotionEpoch, in: &txn)
         }
         if settlement.result == .detached {
             replicas.remove(at: replicaIndex)

@@ -66,9 +66,10 @@ struct ParameterChannel: DeliveryChannel {
         try store.environment.read { txn in
             // Read the pause flag in the same transaction as the changes, so that no change made after a pause is sent.
             guard try store.region(region, in: txn)?.isPaused == false else { return }
+            let headers = try CopyHeaderBuilder(to: region, of: store, in: txn)
             try store.forEachDelivery(to: region, of: .parameter, after: cursor, in: txn) { number, row in
                 guard !backoff.isBackingOff(number, at: row.logIndex),
-                    let (copy, sent) = readCopy(of: row, number, in: txn)
+                    let (copy, sent) = readCopy(of: row, number, headers, in: txn)
                 else { return .continue }
                 byteCount += copy.byteCount
                 guard
@@ -93,24 +94,26 @@ struct ParameterChannel: DeliveryChannel {
     }
 
     /// Returns nil, and backs off, if the parameter cannot be read.
-    private mutating func readCopy(of row: DeliveryRow, _ number: UInt64, in txn: borrowing ReadTransaction)
-        -> (ParameterCopy<SecretBytes>, SentCopy)?
-    {
+    private mutating func readCopy(
+        of row: DeliveryRow, _ number: UInt64, _ headers: CopyHeaderBuilder, in txn: borrowing ReadTransaction
+    ) -> (ParameterCopy<SecretBytes>, SentCopy)? {
         guard case .parameter(let id, let suffix) = row.resource else { return nil }
         var sent = SentCopy(
             settlement: Settlement(
                 resourceNumber: number, logIndex: row.logIndex, isFinalPart: true, requestIndex: 0,
                 deliveredUpToValueNumber: nil, result: .done))
         do {
+            let replication = try localCluster.store.replication(of: number, in: txn)
             let change: ParameterCopy<SecretBytes>.Change =
                 switch row.kind {
                 case .removed: .removed
                 case .primaryDeleted(let claim): .primaryDeleted(claim)
                 case .detached(let requestIndex): .detached(requestIndex: requestIndex)
                 case .resendRequested: .resendRequested
-                case .changed, .behind, .read: try readChange(of: id, &sent, in: txn)
+                case .changed, .behind, .read: try readChange(of: id, replication, &sent, in: txn)
                 }
-            var copy = ParameterCopy(id: id, suffix: suffix, change: change)
+            var copy = ParameterCopy(
+                id: id, suffix: suffix, change: change, header: headers.header(for: row, replication))
             switch change {
             case .stored, .blocked: copy.keys = try keys.keyUses(of: id, in: txn)
             case .removed, .detached, .resendRequested, .primaryDeleted: break
@@ -124,14 +127,13 @@ struct ParameterChannel: DeliveryChannel {
         }
     }
 
-    private mutating func readChange(of id: ParameterID, _ sent: inout SentCopy, in txn: borrowing ReadTransaction)
-        throws
-        -> ParameterCopy<SecretBytes>.Change
-    {
+    private mutating func readChange(
+        of id: ParameterID, _ replication: SecretReplication?, _ sent: inout SentCopy, in txn: borrowing ReadTransaction
+    ) throws -> ParameterCopy<SecretBytes>.Change {
         let store = localCluster.store
         let number = sent.settlement.resourceNumber
         var transfer = transfers[number] ?? HistoryTransfer()
-        guard let replication = try store.replication(of: number, in: txn),
+        guard let replication,
             let replica = replication.replicas.first(where: { $0.region == region }),
             let exported = try store.exportParameter(
                 id, requestedVersions: transfer.remainingVersions, byteCountMax: StateLimits.deliveryBytesMax, in: txn,
@@ -230,6 +232,7 @@ extension ParameterCopy<SecretBytes> {
             write(to: &counter) { _, _ in }
             return counter.count
         }
+        header?.write(to: &counter)
         for use in keys { use.write(to: &counter) }
         return counter.count + id.name.path.utf8.count + 128 + content.byteCount(value: \.count)
     }
@@ -252,7 +255,9 @@ extension ParameterCopy<SecretBytes> {
         case .detached(let requestIndex): encryptedChange = .detached(requestIndex: requestIndex)
         case .resendRequested: encryptedChange = .resendRequested
         }
-        return (ParameterCopy<ParameterValue>(id: id, suffix: suffix, change: encryptedChange, keys: keys), keyResult)
+        let copy = ParameterCopy<ParameterValue>(
+            id: id, suffix: suffix, change: encryptedChange, keys: keys, header: header)
+        return (copy, keyResult)
     }
 }
 
@@ -260,6 +265,7 @@ extension ParameterCopy {
     /// Returns the copy without values.
     fileprivate func blocked(by result: DeliveryResult) -> ParameterCopy {
         guard case .stored(let claim, let content) = change else { return self }
-        return ParameterCopy(id: id, suffix: suffix, change: .blocked(claim, tags: content.tags, result), keys: keys)
+        return ParameterCopy(
+            id: id, suffix: suffix, change: .blocked(claim, tags: content.tags, result), keys: keys, header: header)
     }
 }

@@ -1,7 +1,7 @@
 internal import ByteCodec
 internal import Crypto
 internal import ParameterStore
-internal import Replicas
+package import Replicas
 internal import Secrets
 internal import State
 
@@ -27,14 +27,17 @@ package struct ParameterCopy<Value: Sendable>: Sendable {
     var change: Change
     /// The keys of all the primary's versions under a customer's key. Sent only with `stored` and `blocked`.
     var keys: [ParameterKeyUse] = []
+    var header: CopyHeader?
 
+    package var attribution: ChangeAttribution? { header?.attribution }
     var resource: ReplicatedResource { .parameter(id, suffix) }
     var content: ParameterContent<Value>? { if case .stored(_, let content) = change { content } else { nil } }
 
-    /// Writes `account | name | suffix | case | members`.
+    /// Writes `account | name | suffix | header, if any | case | members`.
     func write<Writer: ByteWriter>(to writer: inout Writer, value writeValue: (inout Writer, Value) -> Void) {
         writer.write(id)
         writer.write(suffix.rawValue)
+        header?.write(to: &writer)
         switch change {
         case .stored(let claim, let content):
             writer.write(UInt8(1))
@@ -69,11 +72,12 @@ struct ParameterClaim: Equatable, Sendable {
     var isTakeOver: Bool
     var otherReplicas: [ReplicaRequest.Target]
 
-    func primaryClaim(from region: String) -> PrimaryClaim {
+    func primaryClaim(from source: CopySource) -> PrimaryClaim {
         let origin = SecretReplication.Origin(
-            region: region, requestIndex: requestIndex, promotionEpoch: promotionEpoch, otherReplicas: otherReplicas,
+            region: source.region, requestIndex: requestIndex, promotionEpoch: promotionEpoch,
+            otherReplicas: otherReplicas,
             isRuleReplica: true)
-        return PrimaryClaim(origin: origin, conflictPolicy: isTakeOver ? .takeOver : .none)
+        return PrimaryClaim(origin: origin, conflictPolicy: isTakeOver ? .takeOver : .none, source: source)
     }
 
     fileprivate func write(to writer: inout some ByteWriter) {
@@ -89,9 +93,11 @@ extension ByteReader {
         throws(DecodingFailure) -> [ParameterCopy<Value>]
     {
         try list(max: ParameterCopy<Value>.countMax) { reader throws(DecodingFailure) in
+            let id = try reader.parameterID()
+            let suffix = try reader.suffix()
+            let header = try CopyHeader.read(from: &reader)
             var copy = ParameterCopy(
-                id: try reader.parameterID(), suffix: try reader.suffix(),
-                change: try reader.parameterChange(value: readValue))
+                id: id, suffix: suffix, change: try reader.parameterChange(value: readValue), header: header)
             switch copy.change {
             case .stored, .blocked:
                 copy.keys = try reader.list(max: 100) { reader throws(DecodingFailure) in

@@ -44,25 +44,27 @@ extension Transition {
         let local = try replicatedParameter(copy.id, in: txn)
         // A parameter that was deleted and recreated under the same name has another suffix.
         let matchingParameter = local?.resource.id == copy.resource ? local : nil
+        let source = try copySource(in: region, header: copy.header, over: matchingParameter?.replication, txn)
         switch copy.change {
         case .stored(let claim, _), .blocked(let claim, _, _):
-            return try receive(copy, claim.primaryClaim(from: region), over: local, in: &txn)
+            return try receive(copy, claim.primaryClaim(from: source), from: source, over: local, in: &txn)
         case .removed:
             guard let matchingParameter else { break }
             if matchingParameter.replication.isReplica(of: region) {
-                // A former primary that has received no delivery from the new primary may have versions that exist
-                // nowhere else.
+                // After a rejoin, or a restore of the primary, the replica may have versions that exist nowhere else.
                 let days =
-                    matchingParameter.replication.retainedUpToValueNumber == nil
+                    matchingParameter.replication.retainedUpToValueNumber == nil && !source.hasDiverged
                     ? ReplacedParameter.removedRecoveryWindowDays : ReplacedParameter.divergedRecoveryWindowDays
                 try retainReplaced(
                     matchingParameter.resource, replacedBy: region, days: days, isNameReused: false, in: &txn)
             } else if matchingParameter.replication.successor?.region == region {
                 try releaseSuperseded(matchingParameter.resource, in: &txn)
+            } else {
+                try verifyPrimary(of: matchingParameter.resource, in: &txn)
             }
         case .primaryDeleted(let claim):
             guard let resource = matchingParameter?.resource,
-                try acceptDeletion(of: resource, by: claim.primaryClaim(from: region), in: &txn)
+                try acceptDeletion(of: resource, by: claim.primaryClaim(from: source), in: &txn)
             else { break }
             try retainReplaced(
                 resource, replacedBy: region, days: ReplacedParameter.divergedRecoveryWindowDays, isNameReused: false,
@@ -72,13 +74,14 @@ extension Transition {
             try detachReplica(of: matchingParameter.resource, in: region, requestIndex: requestIndex, in: &txn)
         case .resendRequested:
             guard let matchingParameter else { return missingReplicaResult }
-            return try requeueReplica(matchingParameter.resource, matchingParameter.replication, to: region, in: &txn)
+            return try requeueReplica(matchingParameter.resource, matchingParameter.replication, for: source, in: &txn)
         }
         return .done
     }
 
     private mutating func receive(
-        _ copy: ParameterCopy<ParameterValue>, _ claim: PrimaryClaim, over local: LocalParameter?,
+        _ copy: ParameterCopy<ParameterValue>, _ claim: PrimaryClaim, from source: CopySource,
+        over local: LocalParameter?,
         in txn: inout WriteTransaction
     ) throws -> DeliveryResult {
         let id = copy.id
@@ -86,10 +89,11 @@ extension Transition {
         guard try store.accountRevision(of: id.account, in: txn) != nil else { return .noAccount }
         var replication = local?.replication
         let isSame = local?.resource.id == copy.resource
-        if let local, isSame, let result = try resolvePrimaryConflict(claim, local.resource, &replication, in: &txn) {
-            return result
+        if let local, isSame {
+            try advancePosition(of: local.resource, &replication, to: source, in: &txn)
+            if let result = try resolvePrimaryConflict(claim, local.resource, &replication, in: &txn) { return result }
         }
-        let relation = relation(of: replication, to: claim.origin, isSameResource: isSame, policy: claim.conflictPolicy)
+        let relation = relation(of: replication, to: claim, isSameResource: isSame)
         if relation == .unrelated, try store.parameterNumber(of: id, in: txn) != nil { return .nameTaken }
         guard try isSame || store.isAccount(id.account, sharedWith: region, in: txn) else { return .noAccount }
 
@@ -111,8 +115,10 @@ extension Transition {
         if let local {
             let hasJustRejoined = replication?.hasJustRejoined == true
             let match = isSame ? try compareHistory(of: id, to: content, in: txn) : .diverged
-            // Treats an unknown history as diverged after a rejoin or a change of primary.
-            if match == .diverged || match == .unknown && (hasJustRejoined || relation != .replica) {
+            // Treats an unknown history as diverged after a rejoin, a change of primary, or a restore of the primary.
+            if match == .diverged
+                || match == .unknown && (hasJustRejoined || relation != .replica || source.hasDiverged)
+            {
                 let discardsHistory = isSame && hasJustRejoined && replication?.retainedUpToValueNumber == nil
                 try retainReplaced(
                     local.resource, replacedBy: region,
@@ -124,7 +130,8 @@ extension Transition {
         try withholdVersions(of: id, unlessUnder: copy.keys, in: &txn)
         let isOriginNew = number != local?.resource.number || replication != .replica(claim.origin)
         if isOriginNew {
-            try save(.replica(claim.origin), of: LocalResource(number: number, id: copy.resource), in: &txn)
+            let resource = LocalResource(number: number, id: copy.resource)
+            try follow(claim.origin, as: resource, after: isSame ? replication : nil, in: &txn)
         }
         if try isOriginNew || hasChangedParameter(id, in: txn) {
             auditEvent(.replicationReceived, on: copy.resource, region: region, error: nil)

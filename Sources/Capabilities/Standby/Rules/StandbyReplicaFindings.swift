@@ -31,9 +31,10 @@ extension Finding {
             advice: "Fix the cause. The cluster then tries again within five minutes.", gracePeriod: .seconds(8))
     }
 
-    /// Returns nil unless the row is a replica's.
+    /// Returns nil unless the row is an orphaned replica's.
     package static func orphanedStandbyReplica(_ row: ReplicationRow, in scope: ARNScope) -> Finding? {
-        guard let region = row.replication.primaryRegion else { return nil }
+        guard let origin = row.replication.origin, let state = origin.orphanState else { return nil }
+        let region = origin.region
         let arn = row.resource.arn(in: scope)
         let account = row.resource.account
         let command =
@@ -42,13 +43,27 @@ extension Finding {
             case .parameter(let id, _):
                 "conclave region standby detach \(id.name.path) --account \(account) --data-dir DIRECTORY"
             }
+        let cause = "This region and \(region) each have a replica of the other's, so neither accepts writes to it. "
+        let (text, advice) =
+            switch state {
+            case .noPrimary:
+                (
+                    "The replica has no primary in \(region) since a restore or a takeover. It is still readable, "
+                        + "gets no changes, and may be the last copy.",
+                    "Make it independent, and then keep or delete it: \(command)"
+                )
+            case .ahead:
+                (cause + "This one is newer.", "conclave region promote --from \(region) --data-dir DIRECTORY")
+            case .behind:
+                (
+                    cause + "This one is older, so run the command on a node of \(region).",
+                    "conclave region promote --from \(scope.region) --data-dir ITS_DIRECTORY"
+                )
+            }
         return Finding(
             StandbyFindingCode.standbyReplicaOrphaned, subject: arn,
             owner: row.resource.kind == .secret ? .secret(account, arn: arn) : .resource(account, arn: arn),
-            text:
-                "The replica has no primary in \(region) since one of the regions was restored. It is still readable, "
-                + "gets no changes, and may be the last copy.",
-            advice: "Make it independent, and then keep or delete it: \(command)", gracePeriod: .seconds(8))
+            text: text, advice: advice, gracePeriod: .seconds(8))
     }
 }
 

@@ -19,12 +19,36 @@ extension Transition {
             replaced.recoveryWindowEnd = try recoveryWindowEnd(of: replaced, mayBeLastCopy: mayBeLastCopy, in: txn)
         }
         try remove(record, keepingVersions: true, in: &txn)
+        try save(replaced, in: &txn)
+    }
+
+    /// Keeps versions that a replica cannot hold any more as a ``ReplacedSecret`` of their own. The newest is current.
+    mutating func retainReplacedVersions(
+        _ versions: [SecretVersion], of replica: SecretRecord, in txn: inout WriteTransaction
+    ) throws {
+        guard !versions.isEmpty else { return }
+        var record = replica
+        record.number = takeResourceNumber()
+        record.others = .separateRows(VersionIndex())
+        record.versions = versions.sorted { $0.valueNumber < $1.valueNumber }
+        for position in versions.indices { record.versions[position].labels = [] }
+        record.versions[versions.count - 1].labels = [.current]
+        try saveVersions(of: &record, in: &txn)
+        let replaced = ReplacedSecret(
+            record: record, policy: try store.accessAttributes(of: replica, in: txn).policy,
+            region: try store.replication(of: replica.number, in: txn)?.primaryRegion ?? store.scope.region,
+            replacedAt: mutation.at, recoveryWindowEnd: mutation.at.adding(days: ReplacedSecret.recoveryWindowDays))
+        try save(replaced, in: &txn)
+    }
+
+    private mutating func save(_ replaced: ReplacedSecret, in txn: inout WriteTransaction) throws {
+        let record = replaced.record
         let key = replaced.key
         try seal(tables.regions, key: key.span.bytes, in: &txn) { replaced.encode(to: &$0) }
         if let indexKey = replaced.indexKey {
             try seal(tables.regions, key: indexKey.span.bytes, plaintext: key.span.bytes, in: &txn)
         }
-        auditSecretEvent(ReplicasAuditAction.secretReplaced, on: arn(record), ["region": region])
+        auditSecretEvent(ReplicasAuditAction.secretReplaced, on: arn(record), ["region": replaced.region])
         do {
             // Rewraps the data keys now, because a running cluster key rotation that has swept the table `regions` but
             // not yet `secrets` would miss this secret.
@@ -58,8 +82,12 @@ extension Transition {
 
     /// Restores a replaced secret. If several have the same ARN, restores the newest.
     mutating func restoreReplaced(_ secret: SecretReference, in txn: inout WriteTransaction) throws -> Outcome {
+        // Replaced versions have a higher number than the secret that they were part of.
+        func order(_ record: SecretRecord) -> (UInt64, UInt64) {
+            (mutation.level >= .v0_11 ? record.versions.last?.valueNumber ?? .max : 0, record.number)
+        }
         let newestMatch = try store.replacedSecrets(secret, of: mutation.account, in: txn).max {
-            $0.record.number < $1.record.number
+            order($0.record) < order($1.record)
         }
         guard let newestMatch else { throw StoreFailure.secretNotFound }
         guard try find(secret.name, in: txn) == nil else { throw StoreFailure.secretAlreadyExists(secret.name) }

@@ -134,7 +134,7 @@ extension SecretRecord {
 extension Transition {
     /// Writes a row for each loaded version without labels, and deletes the row of each version that has regained a
     /// label.
-    mutating func saveVersions(of record: inout SecretRecord, in txn: inout WriteTransaction) throws {
+    package mutating func saveVersions(of record: inout SecretRecord, in txn: inout WriteTransaction) throws {
         guard case .separateRows = record.others else { return }
         for position in record.versions.indices {
             let rowNumber = record.versions[position].rowNumber
