@@ -17,8 +17,13 @@ package struct SecretAnnexes: Equatable, Sendable {
 
     package var isEmpty: Bool { elements.isEmpty }
 
+    /// Each node calls this several times for a replicated write, unspecialized. A lazy sequence here would look up type
+    /// metadata on every call, and cost more than queueing the delivery.
     package subscript<Annex: SecretAnnex>(_: Annex.Type) -> Annex? {
-        get { elements.isEmpty ? nil : elements.lazy.compactMap { $0 as? Annex }.first }
+        get {
+            for element in elements where type(of: element) == Annex.self { return element as? Annex }
+            return nil
+        }
         set {
             if !elements.isEmpty { elements.removeAll { type(of: $0) == Annex.self } }
             if let newValue { elements.append(newValue) }
