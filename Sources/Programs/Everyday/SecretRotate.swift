@@ -167,7 +167,7 @@ struct SecretRotate: AsyncParsableCommand {
                 "Registered the function \(view.name) (\(kind.rawValue))"
                     + (administrator.map { ", which may read \($0)." } ?? "."))
             return view.arn
-        } catch let error as ClientFailure where error.description.contains("not authorized") {
+        } catch let error as ClientFailure where error.code?.hasPrefix("AccessDenied") == true {
             throw CommandFailure(
                 description: "cannot create the function for '\(secret.name)': \(error)\n"
                     + "The first rotation needs lambda:GetFunctionConfiguration, CreateFunction and AddPermission, and "
