@@ -210,6 +210,8 @@ def test_password_rotated_after_the_snapshot_is_found_and_repaired(
             snapshot = save(own_node)
             rotate(own_node, lost)
         own_node.stop()
+        if server is MariaDB:
+            database.sql("SET GLOBAL lc_messages = 'de_DE'")
 
         copy = snapshot.restore(None, *WATCHED).start()
         with running_runner(copy, tmp_path / "restored", *trust):

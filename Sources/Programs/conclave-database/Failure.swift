@@ -29,6 +29,13 @@ struct Failure: Error, CustomStringConvertible {
         self.reason = Self.oneLine(reason)
     }
 
+    /// A login that the server's error code marks as refused. The cluster's `LoginStatus` gets only text, and looks for
+    /// this phrase, since the server's `message` may be in any language.
+    static func refusedLogin(_ message: String) -> Failure {
+        let phrase = "authentication failed"
+        return Failure(.login, message.contains(phrase) ? message : "\(phrase): \(message)")
+    }
+
     /// Joins lines as sentences. The result has no trailing full stop.
     static func oneLine(_ text: String) -> String {
         var result = ""

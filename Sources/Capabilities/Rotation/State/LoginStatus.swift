@@ -16,7 +16,8 @@ package struct LoginStatus: Equatable, Sendable {
     }
 
     private static let retryMilliseconds: Int64 = 300_000
-    /// How PostgreSQL, MySQL and the Valkey helper report a wrong password. Runners send errors only as text.
+    /// Runners send errors only as text, so `conclave-database` writes one of these where the server's error code means
+    /// a refusal. Older runners pass on the server's English. `apply` uses this list, so a change needs a feature level.
     private static let wrongPasswordPhrases = [
         "authentication failed", "28P01", "Access denied", "the password is wrong", "does not have the password",
     ]

@@ -2,6 +2,12 @@ import CMariaDB
 
 /// A libmariadb connection to MariaDB or MySQL.
 final class MySQLConnection {
+    /// Refusals that no other password would end. The numbers are MySQL's for a locked and a blocked account, which
+    /// MariaDB's header lacks.
+    private static let deniedAccountCodes = [
+        ER_DBACCESS_DENIED_ERROR, ER_ACCOUNT_HAS_BEEN_LOCKED, ER_USER_IS_BLOCKED, 3118, 3955,
+    ]
+
     private let handle: UnsafeMutablePointer<MYSQL>
     private let user: String
     /// While this is true, the server only accepts a statement that sets a new password.
@@ -34,9 +40,12 @@ final class MySQLConnection {
         else {
             let isUnreachable = [CR_CONNECTION_ERROR, CR_CONN_HOST_ERROR, CR_UNKNOWN_HOST, CR_IPSOCK_ERROR].contains(
                 lastErrorCode)
-            var failure = Failure(isUnreachable ? .network : isClientError ? .connection : .login, lastError)
-            failure.isWrongPassword = [ER_ACCESS_DENIED_ERROR, ER_ACCESS_DENIED_NO_PASSWORD_ERROR].contains(
-                lastErrorCode)
+            let isWrongPassword = [ER_ACCESS_DENIED_ERROR, ER_ACCESS_DENIED_NO_PASSWORD_ERROR].contains(lastErrorCode)
+            var failure =
+                isWrongPassword || Self.deniedAccountCodes.contains(lastErrorCode)
+                ? Failure.refusedLogin(lastError)
+                : Failure(isUnreachable ? .network : isClientError ? .connection : .login, lastError)
+            failure.isWrongPassword = isWrongPassword
             throw failure
         }
         try setUp()

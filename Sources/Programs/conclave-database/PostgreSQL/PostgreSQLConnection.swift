@@ -106,6 +106,12 @@ final class PostgreSQLConnection {
                     lastError.contains($0)
                 }
                 var failure = Failure(isDisconnected ? .connection : stage, lastError)
+                // SQLSTATE 28000 after a password is a refusal by LDAP or PAM, or of a role that may not log in.
+                if failure.stage == .login,
+                    lastError.contains("28P01") || lastError.contains("28000:") && PQconnectionUsedPassword(handle) == 1
+                {
+                    failure = .refusedLogin(lastError)
+                }
                 // Poolers and Redshift use other codes for a wrong password, so match the text too.
                 failure.isWrongPassword =
                     failure.stage == .login && ["28P01", "authentication failed"].contains { lastError.contains($0) }
