@@ -1,0 +1,72 @@
+internal import Logging
+internal import RegionLinks
+package import Replicas
+internal import Requests
+internal import State
+
+/// Runs `conclave region rejoin`.
+extension RegionHandler {
+    private static let rejoinAttemptsMax = 5
+
+    /// Lists what `region` took over while this cluster was lost.
+    package func rejoinPlan(_ region: String, keepingHistory: Bool = true) async throws -> RejoinPlan {
+        try validateName(region)
+        guard region != localCluster.store.scope.region else {
+            throw RegionAdminFailure(description: "there is nothing to rejoin: \(ownRegionReason)")
+        }
+        try await localCluster.handle.catchUp()
+        return try localCluster.store.rejoinPlan(region, keepingHistory: keepingHistory)
+    }
+
+    /// Makes the secrets and accounts that `region` took over follow that region. Safe to repeat after an interruption.
+    ///
+    /// - Parameter approvedID: The ID of the plan that the operator approved; nil accepts the current plan.
+    /// - Returns: The plan that was executed.
+    @discardableResult
+    package func rejoin(_ region: String, keepingHistory: Bool = true, plan approvedID: String? = nil) async throws
+        -> RejoinPlan
+    {
+        for _ in 0..<Self.rejoinAttemptsMax {
+            let plan = try await rejoinPlan(region, keepingHistory: keepingHistory)
+            try checkPlan(plan.digest, is: approvedID)
+            let plannedCommand = RegionCommand.rejoinAsPlanned(
+                region: region, plan: plan.digest, keepsHistory: plan.keepsHistory)
+            let outcome = try await localCluster.proposeAndWait(
+                try localCluster.store.level() >= .v0_9 ? plannedCommand : .rejoin(region: region))
+            if outcome == .failed(.accessChanged) { continue }
+            try requireSuccess(outcome, "nothing follows region '\(region)'")
+            if try localCluster.store.level() >= .v0_10 {
+                try await Self.rejoinRemainingResources(plan.resourceNumbers) { numbers in
+                    let command = StandbyCommand.rejoin(
+                        region: region, keepsHistory: plan.keepsHistory, resourceNumbers: numbers)
+                    try requireSuccess(
+                        try await localCluster.handle.proposeAndWait(.standby(command)), "a batch was refused")
+                }
+            }
+            localCluster.logger.notice(
+                "an operator set secrets to follow the region that took them over", metadata: ["region": "\(region)"])
+            return plan
+        }
+        throw RegionAdminFailure(
+            description:
+                "region '\(region)' is still taking secrets over, and nothing was changed; try again in a moment")
+    }
+
+    /// Rejoins the resources after the first batch, which ``RegionCommand/rejoinAsPlanned`` has handled.
+    ///
+    /// - Throws: ``RegionAdminFailure`` that says how many have rejoined.
+    static func rejoinRemainingResources(_ numbers: [UInt64], rejoinBatch: ([UInt64]) async throws -> Void) async throws
+    {
+        let batchSize = StateLimits.deliveriesPerBatchMax
+        for start in stride(from: batchSize, to: numbers.count, by: batchSize) {
+            do {
+                try await rejoinBatch(Array(numbers[start...].prefix(batchSize)))
+            } catch {
+                let count = error as? ProposalFailure == .outcomeUnknown ? "at least \(start)" : "\(start)"
+                throw RegionAdminFailure(
+                    description: "\(count) of \(numbers.count) secrets and parameters have rejoined; "
+                        + "run the command again for a new plan (\(error))")
+            }
+        }
+    }
+}
