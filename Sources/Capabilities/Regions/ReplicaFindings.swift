@@ -30,6 +30,7 @@ struct ReplicaFindings: Sendable {
         }
         for record in regions { findings += try self.findings(of: record, at: now) }
         for record in regions { findings += try store.functionCopyFindings(from: record.region.name) }
+        findings += try store.sharedAccountFindings()
         findings += try store.switchOverFindings(at: now, listedMax: scope.listedMax)
         return findings + (try crossRegionFindings()) + (try crossAccountFindings())
             + (try store.keyDifferenceFindings())

@@ -7,6 +7,8 @@ package enum ReplicasFindingCode: String, FindingCode {
     case regionUnreachable = "region-unreachable"
     case regionLagging = "region-lagging"
     case regionPaused = "region-paused"
+    case regionAccountsWithoutHome = "region-accounts-without-home"
+    case regionAccountTooLarge = "region-account-too-large"
     case replicaFailed = "replica-failed"
     case accountReplicaFailed = "account-replica-failed"
 
@@ -48,6 +50,23 @@ package enum ReplicasFindingCode: String, FindingCode {
                 .warning,
                 meaning: "An operator or a restore has paused a region.",
                 fix: "Run `conclave region resume REGION`.")
+        case .regionAccountsWithoutHome:
+            FindingEntry(
+                .critical,
+                meaning: """
+                    The [shared accounts](docs/run/regions.md#share-accounts) follow a region that is not their home, \
+                    usually because it was restored to a time before it took over. They get no more changes.
+                    """,
+                fix: "Follow the finding, which names the region in which to run `conclave region promote`.")
+        case .regionAccountTooLarge:
+            FindingEntry(
+                .critical,
+                meaning:
+                    "A change of a shared account was too large to receive, so its identities here are out of date.",
+                fix: """
+                    Delete users, roles or policies in the home region. Then run `conclave region accounts replace \
+                    ACCOUNT` here.
+                    """)
         case .replicaFailed:
             FindingEntry(
                 .warning,

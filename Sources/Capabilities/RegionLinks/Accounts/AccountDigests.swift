@@ -1,6 +1,7 @@
 package import ByteCodec
 package import Crypto
 internal import Identities
+internal import Replicas
 package import State
 
 /// The key and hash of one row of an account. Lets two regions compare the row without sending it.

@@ -11,6 +11,8 @@ internal import State
 ///
 /// Each session starts by comparing digests instead of relying on a stored record of what was sent. The same logic
 /// therefore works after a network partition, a restore or a promotion.
+///
+/// Regions other than the home send only the requests of ``RevocationOutbox`` and ``HomeCheck``.
 struct AccountsOutbox: Sendable {
     /// Maximum idle time before a heartbeat or a new announcement is sent.
     private static let heartbeatInterval = Duration.seconds(1)
@@ -29,11 +31,20 @@ struct AccountsOutbox: Sendable {
     private var roundStartIndex: UInt64?
     /// The changes that were pending at the start of the round. They are confirmed when the round ends.
     private var pendingAccounts: [PendingAccount] = []
+    /// The root keys to list when the first round ends.
+    private var unlistedRootKeys: ArraySlice<AccountsRequest.RootKeyIDs> = []
+    private var revocations = RevocationOutbox()
+    /// Accounts with a lifted revocation, which may have kept a key inactive in the remote region. The next round
+    /// compares them again.
+    private var staleAccounts: Set<AccountID> = []
+    /// A request that waits until the revocations are sent.
+    private var deferredRequest: AccountsRequest?
+    private var homeCheck = HomeCheck()
     private var lastRequestAt: ContinuousClock.Instant
     private var expectedResponse: ExpectedResponse?
 
     private enum ExpectedResponse {
-        case nothing, summaries
+        case nothing, summaries, mergeResult, reportedHome
         case digestPage(AccountID)
         case storeResult(AccountID, isLast: Bool)
     }
@@ -55,7 +66,9 @@ struct AccountsOutbox: Sendable {
         lastRequestAt = cluster.runtime.now
         expectedResponse =
             switch request {
-            case .heartbeat: .nothing
+            case .heartbeat, .retainRootKeys: .nothing
+            case .mergeRevocations: .mergeResult
+            case .checkHome: .reportedHome
             case .announceHome: .summaries
             case .listRowDigests(let account, _): .digestPage(account)
             case .storePart(let account, let part): .storeResult(account, isLast: part.isLast)
@@ -65,13 +78,29 @@ struct AccountsOutbox: Sendable {
 
     private mutating func makeRequest(canStartRound: Bool) async throws -> AccountsRequest? {
         let store = cluster.store
-        guard let home = try store.accountsHome(), home.region == store.scope.region,
-            home.sharedWithRegions.contains(region),
-            try store.region(region)?.isPaused == false
+        guard let home = try store.accountsHome(), home.includes(region), try store.region(region)?.isPaused == false
         else { return nil }
+        let isVersioned = try min(store.level(), store.level(ofRegion: region) ?? .v0_1) >= .v0_11
+        if deferredRequest == nil, home.region == store.scope.region {
+            deferredRequest = try await makeHomeRequest(home, canStartRound: canStartRound, isVersioned: isVersioned)
+        } else if deferredRequest == nil, home.region == region, isVersioned {
+            deferredRequest = try await homeCheck.nextRequest(to: home, of: cluster)
+        }
+        // Revocations are read after the rows and sent before them, so that no row arrives without its revocation.
+        guard isVersioned, let batch = try revocations.nextBatch(in: cluster) else { return deferredRequest.take() }
+        staleAccounts.formUnion(batch.filter { $0.status == .lifted }.map(\.account))
+        return .mergeRevocations(batch)
+    }
+
+    private mutating func makeHomeRequest(_ home: AccountsHome, canStartRound: Bool, isVersioned: Bool) async throws
+        -> AccountsRequest?
+    {
+        let store = cluster.store
         let isHeartbeatDue = canStartRound && cluster.runtime.now - lastRequestAt > Self.heartbeatInterval
         if home != announcedHome || remoteAccounts == nil && isHeartbeatDue {
+            let revocations = revocations
             self = AccountsOutbox(to: region, of: cluster)
+            self.revocations = revocations
             announcedHome = home
             return .announceHome(home)
         }
@@ -80,12 +109,17 @@ struct AccountsOutbox: Sendable {
             try await confirmDelivered(try store.pendingAccounts(for: region))
             return nil
         }
+        if remainingAccounts.isEmpty, isVersioned, !unlistedRootKeys.isEmpty {
+            let page = Array(unlistedRootKeys.prefix(AccountsRequest.accountCountMax))
+            unlistedRootKeys.removeFirst(page.count)
+            return .retainRootKeys(page, isLast: unlistedRootKeys.isEmpty)
+        }
         if remainingAccounts.isEmpty { try await endRound() }
         if remainingAccounts.isEmpty, canStartRound || roundStartIndex == nil { try await beginRound() }
         while let (account, rootKeys) = remainingAccounts.first {
             do {
                 if let request = try remoteAccounts?[account, default: RemoteAccount(account)].nextRequest(
-                    in: store, rootKeys: rootKeys)
+                    in: store, rootKeys: rootKeys, isVersioned: isVersioned)
                 {
                     return request
                 }
@@ -104,7 +138,10 @@ struct AccountsOutbox: Sendable {
 
     private mutating func beginRound() async throws {
         let index = cluster.state.applier.accountChangeIndex
-        guard index != roundStartIndex else { return }
+        guard index != roundStartIndex || !staleAccounts.isEmpty else { return }
+        for account in exchange(&staleAccounts, with: []) { remoteAccounts?[account] = nil }
+        // A region of an earlier release gets the list after its upgrade, so the list must stay current until then.
+        let listsRootKeys = roundStartIndex == nil || !unlistedRootKeys.isEmpty
         await cluster.handle.waitUntilVisible()
         // `accountChangeIndex` rises just before its change is committed. Taking the minimum triggers another round in that
         // case.
@@ -113,6 +150,9 @@ struct AccountsOutbox: Sendable {
         let keys = Dictionary(grouping: try cluster.store.accessKeys(), by: \.account)
         remainingAccounts = ArraySlice(
             try cluster.store.accounts().filter { !contestedAccounts.contains($0) }.map { ($0, keys[$0] ?? []) })
+        if listsRootKeys {
+            unlistedRootKeys = remainingAccounts.map { ($0.account, $0.rootKeys.filter(\.isActive).map(\.id)) }[...]
+        }
     }
 
     private mutating func endRound() async throws {
@@ -137,6 +177,10 @@ struct AccountsOutbox: Sendable {
             case .summaries?:
                 let accounts = try reader.accountSummaries()?.map { ($0.account, RemoteAccount($0.account, $0)) }
                 remoteAccounts = accounts.map { Dictionary($0) { first, _ in first } }
+                staleAccounts = []
+                if accounts != nil { revocations.retryNow() }
+            case .mergeResult?: revocations.handleResponse(isAccepted: try reader.flag(), at: cluster.runtime.now)
+            case .reportedHome?: homeCheck.reportedHome = try reader.flag() ? try reader.accountsHome() : nil
             case .digestPage(let account)?:
                 let page = try reader.rowDigests()
                 try remoteAccounts?[account]?.add(page: page)
@@ -147,7 +191,7 @@ struct AccountsOutbox: Sendable {
                 contestedAccounts.insert(account)
                 remoteAccounts?[account] = nil
                 cluster.logger.warning(
-                    "account is not replicated: the region has its own identities for it",
+                    "account is not replicated: the region has its own identities for it, or it is too large",
                     metadata: ["region": "\(region)", "account": "\(account)"])
             }
         }

@@ -1,4 +1,5 @@
 internal import ByteCodec
+internal import LMDB
 internal import Logging
 internal import NIOCore
 internal import PeerLinks
@@ -6,7 +7,7 @@ internal import Replicas
 internal import Secrets
 internal import State
 
-/// Handles requests from the home region of the accounts. All requests of a session go through one node, so its queries
+/// Handles requests about the shared accounts. All requests of a session go through one node, so its queries
 /// see the session's earlier writes.
 extension LocalClusterContext {
     func answer(_ request: AccountsRequest, from region: String, session: UInt64) async throws -> ByteBuffer {
@@ -24,16 +25,52 @@ extension LocalClusterContext {
         case .storePart(let account, let part):
             let command = AccountsCommand.storePart(
                 try part.wrapped(for: account, store.keyring), from: region, session: session)
-            let outcome = try await proposeAndWait(.accounts(command), in: account)
-            if let refusal = RegionRefusal(outcome) { throw refusal }
+            let outcome = try await commit(command, in: account)
             if outcome == .deliveries([.incomplete]) {
                 logger.error(
                     "a change of a shared account is too large, and is dropped",
                     metadata: ["region": "\(region)", "account": "\(account)"])
             }
             answer.write(outcome == .deliveries([.done]))
+        case .mergeRevocations(let revocations):
+            let isShared = try store.accountsHome()?.includes(region) == true
+            if isShared { try await merge(revocations, from: region, session: session) }
+            answer.write(isShared)
+        case .retainRootKeys(let accounts, let isLast):
+            try await retainRootKeys(of: accounts, from: region, session: session)
+            if isLast, try store.environment.read({ try store.isRejoiningAccounts(in: $0) }) {
+                try await commit(.finishRejoin(from: region, session: session))
+            }
+        case .checkHome(let epoch):
+            let home = try await HomeCheck.answer(promotionEpoch: epoch, from: region, session: session, in: self)
+            answer.write(optional: home) { $0.write($1) }
         }
         return answer
+    }
+
+    /// Proposes the command, and throws a ``RegionRefusal`` if it is refused.
+    @discardableResult
+    func commit(_ command: AccountsCommand, in account: AccountID = .nobody) async throws -> Outcome {
+        let outcome = try await proposeAndWait(.accounts(command), in: account)
+        if let refusal = RegionRefusal(outcome) { throw refusal }
+        return outcome
+    }
+
+    private func merge(_ revocations: [KeyRevocation], from region: String, session: UInt64) async throws {
+        let missing = try store.environment.read { txn in try revocations.filter { try store.lacks($0, in: txn) } }
+        for (account, revocations) in Dictionary(grouping: missing, by: \.account).sorted(by: { $0.key < $1.key }) {
+            try await commit(.mergeRevocations(revocations, from: region, session: session), in: account)
+        }
+    }
+
+    private func retainRootKeys(of accounts: [AccountsRequest.RootKeyIDs], from region: String, session: UInt64)
+        async throws
+    {
+        let idsByAccount = Dictionary(accounts.map { ($0.account, Set($0.ids)) }) { $0.union($1) }
+        for key in try store.accessKeys() where idsByAccount[key.account]?.contains(key.id) == false {
+            guard try store.environment.read({ try store.followsHome(key, in: $0) }) else { continue }
+            try await commit(.removeRootKey(key.id, from: region, session: session), in: key.account)
+        }
     }
 
     /// Stores the announced home region if it may replace the stored one.
@@ -41,11 +78,7 @@ extension LocalClusterContext {
     /// - Returns: Whether this region now follows the announcing region.
     private func applyAnnouncement(_ home: AccountsHome, session: UInt64) async throws -> Bool {
         guard let storedHome = try store.accountsHome(), storedHome.canBeReplaced(by: home) else { return false }
-        if storedHome != home,
-            let refusal = RegionRefusal(try await proposeAndWait(.accounts(.announceHome(home, session: session))))
-        {
-            throw refusal
-        }
+        if storedHome != home { try await commit(.announceHome(home, session: session)) }
         if storedHome.region != home.region {
             logger.notice(
                 "another region is home to the accounts",

@@ -25,7 +25,7 @@ extension PlaintextAccountPart {
         let rootKeys = try part.rootKeys.map {
             RootKey(id: $0.id, isActive: $0.isActive, secret: try unwrap($0.wrappedSecret, $0.id))
         }
-        self.init(isFirst: part.isFirst, isLast: part.isLast, rows: rows, rootKeys: rootKeys)
+        self.init(isFirst: part.isFirst, isLast: part.isLast, rows: rows, rootKeys: rootKeys, version: part.version)
     }
 
     func wrapped(for account: AccountID, _ keyring: Keyring) throws -> AccountPart {
@@ -45,6 +45,6 @@ extension PlaintextAccountPart {
         let rootKeys = rootKeys.map {
             PutAccessKey(id: $0.id, wrappedSecret: wrap($0.secret, $0.id), isActive: $0.isActive)
         }
-        return AccountPart(isFirst: isFirst, isLast: isLast, rows: rows, rootKeys: rootKeys)
+        return AccountPart(isFirst: isFirst, isLast: isLast, rows: rows, rootKeys: rootKeys, version: version)
     }
 }

@@ -1,13 +1,11 @@
 internal import ByteCodec
 internal import Crypto
+internal import LMDB
 internal import Replicas
 internal import State
 
 /// Tracks, for one session, what a region that follows this one has of an account, and what must still be sent to it.
 struct RemoteAccount: Sendable {
-    /// Maximum total size of the rows in one part, in bytes. A larger row is sent in a part of its own.
-    private static let partBytesMax = 200 << 10
-
     private let account: AccountID
     /// The remote digest of all rows; nil once it has been compared.
     private var uncomparedDigest: Digest?
@@ -30,13 +28,15 @@ struct RemoteAccount: Sendable {
 
     /// Returns the next request, or nil if nothing differs. Sent data is assumed to arrive, because a failed request
     /// ends the session.
-    mutating func nextRequest(in store: StateStore, rootKeys: [StoredAccessKey]) throws -> AccountsRequest? {
+    mutating func nextRequest(in store: StateStore, rootKeys: [StoredAccessKey], isVersioned: Bool) throws
+        -> AccountsRequest?
+    {
         if let digest = uncomparedDigest.take() {
             let localDigests = try [RowDigest](of: account, in: store)
             if localDigests.digest == digest { addDigests(localDigests, isLast: true) }
         }
         if let listCursor { return .listRowDigests(account, after: listCursor) }
-        if queuedParts.isEmpty { try queueDifferences(store, rootKeys) }
+        if queuedParts.isEmpty { try queueDifferences(store, rootKeys, isVersioned: isVersioned) }
         return try queuedParts.popFirst().map {
             .storePart(account, try PlaintextAccountPart($0, of: account, store.keyring))
         }
@@ -52,11 +52,15 @@ struct RemoteAccount: Sendable {
         listCursor = isLast ? nil : digests.last?.key
     }
 
-    private mutating func queueDifferences(_ store: StateStore, _ localRootKeys: [StoredAccessKey]) throws {
+    private mutating func queueDifferences(_ store: StateStore, _ localRootKeys: [StoredAccessKey], isVersioned: Bool)
+        throws
+    {
         let rowsToSend = try changedRows(store)
         // An earlier release may have written a slightly oversized row. Fail here, so that the account is skipped:
         // resending the row forever would also block the replication of secrets.
         guard rowsToSend.allSatisfy(\.fitsInLogEntry) else { throw DecodingFailure.limitExceeded }
+        // The region removes keys that this home lacks, so one that appears here later must be sent.
+        isActiveByRootKey = isActiveByRootKey.filter { id, _ in localRootKeys.contains { $0.id == id } }
         let keysToSend = localRootKeys.filter { key in
             isActiveByRootKey[key.id].map {
                 $0 && !key.isActive && !RegionFaultInjector.isPlanted(.revokedRootKeyNotSent)
@@ -66,27 +70,10 @@ struct RemoteAccount: Sendable {
         existsRemotely = true
         for key in keysToSend { isActiveByRootKey[key.id] = key.isActive }
 
-        var part = AccountPart(isFirst: true, isLast: false, rows: [], rootKeys: [])
-        var byteCount = 0
-        func makeRoom(for size: Int) {
-            let count = part.rows.count + part.rootKeys.count
-            if count == StateLimits.identityRowsPerChangeMax || count > 0 && byteCount + size > Self.partBytesMax {
-                queuedParts.append(part)
-                part = AccountPart(isFirst: false, isLast: false, rows: [], rootKeys: [])
-                byteCount = 0
-            }
-            byteCount += size
-        }
-        for row in rowsToSend {
-            makeRoom(for: row.key.count + (row.content?.count ?? 0))
-            part.rows.append(row)
-        }
-        for key in keysToSend {
-            makeRoom(for: key.wrappedSecret.count)
-            part.rootKeys.append(PutAccessKey(id: key.id, wrappedSecret: key.wrappedSecret, isActive: key.isActive))
-        }
-        part.isLast = true
-        queuedParts.append(part)
+        let version =
+            try isVersioned
+            ? store.environment.read { try store.accountVersion(of: account, in: $0) } ?? .initial(in: store) : nil
+        queuedParts = AccountPart.split(rowsToSend, keysToSend, version: version)[...]
     }
 
     private mutating func changedRows(_ store: StateStore) throws -> [ChangeIdentities.Row] {

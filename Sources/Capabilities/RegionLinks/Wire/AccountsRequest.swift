@@ -3,7 +3,7 @@ internal import Crypto
 internal import Replicas
 internal import State
 
-/// A request from the home region of the accounts to a region that it shares them with.
+/// A request between regions that share accounts. The home sends it, unless a case says otherwise.
 enum AccountsRequest: PlaintextMessage, Sendable {
     /// Checks whether the session is still valid. The session ends when the receiving region's operator changes which
     /// accounts follow the home region. The response is empty.
@@ -16,12 +16,29 @@ enum AccountsRequest: PlaintextMessage, Sendable {
     /// Sends changed rows and root keys. The response is a flag: whether the account follows the home region.
     case storePart(AccountID, PlaintextAccountPart)
 
+    // MARK: Since `FeatureLevel.v0_11`
+
+    /// From any region. The response is a flag: whether the receiver shares accounts with the sender.
+    case mergeRevocations([KeyRevocation])
+    /// Lists the home's active root keys, after it has sent every account once. The response is empty.
+    case retainRootKeys([RootKeyIDs], isLast: Bool)
+    /// From a following region to its home. The response is an optional ``AccountsHome``; see ``HomeCheck``.
+    case checkHome(promotionEpoch: UInt32)
+
+    typealias RootKeyIDs = (account: AccountID, ids: [String])
+    /// Maximum number of accounts in ``retainRootKeys(_:isLast:)``.
+    static let accountCountMax = 500
+
     /// Numbers are never reused.
     private enum Tag: UInt8 {
         case heartbeat = 1
         case announceHome = 2
         case listRowDigests = 3
         case storePart = 4
+        case storeVersionedPart = 5
+        case mergeRevocations = 6
+        case retainRootKeys = 7
+        case checkHome = 8
     }
 
     func encode() -> SecretBytes { encodeAsSecretBytes() }
@@ -37,9 +54,23 @@ enum AccountsRequest: PlaintextMessage, Sendable {
             writer.write(account.description)
             writer.write(field: key)
         case .storePart(let account, let part):
-            writer.write(Tag.storePart.rawValue)
+            writer.write((part.version == nil ? Tag.storePart : .storeVersionedPart).rawValue)
+            if let version = part.version { writer.write(version) }
             writer.write(account.description)
             writer.write(part)
+        case .mergeRevocations(let revocations):
+            writer.write(Tag.mergeRevocations.rawValue)
+            writer.write(list: revocations) { $0.write($1) }
+        case .retainRootKeys(let accounts, let isLast):
+            writer.write(Tag.retainRootKeys.rawValue)
+            writer.write(list: accounts) {
+                $0.write($1.account)
+                $0.write(list: $1.ids) { $0.write($1) }
+            }
+            writer.write(isLast)
+        case .checkHome(let epoch):
+            writer.write(Tag.checkHome.rawValue)
+            writer.write(epoch)
         }
     }
 
@@ -52,7 +83,16 @@ enum AccountsRequest: PlaintextMessage, Sendable {
             case .listRowDigests:
                 return .listRowDigests(
                     try reader.accountID(), after: try reader.field(max: StateLimits.identityKeyBytesMax))
-            case .storePart: return .storePart(try reader.accountID(), try reader.plaintextAccountPart())
+            case .storePart, .storeVersionedPart:
+                let version = tag == .storePart ? nil : try reader.accountVersion()
+                return .storePart(try reader.accountID(), try reader.plaintextAccountPart(version: version))
+            case .mergeRevocations: return .mergeRevocations(try reader.keyRevocations())
+            case .retainRootKeys:
+                let accounts = try reader.list(max: Self.accountCountMax) { reader throws(DecodingFailure) in
+                    try reader.rootKeyIDs()
+                }
+                return .retainRootKeys(accounts, isLast: try reader.flag())
+            case .checkHome: return .checkHome(promotionEpoch: try reader.number())
             }
         }
     }
@@ -78,10 +118,12 @@ struct PlaintextAccountPart: Sendable {
     var isLast: Bool
     var rows: [Row]
     var rootKeys: [RootKey]
+    var version: AccountVersion?
 }
 
 extension ByteWriter {
-    fileprivate mutating func write(_ part: PlaintextAccountPart) {
+    /// Writes all members but the version.
+    mutating func write(_ part: PlaintextAccountPart) {
         write(part.isFirst)
         write(part.isLast)
         write(list: part.rows) {
@@ -98,7 +140,7 @@ extension ByteWriter {
 }
 
 extension ByteReader {
-    /// Maximum size of an access key ID or secret. Matches the limit of the log format.
+    /// Maximum size of a secret access key. Matches the limit of the log format.
     private static let keyBytesMax = 128
 
     mutating func accountID() throws(DecodingFailure) -> AccountID {
@@ -106,17 +148,18 @@ extension ByteReader {
         return account
     }
 
-    mutating func accessKeyID() throws(DecodingFailure) -> String {
-        let id = try text(max: Self.keyBytesMax)
-        guard !id.isEmpty else { throw .malformedText }
-        return id
+    fileprivate mutating func rootKeyIDs() throws(DecodingFailure) -> AccountsRequest.RootKeyIDs {
+        let account = try account()
+        let ids = try list(max: StateLimits.stagedRowsMax) { reader throws(DecodingFailure) in try reader.accessKeyID()
+        }
+        return (account, ids)
     }
 
     private mutating func secret() throws(DecodingFailure) -> SecretBytes {
         SecretBytes(copying: try take(try count(max: Self.keyBytesMax)))
     }
 
-    fileprivate mutating func plaintextAccountPart() throws(DecodingFailure) -> PlaintextAccountPart {
+    mutating func plaintextAccountPart(version: AccountVersion?) throws(DecodingFailure) -> PlaintextAccountPart {
         let max = StateLimits.identityRowsPerChangeMax
         return PlaintextAccountPart(
             isFirst: try flag(), isLast: try flag(),
@@ -129,6 +172,6 @@ extension ByteReader {
             rootKeys: try list(max: max) { reader throws(DecodingFailure) in
                 PlaintextAccountPart.RootKey(
                     id: try reader.accessKeyID(), isActive: try reader.flag(), secret: try reader.secret())
-            })
+            }, version: version)
     }
 }

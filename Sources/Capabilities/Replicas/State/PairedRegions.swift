@@ -7,8 +7,12 @@ package import State
 struct PairedRegions: PairedClusterRegistry {
     func handle(_ event: StateEvent, in transition: inout Transition, _ txn: inout WriteTransaction) throws {
         switch event {
-        case .accountWillChange: try transition.checkAccountIsWritable(in: txn)
-        case .accountChanged: try transition.markSharedAccountPending(in: &txn)
+        case .accountWillChange:
+            try transition.checkAccountIsWritable(in: txn)
+            try transition.recordIdentityChange(in: &txn)
+        case .accountChanged:
+            try transition.markSharedAccountPending(in: &txn)
+            try transition.recordRootKeyChange(in: &txn)
         case .refounded(let isRestored): try transition.resetRegionHistories(isRestored: isRestored, in: &txn)
         case .restored: break
         case .unusedTokensRevoked:

@@ -17,10 +17,11 @@ extension RegionCommand: StateCommand {
 
     package var level: FeatureLevel {
         switch self {
-        case .createToken, .pair, .setPaused, .setEndpoints, .setMembers, .removeRegion, .beginPromotion, .accounts,
+        case .createToken, .pair, .setPaused, .setEndpoints, .setMembers, .removeRegion, .beginPromotion,
             .removeReplicas, .promote, .takeOver,
             .rejoin, .beginSession, .setHistoryID:
             .v0_5
+        case .accounts(let command): command.level
         case .createSecret(let command, let request):
             request.requester == nil ? max(command.version?.level ?? .v0_1, .v0_5) : .v0_9
         case .addReplicas(_, let request): request.requester == nil ? .v0_5 : .v0_9
@@ -34,9 +35,7 @@ extension RegionCommand: StateCommand {
 
     package func effects(in schema: Schema) -> CommandEffects {
         switch self {
-        // Commit before answering, because access key lookups do not wait for a commit.
-        case .accounts(.storePart):
-            CommandEffects(resource: nil, otherResources: [], permissions: .accountRevision, commit: .beforeResponse)
+        case .accounts(let command): command.effects
         case .deliver(_, _, let copies):
             CommandEffects(
                 resource: nil, otherResources: copies.map(\.resource),
@@ -48,8 +47,7 @@ extension RegionCommand: StateCommand {
         case .settleDeliveries(_, let settlements):
             effects(changing: settlements.contains { $0.result == .takenOver } ? .resourceAttributes : .unchanged)
         case .createToken, .pair, .setPaused, .setEndpoints, .setMembers, .setLevel, .removeRegion, .beginPromotion,
-            .accounts(.share),
-            .accounts(.follow), .accounts(.replaceAccount), .accounts(.leave), .accounts(.announceHome), .createSecret,
+            .createSecret,
             .addReplicas, .removeReplicas, .rejoin,
             .rejoinAsPlanned, .beginSession, .setHistoryID, .settleAccounts:
             effects(changing: .unchanged)
@@ -81,14 +79,13 @@ extension RegionCommand: StateCommand {
         switch self {
         case .removeRegion: .credential
         case .removeReplicas: .policy
-        case .accounts(.storePart): .fromPairedCluster
+        case .accounts(let command): command.lowDiskExemption
         case .deliver(_, _, let copies): copies.allSatisfy({ $0.canRevokeAccess }) ? .fromPairedCluster : nil
-        case .beginSession, .setHistoryID, .setMembers, .settleDeliveries, .settleAccounts, .accounts(.announceHome),
+        case .beginSession, .setHistoryID, .setMembers, .settleDeliveries, .settleAccounts,
             .setLevel:
             .pairedLink
-        case .createToken, .pair, .setPaused, .setEndpoints, .beginPromotion, .accounts(.share), .accounts(.follow),
-            .accounts(.replaceAccount),
-            .accounts(.leave), .createSecret, .addReplicas, .promote, .takeOver, .rejoin, .rejoinAsPlanned,
+        case .createToken, .pair, .setPaused, .setEndpoints, .beginPromotion, .createSecret, .addReplicas, .promote,
+            .takeOver, .rejoin, .rejoinAsPlanned,
             .restoreReplaced:
             nil
         }
@@ -100,11 +97,9 @@ extension RegionCommand: StateCommand {
         switch self {
         case .createSecret(let command, _): WrappedKey.dataKey(of: command.version?.value)
         case .deliver(_, _, let copies): copies.flatMap(\.wrappedKeys)
-        case .accounts(.storePart(let part, _, _)):
-            WrappedKey.all(part.rootKeys.map(\.wrappedSecret) + part.rows.flatMap(\.wrappedSecrets), in: .regions)
+        case .accounts(let command): command.wrappedKeys
         case .createToken, .pair, .setPaused, .setEndpoints, .setMembers, .setLevel, .removeRegion, .beginPromotion,
-            .accounts(.share),
-            .accounts(.follow), .accounts(.replaceAccount), .accounts(.leave), .accounts(.announceHome), .addReplicas,
+            .addReplicas,
             .removeReplicas, .promote, .takeOver,
             .rejoin, .rejoinAsPlanned, .restoreReplaced, .beginSession, .setHistoryID, .settleDeliveries,
             .settleAccounts:
@@ -134,14 +129,9 @@ extension RegionCommand: StateCommand {
                 transition.recordDeliveryEvent(
                     .replicationReceived, on: scope.arn(account: copy.account, copy.secret), region: region, result)
             }
-        case .accounts(.storePart(let part, let region, _)):
-            if part.isLast, outcome == .deliveries([.done]) {
-                transition.recordSystemEvent(
-                    ReplicasAuditAction.accountReceived, ["account": account.description, "region": region])
-            }
+        case .accounts(let command): command.recordSystemEvents(of: outcome, in: &transition)
         case .createToken, .setPaused, .setEndpoints, .setMembers, .setLevel, .removeRegion, .beginPromotion,
-            .accounts(.share), .accounts(.follow),
-            .accounts(.replaceAccount), .accounts(.leave), .accounts(.announceHome), .createSecret, .addReplicas,
+            .createSecret, .addReplicas,
             .removeReplicas,
             .promote, .rejoin,
             .rejoinAsPlanned, .restoreReplaced, .beginSession, .setHistoryID, .settleDeliveries, .settleAccounts:

@@ -24,4 +24,10 @@ extension Transition {
         try advanceAccountRevision(in: &txn)
         return .done
     }
+
+    /// Deletes a root key of the mutation's account.
+    package mutating func deleteAccessKey(_ key: StoredAccessKey, in txn: inout WriteTransaction) throws {
+        try delete(tables.accessKeys, key: StateKeys.accessKey(key.id).span.bytes, in: &txn)
+        try advanceAccountRevision(in: &txn)
+    }
 }

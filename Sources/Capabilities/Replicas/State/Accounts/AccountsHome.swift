@@ -12,17 +12,22 @@ package struct AccountsHome: Equatable, Sendable {
     package var promotionEpoch: UInt32 = 0
     /// The regions that the home shares its accounts with. Any of them may take over.
     package var sharedWithRegions: [String] = []
-    /// Whether this region was the home until another took over. All accounts in this region then stay unchanged and
-    /// read-only until the operator rejoins it to the new home. Not sent to other regions.
+    /// Whether this region was the home until another took over. All accounts in this region then stay read-only, and get
+    /// only revocations, until the operator rejoins it to the new home. Not sent to other regions.
     package var isSuperseded = false
 
     var rank: PromotionRank { PromotionRank(promotionEpoch: promotionEpoch, region: region) }
+
+    package func outranks(_ other: AccountsHome) -> Bool { rank > other.rank }
+
+    /// Whether the region is the home, or one that the home shares its accounts with.
+    package func includes(_ name: String) -> Bool { region == name || sharedWithRegions.contains(name) }
 
     /// Whether to accept `other` as the home: it names the same region, or one of ``sharedWithRegions`` that has taken
     /// over with a higher promotion epoch.
     package func canBeReplaced(by other: AccountsHome) -> Bool {
         other.region == region
-            || sharedWithRegions.contains(other.region) && other.promotionEpoch > 0 && other.rank > rank
+            || sharedWithRegions.contains(other.region) && other.promotionEpoch > 0 && other.outranks(self)
     }
 
     func encode() -> [UInt8] {

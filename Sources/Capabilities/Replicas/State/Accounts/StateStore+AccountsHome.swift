@@ -11,7 +11,34 @@ extension StateStore {
         try environment.read { txn in try accountSyncStates(in: txn) }
     }
 
+    /// The home that this region's home follows itself; nil if it is the home, as it should be.
+    package func reportedAccountsHome() throws -> AccountsHome? {
+        try environment.read { txn in
+            try recoveryRows(RecoveryRow.reportedHome.key(), in: txn) { reader throws(DecodingFailure) in
+                try reader.accountsHome()
+            }.first
+        }
+    }
+
+    /// The accounts whose last change was too large to receive.
+    package func oversizedAccounts() throws -> [AccountID] {
+        try environment.read { txn in
+            try recoveryRows(RecoveryRow.oversizedAccount.key(), in: txn) { reader throws(DecodingFailure) in
+                try reader.account()
+            }
+        }
+    }
+
     // MARK: Within a transaction
+
+    /// Whether this region has rejoined, but does not know yet which accounts its new home has. Always false for a home
+    /// of an earlier release, which never reports that it has sent them all.
+    package func isRejoiningAccounts(in txn: borrowing some Transaction & ~Copyable) throws -> Bool {
+        guard try hasRecoveryRow(RecoveryRow.rejoining.key(), in: txn), let home = try accountsHome(in: txn) else {
+            return false
+        }
+        return try level(ofRegion: home.region, in: txn) ?? .v0_1 >= .v0_11
+    }
 
     package func accountsHome(in txn: borrowing some Transaction & ~Copyable) throws -> AccountsHome? {
         guard let row = try open(tables.regions, key: StateKeys.accountsHome.span.bytes, in: txn) else { return nil }

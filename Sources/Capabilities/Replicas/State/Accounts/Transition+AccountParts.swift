@@ -2,29 +2,91 @@ import ByteCodec
 import LMDB
 import State
 
-/// Applies the changes that the home region sends for the mutation's account.
+/// Applies the identities that another region sends for the mutation's account.
 extension Transition {
+    /// Applies a part from the home region.
     mutating func receive(_ part: AccountPart, in txn: inout WriteTransaction) throws -> DeliveryResult {
         let account = mutation.account
-        if part.isFirst { try deleteRegionRows(StateKeys.stagedRows, in: &txn) }
-        if mutation.level >= .v0_6, try !hasRoom(for: part, in: txn) {
-            try deleteRegionRows(StateKeys.stagedRows, in: &txn)
+        guard try makeRoom(for: part, in: &txn) else {
+            if mutation.level >= .v0_11 {
+                try saveRecoveryRow(RecoveryRow.oversizedAccount.key(account), in: &txn) { $0.write(account) }
+            }
             return .incomplete
         }
         if try store.accountSyncState(of: account, in: txn) != .follows {
-            let syncState: AccountSyncState = try hasIdentities(in: txn) ? .contested : .follows
+            let syncState: AccountSyncState = try isContested(by: part, in: txn) ? .contested : .follows
             try save(syncState, of: account, in: &txn)
             guard syncState == .follows else { return .nameTaken }
         }
-        if try store.accountRevision(of: account, in: txn) == nil { _ = try createAccount(in: &txn) }
-        for key in part.rootKeys { try receive(key, in: &txn) }
+        guard var rows = try stage(part, in: &txn) else { return .done }
+        if mutation.level >= .v0_11 {
+            if part.version != nil {
+                rows = try rows.map { try applyingRevocations(to: $0, in: txn) }
+            } else {
+                // A home of an earlier release cannot report a reactivation, so its rows decide.
+                try recordKeyChanges(in: rows, isShared: true, in: &txn)
+            }
+            try saveReceivedVersion(part.version, in: &txn)
+            try deleteRegionRows(RecoveryRow.oversizedAccount.key(account), in: &txn)
+        }
+        try write(rows, in: &txn)
+        return .done
+    }
+
+    /// Applies a part that this home has fetched.
+    mutating func take(_ part: AccountPart, fetchID: UInt64?, in txn: inout WriteTransaction) throws
+        -> DeliveryResult
+    {
+        guard let fetchID else {
+            try receiveRootKeys(of: part, in: &txn)
+            return .done
+        }
+        guard try store.canTake(part.version, of: mutation.account, in: txn) else { throw StoreFailure.accessChanged }
+        if part.isFirst {
+            try saveRecoveryRow(RecoveryRow.lastFetch.key(), in: &txn) { $0.write(fetchID) }
+        } else {
+            // A fetch from another region may have dropped the staged rows, and with them a policy that denies.
+            let lastIDs = try store.recoveryRows(RecoveryRow.lastFetch.key(), in: txn) {
+                reader throws(DecodingFailure) -> UInt64 in try reader.number()
+            }
+            guard lastIDs == [fetchID] else { throw StoreFailure.accessChanged }
+        }
+        guard try makeRoom(for: part, in: &txn) else { return .incomplete }
+        guard let rows = try stage(part, in: &txn)?.map({ try applyingRevocations(to: $0, in: txn) }) else {
+            return .done
+        }
+        let takenKeys = Set(rows.map(\.key))
+        let deletedKeys = try sharedRowKeys(in: txn).filter { !takenKeys.contains($0) }
+        try saveReceivedVersion(part.version, in: &txn)
+        try write(rows + deletedKeys.map { ChangeIdentities.Row(key: $0, content: nil) }, in: &txn)
+        return .done
+    }
+
+    /// Whether the operator must agree before the part replaces the local identities.
+    private func isContested(by part: AccountPart, in txn: borrowing WriteTransaction) throws -> Bool {
+        if mutation.level >= .v0_11 {
+            if try store.isRejoiningAccounts(in: txn) { return false }
+            // A former home may have deleted all identities of the account on purpose.
+            if !part.rows.isEmpty, try store.accountsHome(in: txn)?.isSuperseded == true,
+                try store.accountRevision(of: mutation.account, in: txn) != nil
+            {
+                return true
+            }
+        }
+        return try !sharedRowKeys(limit: 1, in: txn).isEmpty
+    }
+
+    /// Returns all rows of the change once its last part arrives; otherwise nil.
+    private mutating func stage(_ part: AccountPart, in txn: inout WriteTransaction) throws -> [ChangeIdentities.Row]? {
+        let account = mutation.account
+        try receiveRootKeys(of: part, in: &txn)
         guard part.isLast else {
             for row in part.rows {
                 try seal(tables.regions, key: StateKeys.stagedRow(of: account, row.key).span.bytes, in: &txn) {
                     $0.write(row)
                 }
             }
-            return .done
+            return nil
         }
         let stagedRows = try store.regionRows(prefix: StateKeys.stagedRow(of: account, []), in: txn).map { _, row in
             try store.decode(tables.regions) {
@@ -32,8 +94,22 @@ extension Transition {
             }
         }
         try deleteRegionRows(StateKeys.stagedRows, in: &txn)
-        try write(stagedRows + part.rows, in: &txn)
-        return .done
+        return stagedRows + part.rows
+    }
+
+    private mutating func receiveRootKeys(of part: AccountPart, in txn: inout WriteTransaction) throws {
+        if try store.accountRevision(of: mutation.account, in: txn) == nil { _ = try createAccount(in: &txn) }
+        for key in part.rootKeys { try receive(rootKey: key, in: &txn) }
+    }
+
+    /// Drops the staged rows of an abandoned change, or of this one if it is too large.
+    ///
+    /// - Returns: Whether the part fits.
+    private mutating func makeRoom(for part: AccountPart, in txn: inout WriteTransaction) throws -> Bool {
+        if part.isFirst { try deleteRegionRows(StateKeys.stagedRows, in: &txn) }
+        guard mutation.level >= .v0_6, try !hasRoom(for: part, in: txn) else { return true }
+        try deleteRegionRows(StateKeys.stagedRows, in: &txn)
+        return false
     }
 
     /// Limits the staged rows, so that a region that never sends the last part cannot fill this region's disk.
@@ -48,24 +124,14 @@ extension Transition {
         return count <= StateLimits.stagedRowsMax && byteCount <= StateLimits.stagedBytesMax
     }
 
-    /// Only adds or deactivates root keys. Keys held by this region's operator keep working, and a deactivated key is
-    /// never reactivated.
-    private mutating func receive(_ key: PutAccessKey, in txn: inout WriteTransaction) throws {
-        var key = key
-        if let existingKey = try store.accessKey(key.id, in: txn) {
-            guard existingKey.account == mutation.account, existingKey.isActive, !key.isActive else { return }
-            key.wrappedSecret = existingKey.wrappedSecret
-        }
-        _ = try putAccessKey(key, in: &txn)
-    }
-
-    private func hasIdentities(in txn: borrowing WriteTransaction) throws -> Bool {
+    private func sharedRowKeys(limit: Int = .max, in txn: borrowing WriteTransaction) throws -> [[UInt8]] {
         let prefix = StateKeys.account(mutation.account)
-        var hasSharedRow = false
+        var keys: [[UInt8]] = []
         try tables.identities.raw.forEach(prefix: prefix.span.bytes, in: txn) { key, _ in
-            hasSharedRow = ChangeIdentities.isShared(key.withUnsafeBytes { [UInt8]($0.dropFirst(prefix.count)) })
-            return hasSharedRow ? .stop : .continue
+            let rowKey = key.extracting(droppingFirst: prefix.count).array
+            if ChangeIdentities.isShared(rowKey) { keys.append(rowKey) }
+            return keys.count < limit ? .continue : .stop
         }
-        return hasSharedRow
+        return keys
     }
 }

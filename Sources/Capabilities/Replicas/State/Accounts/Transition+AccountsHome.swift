@@ -29,7 +29,8 @@ extension Transition {
             }
             try endSession(of: storedHome.region, in: &txn)
             try save(.follows, of: mutation.account, in: &txn)
-        case .leave: try stopSharingAllAccounts(in: &txn)
+            try deleteRegionRows(RecoveryRow.oversizedAccount.key(mutation.account), in: &txn)
+        case .leave: try leaveAccounts(in: &txn)
         case .announceHome(var home, let session):
             try requireCurrentSession(session: session, of: home.region, in: txn)
             guard let storedHome, storedHome.canBeReplaced(by: home) else { break }
@@ -39,18 +40,49 @@ extension Transition {
             // A former home no longer sends its accounts, so drop its pending changes.
             try deleteRegionRows(PendingAccount.keyPrefix, in: &txn)
         case .storePart(let part, let name, let session):
-            try requireCurrentSession(session: session, of: name, in: txn)
-            guard storedHome?.region == name else { throw RegionFailure.sessionEnded.asFailure }
+            try requireSession(session, ofHome: name, in: txn)
             return .deliveries([try receive(part, in: &txn)])
+        case .mergeRevocations(let revocations, let name, let session):
+            try requireCurrentSession(session: session, of: name, in: txn)
+            guard storedHome?.includes(name) == true else { throw RegionFailure.sessionEnded.asFailure }
+            try merge(revocations, from: name, in: &txn)
+        case .removeRootKey(let id, let name, let session):
+            try requireSession(session, ofHome: name, in: txn)
+            try removeRootKey(id, lackedBy: name, in: &txn)
+        case .finishRejoin(let name, let session):
+            try requireSession(session, ofHome: name, in: txn)
+            try deleteRegionRows(RecoveryRow.rejoining.key(), in: &txn)
+        case .raiseEpoch(let epoch, let name, let session):
+            try requireCurrentSession(session: session, of: name, in: txn)
+            guard var home = storedHome, home.region == store.scope.region, home.includes(name) else { break }
+            home.promotionEpoch = max(home.promotionEpoch, epoch)
+            try save(home, in: &txn)
+        case .setReportedHome(let reportedHome, let home):
+            guard home == storedHome else { break }
+            try deleteRegionRows(RecoveryRow.reportedHome.key(), in: &txn)
+            guard let reportedHome else { break }
+            try saveRecoveryRow(RecoveryRow.reportedHome.key(), in: &txn) { $0.write(reportedHome) }
+        case .takePart(let part, let name, let fetchID):
+            guard let storedHome, storedHome.region == store.scope.region, storedHome.includes(name) else {
+                throw RegionFailure.sessionEnded.asFailure
+            }
+            return .deliveries([try take(part, fetchID: fetchID, in: &txn)])
         }
         return .done
+    }
+
+    private func requireSession(_ session: UInt64, ofHome name: String, in txn: borrowing WriteTransaction) throws {
+        try requireCurrentSession(session: session, of: name, in: txn)
+        guard try store.accountsHome(in: txn)?.region == name else { throw RegionFailure.sessionEnded.asFailure }
     }
 
     /// Refuses a change to the mutation's account if another region is its home, or is about to be.
     func checkAccountIsWritable(in txn: borrowing WriteTransaction) throws {
         guard let home = try store.accountsHome(in: txn) else { return }
         if RegionFaultInjector.isPlanted(.followerChangesAccounts), home.region != store.scope.region { return }
-        guard !home.isSuperseded, try store.accountSyncState(of: mutation.account, in: txn) != .follows else {
+        guard !home.isSuperseded, try store.accountSyncState(of: mutation.account, in: txn) != .follows,
+            try !store.isRejoiningAccounts(in: txn)
+        else {
             throw RegionFailure.homeIs(home.region).asFailure
         }
         try checkNotFenced(in: txn) { _ in home.region == store.scope.region }
@@ -84,9 +116,17 @@ extension Transition {
         try markAllAccountsPending(for: Array(recipientRegions), in: &txn)
     }
 
+    /// Returns nil unless this region was the home until `name` took over, and has not rejoined.
+    func supersededHome(by name: String, in txn: borrowing WriteTransaction) throws -> AccountsHome? {
+        try store.accountsHome(in: txn).flatMap { $0.region == name && $0.isSuperseded ? $0 : nil }
+    }
+
     /// Makes the former home follow the region that took over. Accounts that the new home does not have stay local.
     mutating func rejoinAccounts(_ name: String, in txn: inout WriteTransaction) throws {
-        guard var home = try store.accountsHome(in: txn), home.region == name, home.isSuperseded else { return }
+        guard var home = try supersededHome(by: name, in: txn) else { return }
+        if mutation.level >= .v0_11, try store.level(ofRegion: name, in: txn) ?? .v0_1 >= .v0_11 {
+            try saveRecoveryRow(RecoveryRow.rejoining.key(), in: &txn)
+        }
         home.isSuperseded = false
         try save(home, in: &txn)
         for (account, _) in try store.accountSyncStates(in: txn) { try save(.follows, of: account, in: &txn) }
@@ -96,16 +136,27 @@ extension Transition {
     /// Called when a pairing is removed. A cluster that is later paired under the same name neither receives nor
     /// replaces accounts.
     mutating func stopSharingAccounts(with name: String, in txn: inout WriteTransaction) throws {
+        for row in [RecoveryRow.heldResource, .rejoinedEpoch] { try deleteRegionRows(row.key(name: name), in: &txn) }
         guard var home = try store.accountsHome(in: txn) else { return }
-        guard home.region != name else { return try stopSharingAllAccounts(in: &txn) }
+        guard home.region != name else { return try leaveAccounts(in: &txn) }
         home.sharedWithRegions.removeAll { $0 == name }
         try save(home, in: &txn)
         try deleteRegionRows(PendingAccount.keyPrefix(of: name), in: &txn)
     }
 
+    /// Makes the accounts and their root keys this region's own.
+    private mutating func leaveAccounts(in txn: inout WriteTransaction) throws {
+        try stopSharingAllAccounts(in: &txn)
+        for row in [RecoveryRow.sharedRootKey, .accountVersion, .receivedAccountVersion] {
+            try deleteRegionRows(row.key(), in: &txn)
+        }
+    }
+
     private mutating func stopSharingAllAccounts(in txn: inout WriteTransaction) throws {
         for prefix in [
             StateKeys.accountsHome, StateKeys.accountSyncStates, StateKeys.stagedRows, PendingAccount.keyPrefix,
+            RecoveryRow.rejoining.key(), RecoveryRow.reportedHome.key(), RecoveryRow.oversizedAccount.key(),
+            RecoveryRow.lastFetch.key(),
         ] {
             try deleteRegionRows(prefix, in: &txn)
         }
@@ -115,6 +166,7 @@ extension Transition {
 
     private mutating func save(_ home: AccountsHome, in txn: inout WriteTransaction) throws {
         try seal(tables.regions, key: StateKeys.accountsHome.span.bytes, plaintext: home.encode().span.bytes, in: &txn)
+        try deleteRegionRows(RecoveryRow.reportedHome.key(), in: &txn)
     }
 
     mutating func save(_ syncState: AccountSyncState, of account: AccountID, in txn: inout WriteTransaction) throws {

@@ -1,0 +1,47 @@
+internal import Operator
+internal import Replicas
+internal import State
+
+extension StateStore {
+    /// Reports shared accounts that get no more changes.
+    func sharedAccountFindings() throws -> [Finding] {
+        guard let home = try accountsHome() else { return [] }
+        var findings = try oversizedAccounts().map {
+            Finding(
+                ReplicasFindingCode.regionAccountTooLarge, subject: "account \($0)",
+                text: "A change of the account from region \(home.region) was too large, so its users, roles and "
+                    + "policies here are out of date. Delete some of them there, and then run the command here.",
+                advice: "conclave region accounts replace \($0) --data-dir DIRECTORY")
+        }
+        if let reportedHome = try reportedAccountsHome() {
+            let (nextStep, advice) = fix(for: home, reportedHome: reportedHome)
+            findings.append(
+                Finding(
+                    ReplicasFindingCode.regionAccountsWithoutHome, subject: "region \(home.region)",
+                    text: "The accounts follow region \(home.region), which itself follows \(reportedHome.region). "
+                        + "They get no more changes. \(nextStep)",
+                    advice: advice, gracePeriod: .seconds(10)))
+        }
+        return findings
+    }
+
+    /// The region that knows of the later takeover has the newer accounts, so both sides advise promoting that one.
+    private func fix(for home: AccountsHome, reportedHome: AccountsHome) -> (nextStep: String, advice: String) {
+        if home.outranks(reportedHome) {
+            (
+                "Make this region their home, since it knows of the later takeover.",
+                "conclave region promote --from \(home.region) --data-dir DIRECTORY"
+            )
+        } else if reportedHome.region == scope.region {
+            (
+                "Run the command on a node of \(home.region), which knows of the later takeover.",
+                "conclave region promote --from \(scope.region) --data-dir ITS_DIRECTORY"
+            )
+        } else {
+            (
+                "See that \(reportedHome.region) is paired with this region, and shares the accounts with it.",
+                "conclave region list --data-dir DIRECTORY"
+            )
+        }
+    }
+}

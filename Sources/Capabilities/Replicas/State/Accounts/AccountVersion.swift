@@ -1,0 +1,99 @@
+package import ByteCodec
+package import LMDB
+package import State
+
+/// The log entry in which a home last changed an account's identities. It tells a restored home whether another
+/// region has newer ones. Since ``FeatureLevel/v0_11``.
+package struct AccountVersion: Equatable, Sendable {
+    /// Needed besides the timeline, since the first timelines of all clusters have the same ID.
+    var region: String
+    var position: TimelinePosition
+
+    /// The version of identities that have not changed since they were shared, or since the upgrade.
+    package static func initial(in store: StateStore) throws -> AccountVersion {
+        AccountVersion(
+            region: store.scope.region, position: TimelinePosition(timeline: try store.timeline().id, index: 0))
+    }
+}
+
+extension ByteWriter {
+    package mutating func write(_ version: AccountVersion) {
+        write(version.region)
+        write(version.position)
+    }
+}
+
+extension ByteReader {
+    package mutating func accountVersion() throws(DecodingFailure) -> AccountVersion {
+        AccountVersion(region: try regionName(), position: try timelinePosition())
+    }
+}
+
+extension StateStore {
+    /// Returns nil if the version is unknown.
+    package func accountVersion(of account: AccountID, in txn: borrowing some Transaction & ~Copyable) throws
+        -> AccountVersion?
+    {
+        try version(.accountVersion, of: account, in: txn)
+    }
+
+    /// Whether the account's identities here descend from those with the given version. False if that is unknown.
+    package func includes(
+        _ version: AccountVersion?, of account: AccountID, in txn: borrowing some Transaction & ~Copyable
+    ) throws -> Bool {
+        guard let version else { return false }
+        // An initial version precedes every recorded one, but may be later than a backup that has none.
+        if version.position.index == 0 { return try accountVersion(of: account, in: txn) != nil }
+        if let received = try self.version(.receivedAccountVersion, of: account, in: txn),
+            received.region == version.region, received.position.timeline == version.position.timeline,
+            received.position.index >= version.position.index
+        {
+            return true
+        }
+        return try version.region == scope.region && timeline(in: txn).includes(version.position)
+    }
+
+    /// Whether the identities were changed in this cluster after it was restored.
+    package func hasChangedIdentitiesSinceFork(of account: AccountID) throws -> Bool {
+        try environment.read { txn in try hasChangedIdentitiesSinceFork(of: account, in: txn) }
+    }
+
+    /// Whether a restored home loses none of its own changes by taking the identities with this version.
+    package func canTake(
+        _ version: AccountVersion?, of account: AccountID, in txn: borrowing some Transaction & ~Copyable
+    ) throws -> Bool {
+        try !includes(version, of: account, in: txn) && !hasChangedIdentitiesSinceFork(of: account, in: txn)
+    }
+
+    private func hasChangedIdentitiesSinceFork(of account: AccountID, in txn: borrowing some Transaction & ~Copyable)
+        throws -> Bool
+    {
+        guard let version = try accountVersion(of: account, in: txn) else { return false }
+        return try version.region == scope.region && version.position.timeline == timeline(in: txn).id
+    }
+
+    private func version(_ row: RecoveryRow, of account: AccountID, in txn: borrowing some Transaction & ~Copyable)
+        throws -> AccountVersion?
+    {
+        try recoveryRows(row.key(account), in: txn) { reader throws(DecodingFailure) in try reader.accountVersion() }
+            .first
+    }
+}
+
+extension Transition {
+    mutating func advanceAccountVersion(in txn: inout WriteTransaction) throws {
+        let position = TimelinePosition(timeline: try store.timeline(in: txn).id, index: index)
+        let version = AccountVersion(region: store.scope.region, position: position)
+        try saveRecoveryRow(RecoveryRow.accountVersion.key(mutation.account), in: &txn) { $0.write(version) }
+    }
+
+    mutating func saveReceivedVersion(_ version: AccountVersion?, in txn: inout WriteTransaction) throws {
+        for row in [RecoveryRow.accountVersion, .receivedAccountVersion] {
+            if let version {
+                try saveRecoveryRow(row.key(mutation.account), in: &txn) { $0.write(version) }
+            } else {
+                try deleteRegionRows(row.key(mutation.account), in: &txn)
+            }
+        }
+    }
+}
