@@ -1,6 +1,5 @@
 internal import API
 internal import Crypto
-internal import LMDB
 internal import Node
 internal import Replicas
 internal import Standby
@@ -21,11 +20,13 @@ extension NodeContext {
 
     /// - Parameter uncovered: The result of a recent scan; nil to scan now.
     func regionFacts(for region: String, uncovered: RegionFacts.Uncovered? = nil) async throws -> RegionFacts {
+        let home = try store.accountsHome()
         var facts = try await runBlocking { [store] in
             RegionFacts(
-                sharesAccounts: try store.environment.read { txn in try store.sharesAccounts(with: region, in: txn) },
+                sharesAccounts: home?.includes(region) == true,
                 primary: try store.primaryFacts(for: region, uncovered: uncovered))
         }
+        facts.accountsHome = home?.region
         for case let source as any ReadinessSource in capabilities {
             try source.addFeatures(to: &facts.features, on: self)
         }

@@ -65,7 +65,10 @@ package struct RegionFacts: Codable, Equatable, Sendable {
     package static let listedMax = 20
 
     package var features = RegionFeatures()
+    /// Also true in a former home that has yet to rejoin, which has a finding of its own.
     package var sharesAccounts = false
+    /// The home of this region's accounts, if any. Release 0.10.0 omits it.
+    package var accountsHome: String?
     package var primary: Primary?
     /// Those of the other region's ``Primary/rotatingAccounts`` that have a runner here.
     package var accountsWithRunner: [String] = []

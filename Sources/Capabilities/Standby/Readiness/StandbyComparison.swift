@@ -29,6 +29,8 @@ package struct StandbyComparison {
     package let localRegion: String
     /// Why this node's last attempt to contact the other region failed; nil if it succeeded, or if there was none.
     package var contactFailure: String?
+    /// Whether the standby also has rules towards the primary, as after a takeover.
+    var hasReverseRules = false
 
     package init(primary: Side, standby: Side, rules: [StandbyRule], localRegion: String) {
         self.primary = primary
@@ -107,8 +109,16 @@ package struct StandbyComparison {
     }
 
     private var accountItems: [StandbyReport.Item] {
-        [(primary, "share \(standby.region)"), (standby, "follow \(primary.region)")].compactMap { side, command in
-            guard side.facts?.sharesAccounts == false else { return nil }
+        let sides = [primary, standby]
+        // Both directions of the rules must advise the same home.
+        let knownHome = sides.compactMap { $0.facts?.accountsHome }.filter(sides.map(\.region).contains).min()
+        let home = knownHome ?? (hasReverseRules ? min(primary.region, standby.region) : primary.region)
+        return [(primary, standby), (standby, primary)].compactMap { side, other in
+            // A former home of release 0.10.0 reports that it shares nothing until it has rejoined.
+            guard let facts = side.facts, !facts.sharesAccounts,
+                !facts.findings.contains(where: { $0.code == ReplicasFindingCode.regionRejoinNeeded.rawValue })
+            else { return nil }
+            let command = "\(side.region == home ? "share" : "follow") \(other.region)"
             return item(
                 .accountsNotShared, about: side, fixIn: side,
                 "Region \(side.region) does not share its accounts with the other, so no new replicas are created, "
@@ -230,11 +240,13 @@ extension StateStore {
         let local =
             try localFacts.map { .init(region: scope.region, facts: $0) } ?? storedSide(.local, named: scope.region)
         let remote = try storedSide(.remote, named: region)
-        return try [StandbyRecord.Direction.outgoing, .incoming].compactMap { direction in
+        var comparisons = try [StandbyRecord.Direction.outgoing, .incoming].compactMap { direction in
             try standbyRecords(direction).first { $0.region == region }.map {
                 let (primary, standby) = direction == .outgoing ? (local, remote) : (remote, local)
                 return StandbyComparison(primary: primary, standby: standby, rules: $0.rules, localRegion: scope.region)
             }
         }
+        for index in comparisons.indices { comparisons[index].hasReverseRules = comparisons.count > 1 }
+        return comparisons
     }
 }
