@@ -1,0 +1,48 @@
+package import Crypto
+package import Replicas
+internal import State
+
+package enum ComparisonResult: Equatable, Sendable {
+    case compared([Difference])
+    /// One of the two regions has not reached ``FeatureLevel/v0_11``.
+    case unsupported
+    case unreachable
+}
+
+/// Lets any node have the regions compared by the node that has the delivery session.
+extension LocalClusterContext {
+    private static let comparisonPollInterval = Duration.milliseconds(50)
+
+    /// - Returns: The request's number.
+    package func requestComparison(with region: String, for purpose: ComparisonPurpose, acceptedPlan: Digest? = nil)
+        async throws -> UInt64
+    {
+        let command = ComparisonCommand.request(region: region, purpose, acceptedPlan: acceptedPlan)
+        try await handle.proposeAndWait(Command(command)).throwIfRefused()
+        return try store.comparisonRecord(of: region, for: purpose).request
+    }
+
+    /// Requests a new comparison, and waits for its result. The request stays open if there is none.
+    ///
+    /// - Parameter stallTimeout: How long to wait without any progress.
+    package func compare(
+        with region: String, for purpose: ComparisonPurpose, acceptedPlan: Digest? = nil,
+        stallTimeout: Duration = .seconds(10)
+    ) async throws -> ComparisonResult {
+        // The level of a region that has just been paired is not known yet.
+        guard try min(store.level(), store.level(ofRegion: region) ?? .newest) >= .v0_11 else { return .unsupported }
+        let request = try await requestComparison(with: region, for: purpose, acceptedPlan: acceptedPlan)
+        var progress = (count: UInt64(0), at: runtime.now)
+        while runtime.now - progress.at < stallTimeout {
+            try await runtime.sleep(for: Self.comparisonPollInterval)
+            await handle.waitUntilVisibleOrStalled()
+            if let differences = try store.differences(from: region, for: purpose, answering: request) {
+                return .compared(differences)
+            }
+            if let level = try store.level(ofRegion: region), level < .v0_11 { return .unsupported }
+            let count = try store.comparisonRecord(of: region, for: purpose).comparedCount
+            if count != progress.count { progress = (count, runtime.now) }
+        }
+        return .unreachable
+    }
+}

@@ -1,0 +1,178 @@
+package import ByteCodec
+package import Crypto
+package import LMDB
+package import State
+
+/// Requests a comparison with a region, and stores or repairs what it has found. It ignores the mutation's account.
+package enum ComparisonCommand: Equatable, Sendable {
+    case request(region: String, ComparisonPurpose, acceptedPlan: Digest?)
+    case setProgress(region: String, ComparisonPurpose, comparedCount: UInt64)
+    case storePage(region: String, ComparisonPurpose, ComparisonPage)
+    /// Queues these resources for the region again, as far as this region is their primary.
+    case repair(region: String, resourceNumbers: [UInt64])
+}
+
+/// As much of a comparison's result as fits into a log entry. The first page replaces the previous result.
+package struct ComparisonPage: Equatable, Sendable {
+    private static let countMax = 500
+    private static let byteCountMax = 100 << 10
+
+    var runID: UInt64
+    var index: UInt32
+    /// Set in the last page only.
+    var answeredRequest: UInt64?
+    var differences: [Difference] = []
+
+    /// Returns at least one page.
+    package static func split(_ differences: [Difference], runID: UInt64, answering request: UInt64) -> [Self] {
+        var pages: [Self] = []
+        var page = Self(runID: runID, index: 0)
+        var bytes: [UInt8] = []
+        for difference in differences {
+            if page.differences.count == countMax || bytes.count > byteCountMax {
+                pages.append(page)
+                page = Self(runID: runID, index: page.index + 1)
+                bytes = []
+            }
+            difference.write(to: &bytes)
+            page.differences.append(difference)
+        }
+        page.answeredRequest = request
+        return pages + [page]
+    }
+
+    fileprivate func writeDifferences(to bytes: inout [UInt8]) { bytes.write(list: differences) { $1.write(to: &$0) } }
+
+    static func readDifferences(from reader: inout ByteReader) throws(DecodingFailure) -> [Difference] {
+        try reader.list(max: countMax, Difference.init(reading:))
+    }
+}
+
+/// Encoded as `52 | kind | region | members`.
+extension ComparisonCommand: StandbyStateCommand {
+    /// Numbers are never reused.
+    private enum Kind: UInt8 {
+        case request = 1
+        case setProgress = 2
+        case storePage = 3
+        case repair = 4
+    }
+
+    package static let tags = [52]
+
+    package init(tag: Int, from reader: inout ByteReader) throws(DecodingFailure) {
+        let kind: Kind = try reader.enumCase()
+        let region = try reader.regionName()
+        switch kind {
+        case .request:
+            self = .request(
+                region: region, try reader.enumCase(), acceptedPlan: try reader.flag() ? try reader.digest() : nil)
+        case .setProgress:
+            self = .setProgress(region: region, try reader.enumCase(), comparedCount: try reader.number())
+        case .storePage:
+            let purpose: ComparisonPurpose = try reader.enumCase()
+            let page = ComparisonPage(
+                runID: try reader.number(), index: try reader.number(),
+                answeredRequest: try reader.flag() ? try reader.number(UInt64.self) : nil,
+                differences: try ComparisonPage.readDifferences(from: &reader))
+            self = .storePage(region: region, purpose, page)
+        case .repair:
+            let numbers = try reader.list(max: StateLimits.deliveriesPerBatchMax) { reader throws(DecodingFailure) in
+                try reader.number(UInt64.self)
+            }
+            self = .repair(region: region, resourceNumbers: numbers)
+        }
+    }
+
+    package func write(to bytes: inout [UInt8]) {
+        func begin(_ kind: Kind, _ region: String, _ purpose: ComparisonPurpose? = nil) {
+            bytes.write(UInt8(Self.tags[0]))
+            bytes.write(kind.rawValue)
+            bytes.write(region)
+            if let purpose { bytes.write(purpose.rawValue) }
+        }
+        switch self {
+        case .request(let region, let purpose, let acceptedPlan):
+            begin(.request, region, purpose)
+            bytes.write(optional: acceptedPlan) { $0.write($1) }
+        case .setProgress(let region, let purpose, let comparedCount):
+            begin(.setProgress, region, purpose)
+            bytes.write(comparedCount)
+        case .storePage(let region, let purpose, let page):
+            begin(.storePage, region, purpose)
+            bytes.write(page.runID)
+            bytes.write(page.index)
+            bytes.write(optional: page.answeredRequest) { $0.write($1) }
+            page.writeDifferences(to: &bytes)
+        case .repair(let region, let numbers):
+            begin(.repair, region)
+            bytes.write(list: numbers) { $0.write($1) }
+        }
+    }
+
+    package var level: FeatureLevel { .v0_11 }
+    package var requiresConfirmedTime: Bool { false }
+    /// A repair may carry a revocation, and a switch-over away from a low disk needs its comparison.
+    package var lowDiskExemption: Revocation? { .pairedLink }
+
+    package func effects(in schema: Schema) -> CommandEffects { .none }
+    package func wrappedKeys(of account: AccountID) -> [WrappedKey] { [] }
+
+    package func apply(in transition: inout Transition, _ txn: inout WriteTransaction) throws -> Outcome {
+        try transition.execute(self, in: &txn)
+        return .done
+    }
+}
+
+extension Transition {
+    fileprivate mutating func execute(_ command: ComparisonCommand, in txn: inout WriteTransaction) throws {
+        switch command {
+        case .request(let region, let purpose, let acceptedPlan):
+            var record = try comparisonRecord(of: region, for: purpose, in: txn)
+            record.request += 1
+            record.acceptedPlan = acceptedPlan
+            try save(record, of: region, for: purpose, in: &txn)
+        case .setProgress(let region, let purpose, let comparedCount):
+            var record = try comparisonRecord(of: region, for: purpose, in: txn)
+            record.comparedCount = comparedCount
+            try save(record, of: region, for: purpose, in: &txn)
+        case .storePage(let region, let purpose, let page):
+            var record = try comparisonRecord(of: region, for: purpose, in: txn)
+            // A comparison of another session has replaced the earlier pages.
+            guard page.index == 0 || page.runID == record.runID else { throw RegionFailure.sessionEnded.asFailure }
+            if page.index == 0 { try deleteRegionRows(ComparisonRecord.key(of: region, purpose), in: &txn) }
+            let key = ComparisonRecord.key(of: region, purpose, page: page.index)
+            try seal(tables.regions, key: key.span.bytes, in: &txn, page.writeDifferences)
+            record.runID = page.runID
+            record.isComplete = page.answeredRequest != nil
+            record.answeredRequest = min(page.answeredRequest ?? 0, record.request)
+            record.comparedCount = record.isComplete ? 0 : record.comparedCount &+ 1
+            if !record.isOpen { record.acceptedPlan = nil }
+            try save(record, of: region, for: purpose, in: &txn)
+        case .repair(let region, let numbers):
+            for number in numbers {
+                guard let row = try replicationRow(number, in: txn) else { continue }
+                try enqueueDeliveries(
+                    row.replication.replicas.filter { $0.region == region }, of: row.resource, in: &txn)
+            }
+        }
+    }
+
+    mutating func removeComparisons(with region: String, in txn: inout WriteTransaction) throws {
+        try deleteRegionRows(ComparisonRecord.keyPrefix(of: region), in: &txn)
+    }
+
+    private func comparisonRecord(of region: String, for purpose: ComparisonPurpose, in txn: borrowing WriteTransaction)
+        throws -> ComparisonRecord
+    {
+        _ = try requireRegion(region, in: txn)
+        return try store.comparisonRecord(of: region, for: purpose, in: txn)
+    }
+
+    private mutating func save(
+        _ record: ComparisonRecord, of region: String, for purpose: ComparisonPurpose, in txn: inout WriteTransaction
+    ) throws {
+        let key = ComparisonRecord.key(of: region, purpose)
+        try seal(tables.regions, key: key.span.bytes, in: &txn, record.write)
+    }
+}

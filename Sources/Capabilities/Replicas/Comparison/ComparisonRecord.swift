@@ -1,0 +1,121 @@
+internal import ByteCodec
+package import Crypto
+internal import LMDB
+package import State
+
+/// Why two regions are compared, which determines whose state is kept. Raw values are stored and sent.
+package enum ComparisonPurpose: UInt8, CaseIterable, Sendable {
+    /// This restored region is about to overwrite its replicas.
+    case resume = 1
+    /// This region is about to follow the region that has taken over from it.
+    case rejoin = 2
+    /// Checks that the other region has what this one has delivered.
+    case verification = 3
+}
+
+/// The requests to compare with one region for one purpose, and the last result. They are replicated, because any node
+/// may ask or report, while only the node with the delivery session can compare. Since ``FeatureLevel/v0_11``.
+///
+/// The sealed row is in the table `regions`, at `52 | region | purpose`. The result's pages add their index to that key.
+package struct ComparisonRecord: Equatable, Sendable {
+    static let rowType: UInt8 = 52
+    private static let format: UInt8 = 1
+
+    /// The number of the last request; 0 if there was none.
+    package var request: UInt64 = 0
+    /// The digest of the differences that the operator has agreed to overwrite, until ``request`` is answered.
+    package var acceptedPlan: Digest?
+    /// The last request that was made before the stored result's comparison began. At most ``request``.
+    package var answeredRequest: UInt64 = 0
+    /// The rows that a long comparison has read so far, by which a waiting command tells it from a lost region.
+    package var comparedCount: UInt64 = 0
+    /// Identifies the comparison whose pages are stored.
+    var runID: UInt64 = 0
+    /// Whether all pages are stored.
+    var isComplete = true
+
+    package var isOpen: Bool { answeredRequest < request }
+
+    static func keyPrefix(of region: String) -> ShortBytes {
+        ShortBytes {
+            $0.write(rowType)
+            $0.write(region)
+        }
+    }
+
+    static func key(of region: String, _ purpose: ComparisonPurpose, page: UInt32? = nil) -> ShortBytes {
+        var key = keyPrefix(of: region)
+        key.write(purpose.rawValue)
+        if let page { key.write(page) }
+        return key
+    }
+
+    func write(to bytes: inout [UInt8]) {
+        bytes.write(Self.format)
+        bytes.write(request)
+        bytes.write(optional: acceptedPlan) { $0.write($1) }
+        for number in [answeredRequest, comparedCount, runID] { bytes.write(number) }
+        bytes.write(isComplete)
+    }
+
+    fileprivate static func read(from reader: inout ByteReader) throws(DecodingFailure) -> Self {
+        try reader.expect(format)
+        return Self(
+            request: try reader.number(), acceptedPlan: try reader.flag() ? try reader.digest() : nil,
+            answeredRequest: try reader.number(), comparedCount: try reader.number(), runID: try reader.number(),
+            isComplete: try reader.flag())
+    }
+}
+
+extension StateStore {
+    /// Whether both regions have a release that compares.
+    package func canCompare(with region: String) throws -> Bool {
+        try min(level(), level(ofRegion: region) ?? .v0_1) >= .v0_11
+    }
+
+    /// Whether a recovery waits for a comparison with the region.
+    package func hasOpenComparison(with region: String) throws -> Bool {
+        try [ComparisonPurpose.resume, .rejoin].contains { try comparisonRecord(of: region, for: $0).isOpen }
+    }
+
+    package func comparisonRecord(of region: String, for purpose: ComparisonPurpose) throws -> ComparisonRecord {
+        try environment.read { txn in try comparisonRecord(of: region, for: purpose, in: txn) }
+    }
+
+    func comparisonRecord(
+        of region: String, for purpose: ComparisonPurpose, in txn: borrowing some Transaction & ~Copyable
+    ) throws -> ComparisonRecord {
+        let key = ComparisonRecord.key(of: region, purpose)
+        guard let row = try open(tables.regions, key: key.span.bytes, in: txn) else { return ComparisonRecord() }
+        return try decode(tables.regions) { try ByteReader.decode(row.span.bytes, ComparisonRecord.read) }
+    }
+
+    /// Returns the whole result of a comparison that began after the request; nil until there is one.
+    package func differences(from region: String, for purpose: ComparisonPurpose, answering request: UInt64) throws
+        -> [Difference]?
+    {
+        try environment.read { txn -> [Difference]? in
+            let record = try comparisonRecord(of: region, for: purpose, in: txn)
+            guard record.isComplete, record.answeredRequest >= request else { return nil }
+            var differences: [Difference] = []
+            for index in UInt32.min... {
+                guard let page = try page(index, of: region, for: purpose, in: txn) else { break }
+                differences += page
+            }
+            return differences
+        }
+    }
+
+    /// Returns the first page of what the last verification could not repair. Orphaned replicas come last.
+    package func firstUnrepairedDifferences(from region: String) throws -> [Difference] {
+        try environment.read { txn in try page(0, of: region, for: .verification, in: txn) ?? [] }
+    }
+
+    private func page(
+        _ index: UInt32, of region: String, for purpose: ComparisonPurpose, in txn: borrowing ReadTransaction
+    ) throws -> [Difference]? {
+        let key = ComparisonRecord.key(of: region, purpose, page: index)
+        guard let row = try open(tables.regions, key: key.span.bytes, in: txn) else { return nil }
+        return try decode(tables.regions) { try ByteReader.decode(row.span.bytes, ComparisonPage.readDifferences) }
+    }
+}
