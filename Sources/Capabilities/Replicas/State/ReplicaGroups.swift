@@ -108,6 +108,7 @@ extension StateStore {
                 }
             }
         }
+        counts.merge(try heldResourceCounts()) { $0.merging($1, uniquingKeysWith: +) }
         // Lists a region that took over the accounts even if it took over no secrets.
         if let home = try accountsHome(), home.isSuperseded { counts[home.region] = counts[home.region] ?? [:] }
         return counts

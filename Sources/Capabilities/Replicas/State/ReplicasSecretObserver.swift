@@ -69,6 +69,7 @@ package struct ReplicasSecretObserver: SecretObserver {
     package func didRemove(_ record: SecretRecord, in transition: inout Transition, _ txn: inout WriteTransaction)
         throws
     {
+        try transition.saveTombstone(of: record.localResource, in: &txn)
         try transition.removeReplication(of: record.localResource, in: &txn)
         try transition.removeLink(record, in: &txn)
     }

@@ -145,6 +145,9 @@ extension Transition {
                 try store.accountPair(of: localRecord, in: txn) == nil
             else { return .nameTaken }
         }
+        if !isSameSecret, let result = try refuseIfDeleted(.secret(key, suffix), claim: claim, in: &txn) {
+            return result
+        }
         let existingReplica = relation != .unrelated && isSameSecret ? localRecord : nil
         if origin.isRuleReplica, existingReplica == nil, try !store.isAccount(key.account, sharedWith: region, in: txn)
         {

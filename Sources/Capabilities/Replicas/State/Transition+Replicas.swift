@@ -218,6 +218,7 @@ extension Transition {
             try handOverStandbyRules(to: region, where: adoptedRules.contains, in: &txn)
         }
         try rejoin(region, resourceNumbers: numbers, keepingHistory: keepingHistory, in: &txn)
+        try releaseHeldResources(of: region, in: &txn)
         try rejoinAccounts(region, in: &txn)
         return .done
     }

@@ -95,6 +95,7 @@ extension Transition {
         }
         let relation = relation(of: replication, to: claim, isSameResource: isSame)
         if relation == .unrelated, try store.parameterNumber(of: id, in: txn) != nil { return .nameTaken }
+        if !isSame, let result = try refuseIfDeleted(copy.resource, claim: claim, in: &txn) { return result }
         guard try isSame || store.isAccount(id.account, sharedWith: region, in: txn) else { return .noAccount }
 
         func applyTagsOnly(_ result: DeliveryResult, tags: [Tag]) throws -> DeliveryResult {

@@ -2,7 +2,7 @@ import ByteCodec
 import LMDB
 import State
 
-/// The rows of the table `regions` that let shared accounts survive a takeover or a restore. Their keys are
+/// The rows of the table `regions` that let revocations survive a takeover or a restore. Their keys are
 /// `59 | raw value | name`, and their contents start with a format byte. Since ``FeatureLevel/v0_11``.
 enum RecoveryRow: UInt8 {
     /// Empty, and rewritten with each ``KeyRevocation``, so that its revision shows whether there are new ones.
@@ -21,10 +21,10 @@ enum RecoveryRow: UInt8 {
     case oversizedAccount = 7
     /// By region and hash of the resource: a ``HeldResource``.
     case heldResource = 8
-    /// By region: the highest promotion epoch of that region which this one has rejoined.
-    case rejoinedEpoch = 9
     /// The ID of the fetch that the staged rows of a home belong to.
     case lastFetch = 10
+    /// By period and hash of the resource: the ``PromotionRank`` under which it was removed.
+    case tombstone = 11
 
     fileprivate static let format: UInt8 = 1
 

@@ -136,7 +136,7 @@ extension Transition {
     /// Called when a pairing is removed. A cluster that is later paired under the same name neither receives nor
     /// replaces accounts.
     mutating func stopSharingAccounts(with name: String, in txn: inout WriteTransaction) throws {
-        for row in [RecoveryRow.heldResource, .rejoinedEpoch] { try deleteRegionRows(row.key(name: name), in: &txn) }
+        try deleteRegionRows(RecoveryRow.heldResource.key(name: name), in: &txn)
         guard var home = try store.accountsHome(in: txn) else { return }
         guard home.region != name else { return try leaveAccounts(in: &txn) }
         home.sharedWithRegions.removeAll { $0 == name }

@@ -75,7 +75,9 @@ package struct ReplicasParameterObserver: ParameterObserver {
 
     package func didRemove(number: UInt64, in transition: inout Transition, _ txn: inout WriteTransaction) throws {
         guard let row = try transition.store.replicationRow(of: number, in: txn) else { return }
-        try transition.removeReplication(of: LocalResource(number: number, id: row.resource), in: &txn)
+        let resource = LocalResource(number: number, id: row.resource)
+        try transition.saveTombstone(of: resource, in: &txn)
+        try transition.removeReplication(of: resource, in: &txn)
     }
 }
 
