@@ -72,8 +72,11 @@ package struct LocalClusterContext: Sendable {
     /// This cluster's membership, as reported to another region. Empty while that region is paused, because this
     /// cluster may be a restored copy whose original is still running.
     func membership(for region: RegionRecord) throws -> RegionMembership {
+        try linkMode(for: region).isPaused ? RegionMembership() : membership()
+    }
+
+    func membership() throws -> RegionMembership {
         var members = RegionMembership()
-        guard !region.isPaused else { return members }
         for node in try store.nodes() {
             switch node.state {
             case .active: members.activeNodeIDs.append(node.id)
@@ -84,9 +87,10 @@ package struct LocalClusterContext: Sendable {
         return members
     }
 
-    func greetingRequest(to region: RegionRecord) throws -> GreetingRequest {
+    func greetingRequest(to region: RegionRecord, judging remote: RemoteCluster? = nil) throws -> GreetingRequest {
         GreetingRequest(
-            members: try membership(for: region), level: try store.level(), caUpdate: try caUpdate(for: region))
+            members: try membership(for: region), level: try store.level(), caUpdate: try caUpdate(for: region),
+            introduction: try introduction(to: region, judging: remote))
     }
 
     /// Stores the membership that a region reported, if it is newer than the stored one.

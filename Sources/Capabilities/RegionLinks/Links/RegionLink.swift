@@ -58,8 +58,12 @@ final class RegionLink: RegionConnection {
             throw .unreachable
         }
         do {
-            return RegionLink(
-                connection.0, connection.1, try await handshakePromise.futureResult.get(), address: address)
+            let certificate = try await withTaskCancellationHandler {
+                try await handshakePromise.futureResult.get()
+            } onCancel: {
+                connection.0.close(promise: nil)
+            }
+            return RegionLink(connection.0, connection.1, certificate, address: address)
         } catch {
             throw error as? RegionLinkFailure ?? .closed
         }

@@ -13,6 +13,8 @@ package enum RegionLinkFailure: Error, Hashable, Sendable, CustomStringConvertib
     case clockSkew
     /// The peer is not, or is no longer, paired with this cluster.
     case notPaired
+    /// The peer descends from the paired cluster, but does not serve the region.
+    case notSuccessor
     /// The connection closed before the response arrived. The request may have been executed.
     case closed
     case timedOut
@@ -25,6 +27,7 @@ package enum RegionLinkFailure: Error, Hashable, Sendable, CustomStringConvertib
         case .wrongCluster: "belongs to another cluster"
         case .clockSkew: "has a certificate that is not valid at this node's time; set the clocks of both"
         case .notPaired: "does not know this cluster, or no longer; pair the two again"
+        case .notSuccessor: "answers only from a restored copy or a superseded cluster; run 'conclave status' there"
         case .closed: "ended the connection before it answered"
         case .timedOut: "did not answer in time"
         case .malformed: "gave an invalid answer; run the same version of conclave in both regions"

@@ -39,8 +39,10 @@ extension Region {
 }
 
 extension LocalClusterContext {
-    func caUpdate(for region: RegionRecord) throws -> CAUpdate {
-        CAUpdate(
+    /// Returns nil in a copy, which must not confirm a CA in its original's place.
+    func caUpdate(for region: RegionRecord) throws -> CAUpdate? {
+        guard try claimsRegion(towards: region) else { return nil }
+        return CAUpdate(
             senderCAPEM: region.isPaused ? nil : try store.clusterRecord()?.trustedPEM,
             trustedBundleDigest: Digest(ofBundle: region.region.caPEM))
     }

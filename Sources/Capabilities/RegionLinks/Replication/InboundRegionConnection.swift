@@ -3,7 +3,9 @@ internal import ClusterIdentity
 internal import Crypto
 internal import Logging
 internal import NIOCore
+internal import NIOPosix
 internal import Replicas
+internal import Requests
 internal import State
 internal import Synchronization
 internal import TLS
@@ -22,8 +24,10 @@ final class InboundRegionConnection: Sendable {
 
     private let localCluster: LocalClusterContext
     private let certificate: Certificate
-    /// The outbox that the caller fetches from; nil until it opens a session.
-    private let outbox = Mutex<Outbox?>(nil)
+    /// The outbox that the caller fetches from, and the mode that it was made for; nil until it opens a session.
+    private let outbox = Mutex<(source: any DeliverySource, mode: LinkMode)?>(nil)
+    /// The caller's cluster. It has no rights until a greeting is judged.
+    private let remote = Mutex(RemoteCluster(verdict: .refused))
     /// The feature level of the caller's cluster, from its last greeting.
     private let remoteLevel = Mutex(FeatureLevel.v0_5)
 
@@ -35,9 +39,11 @@ final class InboundRegionConnection: Sendable {
     /// - Returns: Nil if the caller is no longer authorized.
     func answer(_ request: RegionFrame) async -> RegionFrame? {
         defer { request.body.wipe() }
-        guard let caller = authenticatedRegion() else { return nil }
+        guard let caller = authenticatedRegion(allowingPredecessor: request.kind == .greet) else { return nil }
         do {
             return try await answer(request, from: caller)
+        } catch RegionLinkFailure.wrongCluster {
+            return nil
         } catch let refusal as RegionRefusal {
             return refusal.frame
         } catch is DecodingFailure {
@@ -52,11 +58,18 @@ final class InboundRegionConnection: Sendable {
 
     /// Returns the paired region of the certificate's cluster, provided that this same region's CA verifies the
     /// certificate.
-    private func authenticatedRegion() -> RegionRecord? {
+    ///
+    /// - Parameter allowingPredecessor: Whether a node of a superseded cluster counts, so that it can learn of that.
+    private func authenticatedRegion(allowingPredecessor: Bool = false) -> RegionRecord? {
         do {
-            guard let record = try localCluster.store.regions().first(where: { $0.isCurrentNode(certificate) }) else {
-                return nil
+            let store = localCluster.store
+            let record = try store.regions().first { record in
+                if record.isCurrentNode(certificate) { return true }
+                guard allowingPredecessor else { return false }
+                let succession = try store.succession(ofRegion: record.region.name)
+                return !succession.predecessors(withNode: certificate, of: record).isEmpty
             }
+            guard let record else { return nil }
             try certificate.verify(
                 against: record.region.caCertificates, for: .clientAuthentication,
                 now: localCluster.clock().millisecondsSince1970 / 1_000)
@@ -79,59 +92,101 @@ final class InboundRegionConnection: Sendable {
         }
     }
 
+    /// Responds even if this cluster cannot write, so that the caller sees it is alive. The next greeting repeats the
+    /// information.
+    private func respond(to greeting: GreetingRequest, from region: String) async throws -> GreetingResponse {
+        let judged: RemoteCluster?
+        do {
+            judged = try await SuccessionArbiter(
+                localCluster: localCluster, group: MultiThreadedEventLoopGroup.singleton, region: region,
+                certificate: certificate, introduction: greeting.introduction, reportedMembers: greeting.members
+            ).judge()
+        } catch is ProposalFailure {
+            judged = nil
+        }
+        remote.withLock { $0 = judged ?? RemoteCluster(verdict: .refused) }
+        remoteLevel.withLock { $0 = greeting.level }
+        if let judged, try localCluster.isIncumbent(judged, of: region),
+            let caller = try localCluster.store.region(region)
+        {
+            await store(greeting, of: caller)
+        }
+        guard let caller = try localCluster.store.region(region) else { throw RegionRefusal.unavailable }
+        var introduction = try localCluster.introduction(to: caller, judging: judged)
+        if greeting.introduction?.isProbe == true {
+            do { try await localCluster.handle.catchUpUnlessStalled() } catch {
+                if error != .diskFull { introduction?.claimsRegion = false }
+            }
+        }
+        return GreetingResponse(
+            dialsCaller: !caller.region.endpoints.isEmpty,
+            endpoints: try caller.isPaused ? [] : caller.configuredEndpoints.local ?? localCluster.endpoints(),
+            members: try localCluster.membership(for: caller), level: try localCluster.store.level(),
+            caUpdate: try localCluster.caUpdate(for: caller), introduction: introduction)
+    }
+
     private func answer(_ request: RegionFrame, from caller: RegionRecord) async throws -> RegionFrame {
         let region = caller.region.name
+        let (remote, level) = (remote.withLock { $0 }, remoteLevel.withLock { $0 })
+        if try isChallenged(caller) {
+            _ = try await localCluster.handle.proposeAndWait(
+                Command(SuccessionCommand.setChallenged(region: region, false)))
+        }
         switch request.kind {
         case .greet:
-            let callerGreeting = try GreetingRequest(decoding: request.body)
-            remoteLevel.withLock { $0 = callerGreeting.level }
-            // Respond even if this cluster cannot write, so that the caller sees it is alive. The next greeting repeats
-            // the information.
-            await store(callerGreeting, of: caller)
-            let greeting = GreetingResponse(
-                dialsCaller: !caller.region.endpoints.isEmpty,
-                endpoints: try caller.isPaused ? [] : caller.configuredEndpoints.local ?? localCluster.endpoints(),
-                members: try localCluster.membership(for: caller), level: try localCluster.store.level(),
-                caUpdate: try localCluster.store.region(region).map(localCluster.caUpdate))
-            return RegionFrame(kind: .greeted, body: greeting.body)
+            let response = try await respond(to: GreetingRequest(decoding: request.body), from: region)
+            return RegionFrame(kind: .greeted, body: response.body)
         case .beginSession:
+            try localCluster.checkMayReceive(from: remote, of: caller)
             return RegionFrame(kind: .sessionBegun, body: try await localCluster.beginSession(from: region).body)
         case .deliver:
-            let answer = try await localCluster.receive(
-                try Delivery(decoding: request.body), from: region, at: remoteLevel.withLock { $0 })
+            let answer = try await localCluster.answer(
+                Delivery(decoding: request.body), from: remote, of: caller, at: level)
             return RegionFrame(kind: .delivered, body: answer)
         case .openSession, .fetch:
             // Least privilege: a region that can be dialled has no need to fetch, so it may not.
             guard caller.region.endpoints.isEmpty else { throw RegionRefusal.malformed }
+            guard try localCluster.maySend(to: remote, of: caller) else { throw RegionRefusal.sessionEnded }
             if request.kind == .fetch { return try await fetch(after: request.body, for: region) }
-            let newOutbox = try await Outbox(
-                try SessionStart(decoding: request.body), to: region, at: remoteLevel.withLock { $0 }, of: localCluster)
-            outbox.withLock { $0 = newOutbox }
+            let (start, mode) = (try SessionStart(decoding: request.body), try localCluster.linkMode(for: caller))
+            let source: any DeliverySource =
+                if mode.isPaused || start.number == ReadOnlyOutbox.session {
+                    try ReadOnlyOutbox(to: region, at: level, in: mode, of: localCluster)
+                } else {
+                    try await Outbox(start, to: region, at: level, of: localCluster)
+                }
+            outbox.withLock { $0 = (source, mode) }
             return RegionFrame(kind: .sessionOpened, body: ByteBuffer())
         case .refusal, .pair, .paired, .greeted, .sessionBegun, .delivered, .sessionOpened, .fetched:
             throw RegionRefusal.malformed
         }
     }
 
+    /// Whether the caller will be replaced by a successor unless it sends a request.
+    private func isChallenged(_ caller: RegionRecord) throws -> Bool {
+        try caller.region.endpoints.isEmpty && localCluster.store.succession(ofRegion: caller.region.name).isChallenged
+            && localCluster.isIncumbent(remote.withLock { $0 }, of: caller.region.name)
+    }
+
     /// Processes the caller's response to the previous batch, and long-polls for the next batch. The response is empty
-    /// on timeout.
+    /// on timeout, and during a challenge, so that the caller's next request shows it to be alive.
     private func fetch(after answer: ByteBuffer, for region: String) async throws -> RegionFrame {
         // Requests are serialized, so nothing else modifies the outbox meanwhile.
         guard var outbox = outbox.withLock({ $0 }) else { throw RegionRefusal.sessionEnded }
-        try await outbox.handleResponse(answer)
+        try await outbox.source.handleResponse(answer)
         // A node that is partitioned from its own cluster must fail here instead of reporting no changes.
         try await localCluster.handle.catchUp()
         let deadline = localCluster.runtime.now + Self.longPollTimeout
         var batch: Delivery?
-        while batch == nil, localCluster.runtime.now < deadline, let record = try localCluster.store.region(region) {
-            if record.isPaused {
-                try await localCluster.runtime.sleep(for: Outbox.pollInterval)
-            } else {
-                batch = try await outbox.nextDelivery()
-            }
+        while batch == nil, localCluster.runtime.now < deadline, let record = try localCluster.store.region(region),
+            try !isChallenged(record)
+        {
+            guard try localCluster.linkMode(for: record) == outbox.mode else { throw RegionRefusal.sessionEnded }
+            batch = try await outbox.source.nextDelivery()
         }
-        // The caller's CA may have been dropped during the wait.
-        guard authenticatedRegion() != nil else { throw RegionRefusal.sessionEnded }
+        // The caller's CA may have been dropped during the wait, or a successor may have replaced the caller.
+        guard let caller = authenticatedRegion(), try localCluster.maySend(to: remote.withLock { $0 }, of: caller)
+        else { throw RegionRefusal.sessionEnded }
         self.outbox.withLock { [outbox] in $0 = outbox }
         return RegionFrame(kind: .fetched, body: batch?.body ?? ByteBuffer())
     }

@@ -22,23 +22,76 @@ package struct RegionDialer: Sendable {
         self.group = group
     }
 
-    /// Tries the region's nodes in random order, and returns the first link on which a greeting succeeds.
+    /// Tries the region's nodes in random order, and returns the first link to the cluster that serves the region.
     ///
     /// - Throws: The failure of the last node tried.
     package func connect() async throws -> (link: any RegionConnection, greeting: GreetingResponse) {
+        let peer = try await connectPreferringIncumbent()
+        guard peer.remote.verdict == .accepted else { throw RegionLinkFailure.notSuccessor }
+        return (peer.link, peer.greeting)
+    }
+
+    /// Like ``connect()``, but returns a link to a copy if no other node answers.
+    func connectPreferringIncumbent() async throws -> GreetedLink {
         let credential = try await localCluster.credential()
-        guard let record = try localCluster.store.region(region.name) else { throw RegionLinkFailure.notPaired }
-        let request = try localCluster.greetingRequest(to: record)
-        var lastFailure = RegionLinkFailure.unreachable
+        let record = try currentRecord()
+        var result = Result<GreetedLink, RegionLinkFailure>.failure(.unreachable)
         var random = localCluster.runtime.makeRandomGenerator()
         for endpoint in region.endpoints.shuffled(using: &random) {
-            do throws(RegionLinkFailure) {
-                let link = try await localCluster.runtime.connect(to: endpoint, of: record, as: credential, on: group)
-                return (link, try await link.greet(with: request))
-            } catch { lastFailure = error }
+            do {
+                let peer = try await exchangeGreetings(
+                    over: localCluster.runtime.connect(to: endpoint, of: record, as: credential, on: group))
+                if peer.remote.verdict == .accepted { return peer }
+                guard peer.remote.verdict == nil else { throw RegionLinkFailure.notSuccessor }
+                result = .success(peer)
+            } catch let failure as RegionLinkFailure {
+                result = result.mapError { _ in failure }
+            }
         }
-        throw lastFailure
+        return try result.get()
     }
+
+    /// Greets and judges the remote cluster. Unless that is an accepted original, a second greeting tells it the verdict.
+    func exchangeGreetings(over link: any RegionConnection) async throws -> GreetedLink {
+        let greeting = try await link.greet(with: localCluster.greetingRequest(to: currentRecord()))
+        let remote = try await SuccessionArbiter(
+            localCluster: localCluster, group: group, region: region.name, certificate: link.certificate,
+            introduction: greeting.introduction, reportedMembers: greeting.members
+        ).judge()
+        if let introduction = greeting.introduction, introduction.claimsRegion,
+            remote.verdict != .accepted || introduction.timeline.role != .original
+        {
+            _ = try await link.greet(with: localCluster.greetingRequest(to: currentRecord(), judging: remote))
+        }
+        return GreetedLink(link: link, greeting: greeting, remote: remote)
+    }
+
+    /// Greets the region's last predecessor if that cannot dial this cluster, since it would otherwise never learn of
+    /// its successor. It is normally gone, so failed connections are ignored.
+    func greetPredecessor() async throws {
+        guard var record = try localCluster.store.region(region.name), record.configuredEndpoints.local == [],
+            try localCluster.claimsRegion(towards: record),
+            let predecessor = try localCluster.store.succession(ofRegion: region.name).predecessors.last
+        else { return }
+        record.members = predecessor.members
+        let credential = try await localCluster.credential()
+        for endpoint in predecessor.endpoints {
+            _ = try? await exchangeGreetings(
+                over: localCluster.runtime.connect(to: endpoint, of: record, as: credential, on: group))
+        }
+    }
+
+    func currentRecord() throws -> RegionRecord {
+        guard let record = try localCluster.store.region(region.name) else { throw RegionLinkFailure.notPaired }
+        return record
+    }
+}
+
+/// An outbound link, and the result of its last greeting.
+struct GreetedLink: Sendable {
+    let link: any RegionConnection
+    let greeting: GreetingResponse
+    let remote: RemoteCluster
 }
 
 extension RegionRecord {

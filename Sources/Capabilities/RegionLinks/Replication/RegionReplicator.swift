@@ -4,14 +4,23 @@ package import NIOCore
 internal import PeerLinks
 internal import Replicas
 package import State
+internal import TLS
 
 /// Sends changes of replicated secrets to the other regions, and fetches changes from regions that cannot dial this
 /// one. Runs one loop per region.
 package struct RegionReplicator: LeaderTask {
     /// How often the list of paired regions is checked for changes.
     private static let regionsPollInterval = Duration.seconds(1)
+    private static let predecessorGreetingInterval = Duration.seconds(5)
 
-    private typealias Levels = (ours: FeatureLevel, theirs: FeatureLevel)
+    /// What a session relies on. The session ends when the mode or either feature level changes.
+    private struct Session {
+        let dialer: RegionDialer
+        let mode: LinkMode
+        let localLevel: FeatureLevel
+
+        var region: Region { dialer.region }
+    }
 
     /// How often a region is greeted, to check that it is alive and to refresh its addresses.
     var greetingInterval = Duration.seconds(15)
@@ -38,7 +47,10 @@ package struct RegionReplicator: LeaderTask {
             task.recordSuccess()
             let initialCABundle = localCABundle
             await withDiscardingTaskGroup { group in
-                for region in regions { group.addTask { await replicate(region) } }
+                for region in regions {
+                    group.addTask { await replicate(region) }
+                    group.addTask { await greetPredecessor(of: region) }
+                }
                 // Run until a region is paired or removed, its addresses change, or either side's CA bundle changes.
                 repeat {
                     await localCluster.handle.sleep(Self.regionsPollInterval)
@@ -51,9 +63,18 @@ package struct RegionReplicator: LeaderTask {
 
     private var localCABundle: String? { try? localCluster.store.clusterRecord()?.trustedPEM }
 
-    /// The regions that this cluster dials. The others are paused, or dial this cluster and fetch.
+    /// The regions that this cluster dials. The others dial this cluster and fetch. From `FeatureLevel.v0_11` on, a
+    /// paused region is dialled too, for comparisons and for its verdict on this cluster.
     private func dialableRegions() throws -> [Region] {
-        try localCluster.store.regions().filter { !$0.isPaused && !$0.region.endpoints.isEmpty }.map(\.region)
+        let dialsPaused = try localCluster.store.level() >= .v0_11
+        return try localCluster.store.regions().filter { dialsPaused || !$0.isPaused }.map(\.region)
+            .filter { !$0.endpoints.isEmpty }
+    }
+
+    private func greetPredecessor(of region: Region) async {
+        let dialer = RegionDialer(localCluster: localCluster, region: region, group: group)
+        await PeriodicTask("greet the predecessor of region \(region.name)", localCluster.handle, localCluster.logger)
+            .run(every: Self.predecessorGreetingInterval) { try await dialer.greetPredecessor() }
     }
 
     /// Replicates with a region until the task is cancelled, reconnecting with backoff.
@@ -74,17 +95,24 @@ package struct RegionReplicator: LeaderTask {
     }
 
     private func runSession(with region: Region, _ progress: RegionProgressReporter) async throws {
-        // The region may have just been paused.
-        guard try localCluster.store.region(region.name)?.isPaused == false else { return }
-        let dialer = RegionDialer(localCluster: localCluster, region: region, group: group)
-        let localLevel = try localCluster.store.level()
-        let (link, greeting) = try await dialer.connect()
-        let levels = (ours: localLevel, theirs: greeting.level)
-        try await applyGreeting(greeting, of: region, over: link)
-        guard !greeting.dialsCaller else { return try await deliver(to: region, at: levels, over: link, progress) }
+        guard let record = try localCluster.store.region(region.name) else { return }
+        let session = Session(
+            dialer: RegionDialer(localCluster: localCluster, region: region, group: group),
+            mode: try localCluster.linkMode(for: record), localLevel: try localCluster.store.level())
+        let peer = try await session.dialer.connectPreferringIncumbent()
+        let mustFetch =
+            !peer.greeting.dialsCaller && session.mode.claimsRegion
+            && (!session.mode.isPaused || peer.remote.timeline != nil)
+        guard peer.remote.verdict == .accepted else {
+            guard mustFetch, peer.remote.timeline != nil else { throw RegionLinkFailure.notSuccessor }
+            progress.recordFailure(RegionSessionFailure(RegionLinkFailure.notSuccessor))
+            return try await fetch(from: peer, in: session)
+        }
+        try await applyGreeting(of: peer, from: region)
+        guard mustFetch else { return try await deliver(to: peer, in: session, progress) }
         try await withThrowingTaskGroup { group in
-            group.addTask { try await deliver(to: region, at: levels, over: link, progress) }
-            group.addTask { try await fetch(from: region, at: greeting.level, over: try await dialer.connect().link) }
+            group.addTask { try await deliver(to: peer, in: session, progress) }
+            group.addTask { try await fetch(from: session.dialer.connectPreferringIncumbent(), in: session) }
             // When either direction ends, cancel the other.
             defer { group.cancelAll() }
             try await group.next()
@@ -92,10 +120,11 @@ package struct RegionReplicator: LeaderTask {
     }
 
     /// Stores the members, level, CAs and addresses from a greeting. A change of addresses restarts the region's loop.
-    private func applyGreeting(_ greeting: GreetingResponse, of region: Region, over link: any RegionConnection)
-        async throws
-    {
-        guard let record = try localCluster.store.region(region.name) else { return }
+    private func applyGreeting(of peer: GreetedLink, from region: Region) async throws {
+        let (greeting, link) = (peer.greeting, peer.link)
+        guard try localCluster.isIncumbent(peer.remote, of: region.name),
+            let record = try localCluster.store.region(region.name)
+        else { return }
         try await localCluster.updateMembership(greeting.members, of: record)
         try await localCluster.updateLevel(greeting.level, ofRegion: region.name)
         try await localCluster.applyCAUpdate(greeting.caUpdate, of: record.region, from: link.certificate)
@@ -110,52 +139,71 @@ package struct RegionReplicator: LeaderTask {
         _ = try await localCluster.proposeAndWait(.setEndpoints(endpoints, region: region.name))
     }
 
-    /// Whether the region is still paired and not paused, its CA bundle is unchanged, and the linked node is one of its
-    /// members.
-    private func isAuthorized(_ link: any RegionConnection, of region: Region) throws -> Bool {
-        guard let record = try localCluster.store.region(region.name) else { return false }
-        return !record.isPaused && record.isCurrentNode(link.certificate) && record.region.caPEM == region.caPEM
+    /// Returns the region's record while the session's mode and CA bundle hold, and the linked node is a member.
+    private func authorizedRecord(of peer: GreetedLink, in session: Session) throws -> RegionRecord? {
+        guard let record = try localCluster.store.region(session.region.name),
+            try localCluster.linkMode(for: record) == session.mode, record.isCurrentNode(peer.link.certificate),
+            record.region.caPEM == session.region.caPEM
+        else { return nil }
+        return record
     }
 
-    /// Delivers pending changes for as long as the link is authorized. A session uses the feature levels from its
-    /// start, so it ends when either level rises.
-    private func deliver(
-        to region: Region, at levels: Levels, over link: any RegionConnection, _ progress: RegionProgressReporter
-    )
-        async throws
-    {
-        let start = try await link.send(.beginSession, expecting: .sessionBegun) { try SessionStart(decoding: $0) }
-        var outbox = try await Outbox(start, to: region.name, at: levels.theirs, of: localCluster)
+    private func makeOutbox(for peer: GreetedLink, in session: Session) async throws -> any DeliverySource {
+        let (region, level) = (session.region.name, peer.greeting.level)
+        if session.mode.isPaused {
+            return try ReadOnlyOutbox(to: region, at: level, in: session.mode, of: localCluster)
+        }
+        let start = try await peer.link.send(.beginSession, expecting: .sessionBegun) { try SessionStart(decoding: $0) }
+        return try await Outbox(start, to: region, at: level, of: localCluster)
+    }
+
+    /// Delivers pending changes for as long as the link is authorized.
+    private func deliver(to peer: GreetedLink, in session: Session, _ progress: RegionProgressReporter) async throws {
+        guard try authorizedRecord(of: peer, in: session) != nil else { return }
+        var outbox = try await makeOutbox(for: peer, in: session)
         var greetedAt = localCluster.runtime.now
-        while try isAuthorized(link, of: region) {
+        while let record = try authorizedRecord(of: peer, in: session),
+            try localCluster.maySend(to: peer.remote, of: record)
+        {
             if let delivery = try await outbox.nextDelivery() {
-                let answer = try await link.send(.deliver, delivery.body, expecting: .delivered) {
+                let answer = try await peer.link.send(.deliver, delivery.body, expecting: .delivered) {
                     ByteBuffer(bytes: $0.readableBytesView)
                 }
+                defer { answer.wipe() }
                 try await outbox.handleResponse(answer)
             }
             progress.recordSuccess()
-            guard !link.isOpen || localCluster.runtime.now - greetedAt > greetingInterval else { continue }
-            guard let record = try localCluster.store.region(region.name) else { return }
-            let request = try localCluster.greetingRequest(to: record)
-            let greeting = try await link.greet(with: request)
-            try await applyGreeting(greeting, of: region, over: link)
-            guard (request.level, greeting.level) == levels else { return }
+            guard !peer.link.isOpen || localCluster.runtime.now - greetedAt > greetingInterval else { continue }
+            let latest = try await session.dialer.exchangeGreetings(over: peer.link)
+            try await applyGreeting(of: latest, from: session.region)
+            guard latest.remote == peer.remote, latest.greeting.level == peer.greeting.level,
+                try localCluster.store.level() == session.localLevel
+            else { return }
             greetedAt = localCluster.runtime.now
         }
     }
 
-    /// Fetches pending changes from a region that cannot dial this one.
-    private func fetch(from region: Region, at level: FeatureLevel, over link: any RegionConnection) async throws {
-        let start = try await localCluster.beginSession(from: region.name)
-        try await link.send(.openSession, start.body, expecting: .sessionOpened) { _ in }
+    /// Fetches pending changes from a region that cannot dial this one. From a copy, or while the region is paused,
+    /// fetches only read-only requests.
+    private func fetch(from peer: GreetedLink, in session: Session) async throws {
+        let isCopy = peer.remote.verdict == nil
+        let start =
+            isCopy || session.mode.isPaused
+            ? SessionStart(number: ReadOnlyOutbox.session, historyID: 0)
+            : try await localCluster.beginSession(from: session.region.name)
+        try await peer.link.send(.openSession, start.body, expecting: .sessionOpened) { _ in }
         var answer = ByteBuffer()
-        while try !Task.isCancelled && isAuthorized(link, of: region) {
-            let delivery = try await link.send(.fetch, answer, expecting: .fetched) {
+        while !Task.isCancelled, let record = try authorizedRecord(of: peer, in: session) {
+            let delivery = try await peer.link.send(.fetch, answer, expecting: .fetched) {
                 $0.readableBytes > 0 ? try Delivery(decoding: $0) : nil
             }
             answer = ByteBuffer()
-            if let delivery { answer = try await localCluster.receive(delivery, from: region.name, at: level) }
+            if let delivery {
+                answer = try await localCluster.answer(delivery, from: peer.remote, of: record, at: peer.greeting.level)
+            } else if isCopy {
+                // Leaves an idle copy, since its original may be back at another address.
+                return
+            }
         }
     }
 }

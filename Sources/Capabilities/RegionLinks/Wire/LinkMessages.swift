@@ -9,7 +9,7 @@ package import State
 // The messages between paired clusters, encoded as frame bodies.
 
 /// The response to a greeting. It also shows that the region is alive.
-package struct GreetingResponse: Equatable {
+package struct GreetingResponse: Equatable, Sendable {
     /// Whether the responding region dials the caller's region. If not, the caller fetches the pending changes.
     var dialsCaller: Bool
     /// The addresses of the responder's nodes; empty if it does not report them, or has paused the caller.
@@ -18,16 +18,18 @@ package struct GreetingResponse: Equatable {
     var members: RegionMembership
     package var level: FeatureLevel
     var caUpdate: CAUpdate?
+    var introduction: ClusterIntroduction?
 
     init(
         dialsCaller: Bool, endpoints: [NodeAddress], members: RegionMembership, level: FeatureLevel = .v0_5,
-        caUpdate: CAUpdate? = nil
+        caUpdate: CAUpdate? = nil, introduction: ClusterIntroduction? = nil
     ) {
         self.dialsCaller = dialsCaller
         self.endpoints = endpoints
         self.members = members
         self.level = level
         self.caUpdate = caUpdate
+        self.introduction = introduction
     }
 
     var body: ByteBuffer {
@@ -37,6 +39,7 @@ package struct GreetingResponse: Equatable {
         body.write(members)
         body.write(regionLevel: level)
         body.write(caUpdate, at: level)
+        body.write(introduction: introduction, at: level)
         return body
     }
 
@@ -50,7 +53,8 @@ package struct GreetingResponse: Equatable {
             let level = reader.regionLevel()
             let update = try reader.caUpdate(at: level)
             return GreetingResponse(
-                dialsCaller: dialsCaller, endpoints: endpoints, members: members, level: level, caUpdate: update)
+                dialsCaller: dialsCaller, endpoints: endpoints, members: members, level: level, caUpdate: update,
+                introduction: try reader.introduction(at: level))
         }
     }
 }
@@ -61,6 +65,7 @@ struct GreetingRequest: Equatable {
     /// The feature level of the caller's cluster. The caller is sent nothing that requires a higher level.
     var level: FeatureLevel
     var caUpdate: CAUpdate?
+    var introduction: ClusterIntroduction?
 }
 
 extension GreetingRequest {
@@ -69,6 +74,7 @@ extension GreetingRequest {
         body.write(members)
         body.write(regionLevel: level)
         body.write(caUpdate, at: level)
+        body.write(introduction: introduction, at: level)
         return body
     }
 
@@ -77,7 +83,9 @@ extension GreetingRequest {
             defer { reader.skipRest() }
             let members = try reader.regionMembership()
             let level = reader.regionLevel()
-            return GreetingRequest(members: members, level: level, caUpdate: try reader.caUpdate(at: level))
+            return GreetingRequest(
+                members: members, level: level, caUpdate: try reader.caUpdate(at: level),
+                introduction: try reader.introduction(at: level))
         }
     }
 }

@@ -23,6 +23,8 @@ package enum RegionRefusal: UInt8, Error, Hashable, Sendable, CustomStringConver
     case levelTooLow = 8
     /// A newer session has started, from another node or from this one.
     case sessionEnded = 9
+    /// One of the two clusters is not accepted as its region. Sent only to a cluster at `FeatureLevel.v0_11`.
+    case notAccepted = 50
 
     package var description: String {
         switch self {
@@ -39,6 +41,7 @@ package enum RegionRefusal: UInt8, Error, Hashable, Sendable, CustomStringConver
             "it is paired with another cluster of this region; remove that one there first: conclave region remove"
         case .levelTooLow: "some of its nodes run a release without regions; upgrade them first"
         case .sessionEnded: "another session has begun"
+        case .notAccepted: "it has not accepted this cluster as the region; run 'conclave status' in both regions"
         }
     }
 

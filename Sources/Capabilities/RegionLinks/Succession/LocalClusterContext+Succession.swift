@@ -1,0 +1,117 @@
+package import NIOCore
+internal import Replicas
+internal import State
+
+/// This cluster's side of the links to one region. A session ends when it changes.
+struct LinkMode: Equatable, Sendable {
+    let claimsRegion: Bool
+    /// Whether only read-only channels may send. Always true without a claim.
+    let isPaused: Bool
+}
+
+extension LocalClusterContext {
+    /// How long a region that cannot be dialled may take to dial again, and to look for the original.
+    private static let verdictTimeout = Duration.seconds(12)
+
+    // MARK: Operator commands
+
+    /// Makes a copy or a superseded cluster the successor, and asks each paired region to accept it. Ends no pause, and
+    /// is safe to repeat. Does nothing below `FeatureLevel.v0_11`.
+    ///
+    /// - Returns: The regions that have given no verdict. Each may still refuse later.
+    /// - Throws: ``RegionAdminFailure`` if a region accepts another cluster. The succession is then undone.
+    @discardableResult
+    package func declareSuccession(on group: any EventLoopGroup) async throws -> [String] {
+        try await handle.catchUp()
+        guard try store.level() >= .v0_11 else { return [] }
+        if try !store.timeline().isActive {
+            try await handle.proposeAndWait(Command(TimelineCommand.declareSuccession)).throwIfRefused()
+        }
+        let deadline = runtime.now + Self.verdictTimeout
+        // Asks in turn, so that no region supersedes an original that an earlier one has found alive.
+        for region in try regionsWithoutVerdict() where try !region.endpoints.isEmpty && store.timeline().isActive {
+            _ = try? await RegionDialer(localCluster: self, region: region, group: group).connect()
+        }
+        func willDial(_ region: Region) throws -> Bool {
+            try region.endpoints.isEmpty && store.level(ofRegion: region.name) ?? .newest >= .v0_11
+        }
+        while runtime.now < deadline, try store.timeline().isActive,
+            try regionsWithoutVerdict().contains(where: willDial)
+        {
+            try await runtime.sleep(for: Outbox.pollInterval)
+        }
+        let timeline = try store.timeline()
+        guard let region = timeline.rejectedBy else { return try regionsWithoutVerdict().map(\.name) }
+        let reason =
+            timeline.role == .superseded
+            ? "has accepted a successor of this cluster, so nothing is resumed; to return to this cluster,"
+            : "refuses this successor, because the original still answers there; stop the original, or"
+        throw RegionAdminFailure(
+            description: "region \(region) \(reason) run 'conclave region resume \(store.scope.region) "
+                + "--accept-timeline \(timeline.id)' in \(region), and then repeat this command")
+    }
+
+    private func regionsWithoutVerdict() throws -> [Region] {
+        try store.regions().map(\.region).filter { try !store.isSuccessionAccepted(by: $0.name) }
+    }
+
+    // MARK: Links
+
+    func claimsRegion(towards record: RegionRecord) throws -> Bool {
+        try store.timeline().claimsRegion(towards: record)
+    }
+
+    func linkMode(for record: RegionRecord) throws -> LinkMode {
+        let claimsRegion = try claimsRegion(towards: record)
+        return LinkMode(claimsRegion: claimsRegion, isPaused: record.isPaused || !claimsRegion)
+    }
+
+    /// - Parameter remote: The receiver, if this cluster has judged it.
+    /// - Returns: Nil below `FeatureLevel.v0_11`.
+    func introduction(to record: RegionRecord, judging remote: RemoteCluster? = nil) throws -> ClusterIntroduction? {
+        guard try store.level() >= .v0_11 else { return nil }
+        let timeline = try store.timeline()
+        var introduction = ClusterIntroduction(
+            timeline: timeline, claimsRegion: timeline.claimsRegion(towards: record), members: try membership(),
+            endpoints: try record.configuredEndpoints.local ?? endpoints())
+        // A copy takes every claim at face value, so an acceptance is reported only once it is stored.
+        if let remote, let verdict = remote.verdict, let id = remote.timeline,
+            try verdict != .accepted || store.timeline(ofRegion: record.region.name)?.id == id
+        {
+            introduction.judgement = .init(verdict: verdict, timeline: id)
+        }
+        return introduction
+    }
+
+    /// Whether `remote` was accepted, and has not been replaced since.
+    func isIncumbent(_ remote: RemoteCluster, of region: String) throws -> Bool {
+        try remote.verdict == .accepted && store.timeline(ofRegion: region).map { $0.id == remote.timeline } ?? true
+    }
+
+    /// A copy's record of the incumbent is as old as its backup, so it compares with any cluster that claims the region.
+    func maySend(to remote: RemoteCluster, of record: RegionRecord) throws -> Bool {
+        try claimsRegion(towards: record) ? isIncumbent(remote, of: record.region.name) : remote.verdict == .accepted
+    }
+
+    /// Refuses deliveries from any cluster but the incumbent, and those that a copy would take in its original's place.
+    func checkMayReceive(from remote: RemoteCluster, of record: RegionRecord) throws {
+        guard try claimsRegion(towards: record), try isIncumbent(remote, of: record.region.name) else {
+            throw remote.timeline == nil ? RegionRefusal.unavailable : .notAccepted
+        }
+    }
+
+    /// Handles a delivery, as far as its sender is entitled.
+    ///
+    /// - Parameter level: The sender's feature level.
+    func answer(_ delivery: Delivery, from remote: RemoteCluster, of record: RegionRecord, at level: FeatureLevel)
+        async throws -> ByteBuffer
+    {
+        let access = channelTypes.first { $0.kind == delivery.kind }?.access ?? .session
+        let isReadOnly = delivery.session == ReadOnlyOutbox.session
+        guard !isReadOnly || access != .session else { throw RegionRefusal.sessionEnded }
+        let isCopyComparing =
+            try isReadOnly && access == .fromCopy && remote.verdict == nil && claimsRegion(towards: record)
+        if !isCopyComparing { try checkMayReceive(from: remote, of: record) }
+        return try await receive(delivery, from: record.region.name, at: level)
+    }
+}
