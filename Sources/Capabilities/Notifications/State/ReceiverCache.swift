@@ -30,7 +30,9 @@ final class ReceiverCache: Sendable {
 
     /// Copies the receivers from the state. Rewrites the file if it is outdated or damaged. Blocks the calling thread.
     func refresh(from store: StateStore) throws {
-        let current = try store.areRotationsPaused() ? [] : try store.receivers()
+        // A superseded cluster must report itself, since clients may still read old values from it.
+        let isSilent = try store.areRotationsPaused() && store.timeline().role != .superseded
+        let current = isSilent ? [] : try store.receivers()
         guard !store.environment.hasSeenDamage else { return }
         receivers.withLock { $0 = current }
         if current.isEmpty {

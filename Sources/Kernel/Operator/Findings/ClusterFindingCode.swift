@@ -11,6 +11,8 @@ package enum ClusterFindingCode: String, FindingCode {
     case authorityRotationUnfinished = "authority-rotation-unfinished"
     case upgradeUnfinished = "upgrade-unfinished"
     case upgradeHeld = "upgrade-held"
+    case clusterIsCopy = "cluster-is-copy"
+    case clusterSuperseded = "cluster-superseded"
 
     package static let topic = "The cluster"
 
@@ -89,6 +91,19 @@ package enum ClusterFindingCode: String, FindingCode {
                     waits.
                     """,
                 fix: "Run `conclave cluster upgrade --activate`.")
+        case .clusterIsCopy:
+            FindingEntry(
+                .warning,
+                meaning: """
+                    The cluster was restored, and is not [the successor](docs/run/succession.md). Findings whose fix \
+                    would affect the original show this fix instead.
+                    """,
+                fix: "In a rehearsal, nothing. If the original is gone for good, run `conclave operator resume`.")
+        case .clusterSuperseded:
+            FindingEntry(
+                .critical,
+                meaning: "A paired region has accepted a successor of this cluster, which therefore refuses writes.",
+                fix: "[Save its last writes](docs/run/succession.md#when-the-original-returns), and stop it.")
         }
     }
 }

@@ -55,6 +55,9 @@ package final class FindingMonitor: Sendable {
         let kernelChecks = [
             Check(name: "Nodes") { try await node.clusterFindings(commitHistory) },
             Check(name: "State") { try await node.stateFindings() },
+            Check(name: "Timeline") {
+                Finding.inactiveRole(of: try node.store.timeline(), in: node.store.scope.region)
+            },
             Check(name: "Throttling") {
                 try node.services().admission.throttledCallers.persistentlyThrottled().map(Finding.throttled)
             },
@@ -67,7 +70,10 @@ package final class FindingMonitor: Sendable {
         let capabilityChecks = capabilities.map { capability in
             Check(name: Self.name(of: capability)) { try await capability.findings() }
         }
-        self.init(probe, checks: kernelChecks + capabilityChecks, registry: node.findings, checkTimeout: .seconds(10))
+        let checks = (kernelChecks + capabilityChecks).map { check in
+            Check(name: check.name) { try await check.run().withSafeAdvice(for: node.store.timeline().role) }
+        }
+        self.init(probe, checks: checks, registry: node.findings, checkTimeout: .seconds(10))
     }
 
     /// - Parameter checkTimeout: How long a check may run, or keep failing, before that becomes a finding.

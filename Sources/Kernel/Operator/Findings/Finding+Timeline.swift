@@ -1,0 +1,71 @@
+package import State
+
+extension Finding {
+    /// Asks the operator whether the original is gone, before it changes anything.
+    fileprivate static let resumeAdvice = "conclave operator resume --data-dir DIRECTORY"
+
+    /// Whether the usual fix for a code acts on something that a copy shares with its original: other regions, the
+    /// sources of values, or the backup.
+    static func doesFixReachProduction(code: String) -> Bool {
+        let prefixes = [
+            "region-", "replica-", "standby-", "switch-over-", "authority-rotation-stuck", "rotation-",
+            "deletions-overdue", "value-", "backup-unscheduled",
+        ]
+        return prefixes.contains { code.hasPrefix($0) }
+    }
+
+    /// Returns the finding of a copy or a superseded cluster.
+    ///
+    /// - Parameter region: This cluster's region.
+    static func inactiveRole(of timeline: ClusterTimeline, in region: String) -> [Finding] {
+        let override = timeline.rejectedBy.map {
+            "run 'conclave region resume \(region) --accept-timeline \(timeline.id)' in \($0)"
+        }
+        switch timeline.role {
+        case .original, .successor: return []
+        case .copy:
+            let refusal = override.map {
+                " A paired region has refused it as the successor, because the original still answered there. To "
+                    + "overrule that, first \($0)."
+            }
+            return [
+                Finding(
+                    ClusterFindingCode.clusterIsCopy,
+                    text: "This cluster is a restored copy. It serves its own clients, but does not replicate, rotate "
+                        + "or notify. If this is a rehearsal, leave it so. Resume it only if the original is gone for "
+                        + "good." + (refusal ?? ""),
+                    advice: resumeAdvice)
+            ]
+        case .superseded:
+            let wayBack = override.map {
+                " If the succession was a mistake, \($0), and then 'conclave operator resume' here."
+            }
+            return [
+                Finding(
+                    ClusterFindingCode.clusterSuperseded,
+                    text: "A successor has replaced this cluster, which refuses writes, and still serves old values to "
+                        + "old access keys. The successor may lack its last writes." + (wayBack ?? ""),
+                    advice: "Point the clients at the successor. Save a snapshot here, from which 'snapshot "
+                        + "restore-secret' there takes what is missing. Then stop this cluster.")
+            ]
+        }
+    }
+}
+
+extension [Finding] {
+    /// Keeps an inactive cluster from advising what would harm the active one. A copy advises resuming it instead. A
+    /// superseded cluster omits such findings, since they concern its successor.
+    package func withSafeAdvice(for role: @autoclosure () throws -> ClusterTimeline.Role) rethrows -> [Finding] {
+        try compactMap { finding in
+            guard Finding.doesFixReachProduction(code: finding.code) else { return finding }
+            switch try role() {
+            case .original, .successor: return finding
+            case .superseded: return nil
+            case .copy:
+                var finding = finding
+                finding.advice = Finding.resumeAdvice
+                return finding
+            }
+        }
+    }
+}
