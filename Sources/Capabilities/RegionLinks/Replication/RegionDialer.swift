@@ -66,18 +66,20 @@ package struct RegionDialer: Sendable {
         return GreetedLink(link: link, greeting: greeting, remote: remote)
     }
 
-    /// Greets the region's last predecessor if that cannot dial this cluster, since it would otherwise never learn of
-    /// its successor. It is normally gone, so failed connections are ignored.
-    func greetPredecessor() async throws {
-        guard var record = try localCluster.store.region(region.name), record.configuredEndpoints.local == [],
+    /// Greets the other clusters of a region that cannot dial this one, since they would otherwise get no verdict: the
+    /// last predecessor, and any claimant at the region's addresses. Normally there is none, so failures are ignored.
+    func greetOtherClusters() async throws {
+        guard let record = try localCluster.store.region(region.name), record.configuredEndpoints.local == [],
             try localCluster.claimsRegion(towards: record),
-            let predecessor = try localCluster.store.succession(ofRegion: region.name).predecessors.last
+            case let succession = try localCluster.store.succession(ofRegion: region.name), succession.timeline != nil
         else { return }
-        record.members = predecessor.members
+        // The arbiter checks each certificate against the members of its own cluster.
+        var anyNode = record
+        anyNode.members = RegionMembership()
         let credential = try await localCluster.credential()
-        for endpoint in predecessor.endpoints {
+        for endpoint in (succession.predecessors.last?.endpoints ?? []).merged(with: record.region.endpoints) {
             _ = try? await exchangeGreetings(
-                over: localCluster.runtime.connect(to: endpoint, of: record, as: credential, on: group))
+                over: localCluster.runtime.connect(to: endpoint, of: anyNode, as: credential, on: group))
         }
     }
 

@@ -11,7 +11,7 @@ internal import TLS
 package struct RegionReplicator: LeaderTask {
     /// How often the list of paired regions is checked for changes.
     private static let regionsPollInterval = Duration.seconds(1)
-    private static let predecessorGreetingInterval = Duration.seconds(5)
+    private static let otherClustersGreetingInterval = Duration.seconds(5)
 
     /// What a session relies on. The session ends when the mode or either feature level changes.
     private struct Session {
@@ -49,7 +49,7 @@ package struct RegionReplicator: LeaderTask {
             await withDiscardingTaskGroup { group in
                 for region in regions {
                     group.addTask { await replicate(region) }
-                    group.addTask { await greetPredecessor(of: region) }
+                    group.addTask { await greetOtherClusters(of: region) }
                 }
                 // Run until a region is paired or removed, its addresses change, or either side's CA bundle changes.
                 repeat {
@@ -71,10 +71,12 @@ package struct RegionReplicator: LeaderTask {
             .filter { !$0.endpoints.isEmpty }
     }
 
-    private func greetPredecessor(of region: Region) async {
+    private func greetOtherClusters(of region: Region) async {
         let dialer = RegionDialer(localCluster: localCluster, region: region, group: group)
-        await PeriodicTask("greet the predecessor of region \(region.name)", localCluster.handle, localCluster.logger)
-            .run(every: Self.predecessorGreetingInterval) { try await dialer.greetPredecessor() }
+        await PeriodicTask(
+            "greet the other clusters of region \(region.name)", localCluster.handle, localCluster.logger
+        )
+        .run(every: Self.otherClustersGreetingInterval) { try await dialer.greetOtherClusters() }
     }
 
     /// Replicates with a region until the task is cancelled, reconnecting with backoff.
