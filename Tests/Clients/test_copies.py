@@ -15,7 +15,7 @@ from harness.program import read_status
 from support import audit
 from support.cluster import Cluster
 from support.copies import OldSnapshot, command_output, is_accepted, replace_seal, run
-from support.findings import run_advice, wait_for_finding, wait_for_no_finding
+from support.findings import wait_for_finding, wait_for_no_finding
 from support.functions import STEPS, Invocation, command, raw_call, receive, register, rotation
 from support.identities import client_with_credentials, document
 from support.identity_provider import IdentityProvider
@@ -286,9 +286,9 @@ def test_a_restored_cluster_runs_no_function_until_it_is_resumed(make_node, save
     copy.kill()
     command_output(copy.start(same_port=True), "cluster", "upgrade", "--activate")
     assert not receive(copy, functions["waiting"])
-    finding = wait_for_finding(copy, "rotation-paused")
+    wait_for_finding(copy, "rotation-paused")
     for _ in ("once", "and again"):
-        run_advice(finding)
+        command_output(copy, "rotation", "resume")
     wait_for_no_finding(copy, "rotation-paused")
     for name in ("waiting", "scheduled"):
         assert Invocation(copy, functions[name]).event["Step"] == "createSecret"

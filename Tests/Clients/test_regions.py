@@ -419,7 +419,8 @@ def test_restored_region_catches_up_and_deletes_nothing(regions, home, away, tmp
     regions.wait_until_delivered(regions.home)
 
     regions.restore(regions.away, tmp_path / "snapshot")
-    run_advice(wait_for_finding(regions.away, "region-paused", f"region {HOME}"))
+    wait_for_finding(regions.away, "region-paused", f"region {HOME}")
+    regions.region_command(regions.away, "resume", HOME)
     wait_for_no_finding(regions.away, "region-paused")
     regions.wait_until_delivered(regions.away)
     assert (value_of(away, moved), value_of(away, removed)) == ("old", "old")

@@ -29,6 +29,7 @@ final class LogGenerator {
 
     private var generators: [Generator] {
         [
+            generateSuccession,
             generateAccounts, generateCluster, generateAudit, generateRekeying, generateAccessRequests, generateBackups,
             generateExposure, generateKMS, generateKubernetes, generateNotifications, generateParameters,
             generateProviders, generateSeals, generateSecrets, generateSignIn, generateFunctions, generateRotation,
@@ -70,7 +71,7 @@ final class LogGenerator {
     /// migrate. It reaches the newest level by way of a random one.
     static func generateLog(seed: UInt64) throws -> GeneratedLog {
         let fixture = try StoreFixture(layout: .v0_2, schema: GeneratedLog.schema)
-        try fixture.store.separateFromOriginal()
+        try fixture.store.separateFromOriginal(timelineID: TimelineID(rawValue: ~seed))
         let generator = try LogGenerator(seed: seed, continuing: fixture)
         try generator.runRounds()
         return generator.log

@@ -1,0 +1,253 @@
+"""A paired region accepts one cluster at a time: never a copy, and a successor only once its original is silent."""
+
+from __future__ import annotations
+
+import json
+import os
+import re
+import shutil
+import signal
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+from botocore.exceptions import ClientError
+
+from harness.network import free_ports
+from support.copies import command_output, run
+from support.findings import WATCHED, wait_for_finding, warnings
+from support.marks import LONG
+from support.metrics import metrics
+from support.node import Node, new_name
+from support.regions import AWAY, HOME
+from support.release import previous_executable
+from support.standby import secret_value, wait_for_value
+from support.waiting import wait_for
+
+pytestmark = pytest.mark.about("replicas")
+
+ANY_DIALER = pytest.mark.parametrize("dialer", ["both", HOME, AWAY])
+
+
+class Scene:
+    """A primary and a replica of the secret `db`, and clusters that are restored beside them at other addresses."""
+
+    def __init__(self, directory: Path) -> None:
+        self.directory = directory
+        self.addresses = [f"127.0.0.1:{port}" for port in free_ports(4)]
+        self.nodes: list[Node] = []
+        self.home, self.away = self.add_node(HOME), self.add_node(AWAY)
+
+    def add_node(self, region: str, binary: str | None = None) -> Node:
+        index = len(self.nodes)
+        node = Node(
+            self.directory / f"node-{index}",
+            region=region,
+            peer_address=self.addresses[index],
+            options=WATCHED,
+            binary=binary,
+            log_level="info",
+        )
+        self.nodes.append(node)
+        node.secret_access_key = self.nodes[0].secret_access_key
+        return node
+
+    def start(self, dialer: str = "both") -> None:
+        for node in self.nodes:
+            node.init("--peer-listen", node.peer_address)
+            node.start()
+        caller, listener = (self.away, self.home) if dialer == AWAY else (self.home, self.away)
+        token = self.directory / "token"
+        token.touch(0o600)
+        token.write_text(command_output(listener, "region", "token", "create"))
+        # A restored cluster that cannot dial is found only at a configured address.
+        endpoints = [listener.peer_address, *(self.addresses[2:] if dialer == AWAY else ())]
+        options = () if dialer == "both" else ("--own-endpoint", "none")
+        command_output(
+            caller, "region", "add", listener.region, "--endpoint", ",".join(endpoints), "--token-file", token, *options
+        )
+        self.home.client().create_secret(Name="db", SecretString="1", AddReplicaRegions=[{"Region": AWAY}])
+        wait_for_value(self.away, "db", "1")
+
+    def save(self, node: Node) -> Path:
+        snapshot = self.directory / new_name("snapshot-")
+        command_output(node, "operator", "snapshot", "save", snapshot)
+        return snapshot
+
+    def restore(self, original: Node, snapshot: Path | None = None, binary: str | None = None) -> Node:
+        copy = self.add_node(original.region, binary)
+        key = original.data / "seal.key"
+        options = ("--seal-key-file", key, "--peer-listen", copy.peer_address)
+        command_output(copy, "operator", "snapshot", "restore", snapshot or self.save(original), *options)
+        shutil.copy(key, copy.data)
+        return copy.start()
+
+    def assert_replicates(self, primary: Node) -> None:
+        value = new_name()
+        put(primary, value)
+        wait_for_value(self.away, "db", value)
+
+
+@pytest.fixture
+def scene(tmp_path: Path) -> Iterator[Scene]:
+    scene = Scene(tmp_path)
+    yield scene
+    for node in scene.nodes:
+        if node.is_running:
+            node.kill()
+        node.end()
+
+
+def put(node: Node, value: str) -> None:
+    node.client().put_secret_value(SecretId="db", SecretString=value)
+
+
+def resume(node: Node) -> None:
+    command_output(node, "operator", "resume", "--yes")
+
+
+def refusal(node: Node, *command: str) -> str:
+    done = run(node, *command)
+    assert done.returncode == 1, done.stdout
+    return done.stderr
+
+
+def override(text: str) -> list[str]:
+    """Returns the arguments of the command that a refusal advises for the other region."""
+    return re.findall(r"'conclave (region resume \S+ --accept-timeline \w+)'", text)[0].split()
+
+
+@pytest.mark.parametrize("dialer", ["both", pytest.param(HOME, marks=LONG), pytest.param(AWAY, marks=LONG)])
+def test_no_command_makes_a_copy_the_successor_of_a_living_primary(scene: Scene, dialer: str) -> None:
+    scene.start(dialer)
+    copy = scene.restore(scene.home)
+    put(copy, "practice")
+    for command in (("region", "resume", AWAY), ("rotation", "resume"), ("operator", "resume", "--yes")):
+        assert "still answers" in refusal(copy, *command)
+        assert metrics(copy)["conclave_rotations_paused"] == 1
+    assert secret_value(scene.away, "db") == "1"
+    scene.assert_replicates(scene.home)
+
+
+@LONG
+def test_copy_advises_only_the_command_that_asks_and_changes_no_region(scene: Scene) -> None:
+    scene.start()
+    copy = scene.restore(scene.home)
+
+    def paired_region() -> dict:
+        row = json.loads(command_output(scene.away, "region", "list", "--format", "json"))["regions"][0]
+        return {name: row[name] for name in ("state", "endpoints")}
+
+    wait_for_finding(copy, "cluster-is-copy")
+    command_output(copy, "operator", "resume", "--dry-run")
+    assert {finding["advice"] for finding in warnings(copy)} == {f"conclave operator resume --data-dir {copy.data}"}
+    refusal(copy, "operator", "resume")
+    assert paired_region() == {"state": "linked", "endpoints": [scene.home.peer_address]}
+    scene.assert_replicates(scene.home)
+
+
+@LONG
+def test_copy_of_a_standby_receives_nothing_until_it_succeeds(scene: Scene) -> None:
+    scene.start()
+    snapshot = scene.save(scene.away)
+    assert "still answers" in refusal(scene.restore(scene.away, snapshot), "region", "resume", HOME)
+    scene.away.kill()
+    scene.addresses[3] = scene.away.peer_address
+    copy = scene.restore(scene.away, snapshot)
+    put(scene.home, "2")
+    assert "restored copy" in wait_for_finding(scene.home, "region-unreachable")["text"]
+    assert secret_value(copy, "db") == "1"
+    command_output(copy, "region", "resume", HOME)
+    wait_for_value(copy, "db", "2")
+
+
+@LONG
+@ANY_DIALER
+def test_returning_original_is_fenced_and_can_take_over_again(scene: Scene, dialer: str) -> None:
+    scene.start(dialer)
+    original = scene.home
+    successor = scene.restore(original)
+    original.client().create_secret(Name="late", SecretString="only here")
+    original.kill()
+    resume(successor)
+    scene.assert_replicates(successor)
+
+    original.start()
+    finding = wait_for_finding(original, "cluster-superseded")
+    for write in (
+        lambda: put(original, "stale"),
+        lambda: original.client().create_secret(Name="new"),
+        lambda: original.client(service="ssm").put_parameter(Name="new", Value="1", Type="String"),
+        lambda: original.client(service="iam").create_user(UserName="new"),
+        lambda: original.client(service="kms").create_key(),
+    ):
+        with pytest.raises(ClientError, match="superseded"):
+            write()
+    assert metrics(original)["conclave_rotations_paused"] == 1
+    assert secret_value(original, "late") == "only here"
+    command_output(successor, "operator", "snapshot", "restore-secret", "late", "--from", scene.save(original))
+    assert secret_value(successor, "late") == "only here"
+    assert "has accepted a successor" in refusal(original, "rotation", "resume")
+
+    command_output(scene.away, *override(finding["text"]))
+    resume(original)
+    scene.assert_replicates(original)
+    wait_for_finding(successor, "cluster-superseded")
+
+
+@LONG
+def test_operator_of_the_standby_overrules_a_refusal(scene: Scene) -> None:
+    scene.start()
+    copy, other_copy = scene.restore(scene.home), scene.restore(scene.home)
+    assert "16 hexadecimal" in refusal(scene.away, "region", "resume", HOME, "--accept-timeline", "latest")
+    command_output(scene.away, *override(refusal(copy, "operator", "resume", "--yes")))
+    assert "still answers" in refusal(other_copy, "operator", "resume", "--yes")
+    resume(copy)
+    scene.assert_replicates(copy)
+    wait_for_finding(scene.home, "cluster-superseded")
+
+
+@LONG
+@ANY_DIALER
+def test_successor_becomes_a_copy_when_a_returning_region_finds_the_original(scene: Scene, dialer: str) -> None:
+    scene.start(dialer)
+    copy = scene.restore(scene.home)
+    scene.away.kill()
+    command_output(copy, "rotation", "resume")
+    assert metrics(copy)["conclave_rotations_paused"] == 0
+    scene.away.start()
+    wait_for(lambda: metrics(copy)["conclave_rotations_paused"] == 1, 30, "the refusal")
+    wait_for(lambda: "refused" in wait_for_finding(copy, "cluster-is-copy")["text"], 30, "the finding")
+    scene.assert_replicates(scene.home)
+
+
+@LONG
+@pytest.mark.parametrize("has_new_backup", [False, True])
+def test_second_successor_replaces_a_frozen_first_one(scene: Scene, has_new_backup: bool) -> None:
+    scene.start()
+    snapshot = scene.save(scene.home)
+    scene.home.kill()
+    first = scene.restore(scene.home, snapshot)
+    resume(first)
+    scene.assert_replicates(first)
+    second = scene.restore(first, None if has_new_backup else snapshot)
+    os.kill(first.pid, signal.SIGSTOP)
+    resume(second)
+    scene.assert_replicates(second)
+    os.kill(first.pid, signal.SIGCONT)
+    wait_for_finding(first, "cluster-superseded")
+
+
+@LONG
+def test_copy_of_the_previous_release_stays_a_copy_after_an_upgrade(scene: Scene) -> None:
+    current, scene.home.binary = scene.home.binary, previous_executable()
+    scene.start()
+    copy = scene.restore(scene.home, binary=scene.home.binary)
+    copy.kill()
+    copy.binary = current
+    wait_for_finding(copy.start(), "cluster-is-copy")
+    assert "still answers" in refusal(copy, "operator", "resume", "--yes")
+    scene.assert_replicates(scene.home)
+    scene.home.kill()
+    resume(copy)
+    scene.assert_replicates(copy)
