@@ -68,7 +68,8 @@ def test_the_plan_names_weaker_protection_and_what_is_left_out(backed_up: Node) 
     ssm.delete_parameters(Names=["/p/weakened", "/p/hardened"])
     wait_for(lambda: outcome(ssm.get_parameter, Name="/p/expired") == "ParameterNotFound", 60, "the expiration")
 
-    items = undo(backed_up, since)
+    items = undo(backed_up, since, "--prefix", "/p/reverted", "--kms-key", "earlier")
+    items |= undo(backed_up, since, "--kms-key", "present")
     expected = {
         "weakened": ["policy was deleted", f"changed from {key}", "moves from a KMS key", "1 later version is left"],
         "rekeyed": ["moves from a KMS key to the default key"],

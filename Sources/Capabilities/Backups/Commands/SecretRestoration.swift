@@ -34,13 +34,17 @@ final class SecretRestoration {
         let material: KeyMaterial?
     }
 
-    init(_ saved: SavedSecret, name: SecretName, from snapshotKeyring: Keyring, to writer: RestoreWriter) {
+    /// - Parameter suffix: That of the partly restored secret, to resume a restore under another name.
+    init(
+        _ saved: SavedSecret, name: SecretName, suffix: ARNSuffix? = nil, from snapshotKeyring: Keyring,
+        to writer: RestoreWriter
+    ) {
         secret = saved.secret
         rotation = saved.rotation?.settings
         self.snapshotKeyring = snapshotKeyring
         // Keeps the old ARN suffix if the name is unchanged, because policies and configurations may refer to the
         // secret by ARN.
-        let suffix = name == secret.record.name ? secret.record.suffix : .random()
+        let suffix = name == secret.record.name ? secret.record.suffix : suffix ?? .random()
         writes = ConditionalSecretWriter(
             to: SecretReference(name: name, suffix: suffix), in: secret.record.account, writer)
     }
@@ -71,16 +75,29 @@ final class SecretRestoration {
     }
 
     /// Finishes a restore that was interrupted.
-    func resume(_ partial: WholeSecret) throws {
+    ///
+    /// - Returns: The number of versions.
+    @discardableResult
+    func resume(_ partial: WholeSecret) throws -> Int {
         writes.changedAt = partial.record.changedAt
         do {
             if partial.record.versions.isEmpty, partial.policy == nil, let policy = secret.policy {
                 try putInitialPolicy(policy)
             }
-            _ = try complete(partial.record)
+            return try complete(partial.record)
         } catch StoreFailure.accessChanged {
             throw ConcurrentChange(hasClientPolicy: hasClientPolicy)
         }
+    }
+
+    /// False if a client has given the partly restored secret another version or KMS key, or is deleting it.
+    func canResume(_ partial: WholeSecret) -> Bool {
+        let scope = ARNScope(partition: arn.partition, region: arn.region)
+        let materials =
+            secret.record.versions.map { secret.material(of: $0.id) } + (replacementKey.map { [$0.material] } ?? [])
+        let keys = materials.map { $0?.keyID?.arn(in: scope) } + [secret.protection.kmsKeyID]
+        return partial.arn == arn && partial.record.deletion == nil && keys.contains(partial.protection.kmsKeyID)
+            && partial.record.versions.allSatisfy { secret.record.version($0.id) != nil }
     }
 
     /// A client changed the secret before it was complete. The secret stays, since it holds that client's write.
@@ -99,7 +116,7 @@ final class SecretRestoration {
         let rollbackError: any Error
 
         var description: String {
-            "'\(name.rawValue)' was only partly restored: \(cause); the rollback failed too: \(rollbackError). Delete it, then try again"
+            "'\(name.rawValue)' was only partly restored: \(cause); the rollback failed too: \(rollbackError). To finish it, run the command again"
         }
     }
 
@@ -132,7 +149,7 @@ final class SecretRestoration {
         }
     }
 
-    private var arn: SecretARN {
+    var arn: SecretARN {
         SecretARN(
             partition: secret.arn.partition, region: secret.arn.region, account: secret.arn.account,
             name: secretReference.name,
@@ -159,7 +176,7 @@ final class SecretRestoration {
                 if let replacementKey, version.isLabelled { replacementKey.material } else {
                     secret.material(of: version.id)
                 }
-            let key = material.flatMap { KeyGeneration(reference: $0.reference) }?.key.arn(in: scope)
+            let key = material?.keyID?.arn(in: scope)
             versions.append(
                 Version(
                     id: version.id, labels: version.labels, value: (version.kind, bytes), material: material,

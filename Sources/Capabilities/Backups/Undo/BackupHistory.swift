@@ -1,11 +1,10 @@
-internal import AuditRecords
 internal import ByteCodec
 internal import CommandLine
 internal import Crypto
 internal import Keyring
 internal import LMDB
 internal import ParameterStore
-internal import Rotation
+internal import Replicas
 internal import Secrets
 internal import State
 internal import Synchronization
@@ -25,40 +24,18 @@ final class BackupHistory: ChangeHistory, ReplayObserver {
     private struct Entry {
         var target = Target.undetermined
         var beforeDeletion: Range<Int>?
-        var summary = ChangeSummary()
+        /// What a delivery that creates the item again is compared with.
+        var deleted: (suffix: ARNSuffix?, lastRotatedAt: Timestamp?)?
+        var summary = ChangeSummary(isOnlyReplicated: true)
 
         var hasTarget: Bool { if case .undetermined = target { false } else { true } }
     }
 
-    private enum Author {
-        /// The ARN is nil if auditing was off, and the command carries no version.
-        case caller(String?)
-        /// The cluster itself, as when a recovery window ends.
-        case system
-        case restoration
-    }
-
-    /// An item just before the mutation that is being applied.
-    private struct Observation {
-        let item: ItemID
-        let author: Author
-        /// Nil if the item does not exist.
-        let revision: Revision?
-        /// The item's state, if the mutation may be its first selected change or its deletion.
-        var encodedState: [UInt8]?
-    }
-
-    private struct Revision: Equatable {
-        var changeIndex: UInt64
-        var changedAt: Timestamp?
-        var currentVersion: VersionID?
-        /// The version that a running rotation creates.
-        var rotationToken: VersionID?
-    }
-
     private struct Progress {
         var entries: [ItemID: Entry] = [:]
-        var observations: [Observation] = []
+        var rolesAtDeletion: [ItemID: RoleAtDeletion] = [:]
+        /// The changes of the mutation that is being applied.
+        var changes: [ItemChange] = []
         /// A retried transaction repeats the mutations up to this index.
         var lastIndex: UInt64 = 0
         var fileByteCount = 0
@@ -108,6 +85,8 @@ final class BackupHistory: ChangeHistory, ReplayObserver {
 
     func authors() -> Set<String> { progress.withLock { $0.authors } }
 
+    func roleAtDeletion(of item: ItemID) -> RoleAtDeletion? { progress.withLock { $0.rolesAtDeletion[item] } }
+
     func history(of key: SecretKey) throws -> ItemHistory<SavedSecret> {
         try history(of: .secret(key)) { try SavedSecret(from: &$0, keysIn: currentState) }
     }
@@ -144,37 +123,43 @@ final class BackupHistory: ChangeHistory, ReplayObserver {
         throws
     {
         guard progress.withLock({ index > $0.lastIndex }) else { return }
-        let (items, author, mayDelete) = affectedItems(of: mutation)
-        var observations: [Observation] = []
-        for item in items where selection.includes(item) && !observations.contains(where: { $0.item == item }) {
-            var observation = Observation(item: item, author: author, revision: try revision(of: item, in: txn))
-            let hasTarget = progress.withLock { $0.entries[item]?.hasTarget == true }
-            if observation.revision != nil, hasTarget ? mayDelete : isSelected(author) {
+        var changes: [ItemChange] = []
+        for var change in mutation.itemChanges(in: store.schema) where selection.includes(change.item) {
+            change.before = try store.revision(of: change.item, in: txn)
+            if change.before != nil, mayNeedState(before: change) {
                 var bytes: [UInt8] = []
-                switch item {
+                switch change.item {
                 case .secret(let key): try store.savedSecret(key, in: txn)?.encode(to: &bytes)
                 case .parameter(let id): try store.wholeParameter(id, in: txn)?.encode(to: &bytes)
                 }
-                observation.encodedState = bytes
+                change.encodedState = bytes
             }
-            observations.append(observation)
+            changes.append(change)
         }
-        progress.withLock { [observations] in $0.observations = observations }
+        progress.withLock { [changes] in $0.changes = changes }
+    }
+
+    /// Whether this may be the item's first selected change, or its deletion.
+    private func mayNeedState(before change: ItemChange) -> Bool {
+        guard case .local(let author, let mayDelete) = change.source else { return true }
+        return progress.withLock { $0.entries[change.item]?.hasTarget == true } ? mayDelete : isSelected(author)
     }
 
     func didApply(
         _ mutation: Mutation, at index: UInt64, outcome: Outcome, in store: StateStore,
         _ txn: borrowing WriteTransaction
     ) throws {
-        guard let observations = progress.withLock({ index > $0.lastIndex ? $0.observations : nil }) else { return }
-        for observation in observations {
-            let revision = try revision(of: observation.item, in: txn)
-            guard revision != observation.revision else { continue }
-            let entry = try record(
-                observation, leadingTo: revision, in: progress.withLock { $0.entries[observation.item] })
-            progress.withLock {
-                $0.entries[observation.item] = entry
-                if case .caller(let author?) = observation.author { $0.authors.insert(author) }
+        guard let changes = progress.withLock({ index > $0.lastIndex ? $0.changes : nil }) else { return }
+        for var change in changes {
+            let item = change.item
+            change.after = try store.revision(of: item, in: txn)
+            guard change.hasEffect else { continue }
+            var entry = try record(change, in: progress.withLock { $0.entries[item] })
+            if change.isLocal { entry?.summary.isOnlyReplicated = false }
+            progress.withLock { [change, entry] in
+                $0.entries[item] = entry
+                if change.isDeletion { $0.rolesAtDeletion[item] = change.before?.replication.map(RoleAtDeletion.init) }
+                if case .caller(let author?) = change.author { $0.authors.insert(author) }
             }
         }
         progress.withLock { $0.lastIndex = index }
@@ -183,46 +168,77 @@ final class BackupHistory: ChangeHistory, ReplayObserver {
     /// Adds one change to an item's entry.
     ///
     /// - Returns: The updated entry; nil if the item has no selected change and nothing to report.
-    private func record(_ change: Observation, leadingTo revision: Revision?, in oldEntry: Entry?) throws -> Entry? {
+    private func record(_ change: ItemChange, in oldEntry: Entry?) throws -> Entry? {
         var entry = oldEntry ?? Entry()
         if case .absent = entry.target { return entry }
-        if let token = change.revision?.rotationToken, revision?.currentVersion == token,
-            change.revision?.currentVersion != token
-        {
+        if isRotation(change, of: entry) {
             // Earlier values no longer log in, so later damage is undone only as far as this one.
-            guard selection.principal == nil || oldEntry != nil else { return nil }
-            return Entry(summary: ChangeSummary(reason: .rotated))
+            let isOverwritten =
+                !change.isLocal && change.after?.isOverwrittenSinceRotation == true
+                && change.after?.content.current?.id != change.before?.rotationToken
+            guard selection.principal == nil || oldEntry != nil || isOverwritten else { return nil }
+            entry = Entry()
+            entry.summary.reason = isOverwritten ? .rotatedAndOverwritten : .rotated
+            return entry
         }
-        let savedState = try change.encodedState.map(save)
-        if !entry.hasTarget, isSelected(change.author) {
-            entry.target = savedState.map(Target.saved) ?? .absent
-            if entry.summary.reason == .unknownAuthor { entry.summary.reason = nil }
-        } else if case .caller(let author) = change.author, !isSelected(change.author) {
-            if entry.hasTarget {
-                entry.summary.recordLaterChange(by: author)
-            } else if author == nil {
-                entry.summary.reason = .unknownAuthor
+        if !entry.hasTarget {
+            try selectTarget(before: change, in: &entry)
+        } else if !isSelected(change.author) {
+            switch change.author {
+            case .caller(let author): entry.summary.recordLaterChange(by: author)
+            case .several: entry.summary.recordLaterChange(by: "several authors")
+            case .system, .restoration: break
             }
         }
         guard entry.hasTarget else { return entry.summary.reason == nil ? nil : entry }
 
-        let isRestoration = if case .restoration = change.author { true } else { false }
         // A partly restored secret may lack its policy, so its deletion does not replace the original's.
         let isPartialRestore =
-            entry.beforeDeletion != nil && (entry.summary.isUnchangedSinceRecreation || isEmptySecret(change))
-        if revision == nil, !entry.summary.isNameReused, !isPartialRestore { entry.beforeDeletion = savedState }
-        if change.revision == nil { entry.summary.isNameReused = !isRestoration }
+            entry.beforeDeletion != nil
+            && (entry.summary.isUnchangedSinceRecreation || change.before?.content.current == nil)
+        if change.isDeletion, !entry.summary.isNameReused, !isPartialRestore {
+            entry.beforeDeletion = try change.encodedState.map(save)
+            entry.deleted = (change.before?.suffix, change.before?.content.lastRotatedAt)
+            entry.summary.mayLackLastChanges = !change.isLocal && change.remoteTimes.map { $0.first != $0.last } ?? true
+        }
+        let isRestoration = change.author == .restoration
+        if change.isCreation {
+            let isSameItem = change.after?.suffix != nil && change.after?.suffix == entry.deleted?.suffix
+            entry.summary.isNameReused = !isRestoration && change.author != .system && !isSameItem
+        }
         entry.summary.isUnchangedSinceRecreation =
-            isRestoration && (change.revision == nil || entry.summary.isUnchangedSinceRecreation)
+            isRestoration && (change.isCreation || entry.summary.isUnchangedSinceRecreation)
         entry.summary.lastChangeWasRestore = isRestoration
         return entry
     }
 
-    private func isEmptySecret(_ observation: Observation) -> Bool {
-        if case .secret = observation.item { observation.revision?.currentVersion == nil } else { false }
+    private func isRotation(_ change: ItemChange, of entry: Entry) -> Bool {
+        guard let after = change.after else { return false }
+        if let before = change.before { return before.suffix == after.suffix && after.isRotated(since: before) }
+        guard let deleted = entry.deleted, deleted.suffix == after.suffix else { return false }
+        return after.isRotated(after: deleted.lastRotatedAt)
     }
 
-    private func isSelected(_ author: Author) -> Bool {
+    /// Makes the state before the change the one to return to, or records why the change is kept.
+    private func selectTarget(before change: ItemChange, in entry: inout Entry) throws {
+        let isRotated = [.rotated, .rotatedAndOverwritten].contains(entry.summary.reason)
+        if let times = change.remoteTimes, times.last <= selection.since {
+            if isSelected(change.author), !isRotated { entry.summary.reason = .arrivedLate }
+        } else if isSelected(change.author) {
+            entry.target = try change.encodedState.map { .saved(try save($0)) } ?? .absent
+            if !isRotated { entry.summary.reason = nil }
+            if let times = change.remoteTimes, times.first <= selection.since {
+                entry.summary.valueNote =
+                    "its replica lagged then, so it may return to a state as old as \(times.first.rfc3339)"
+            }
+        } else if change.author == .several {
+            entry.summary.reason = .severalAuthors
+        } else if change.author == .caller(nil) {
+            entry.summary.reason = .unknownAuthor
+        }
+    }
+
+    private func isSelected(_ author: ChangeAttribution.Author) -> Bool {
         if case .caller(let arn) = author { selection.includes(author: arn) } else { selection.principal == nil }
     }
 
@@ -238,45 +254,5 @@ final class BackupHistory: ChangeHistory, ReplayObserver {
             $0.fileByteCount += sealed.count
             return $0.fileByteCount - sealed.count..<$0.fileByteCount
         }
-    }
-
-    private func revision(of item: ItemID, in txn: borrowing WriteTransaction) throws -> Revision? {
-        switch item {
-        case .parameter(let id): return try currentState.changeIndex(of: id, in: txn).map { Revision(changeIndex: $0) }
-        case .secret(let key):
-            guard let record = try currentState.record(key, in: txn) else { return nil }
-            let run = try currentState.rotation(of: record.number, in: txn)?.run
-            return Revision(
-                changeIndex: record.changeIndex, changedAt: record.changedAt,
-                currentVersion: record.version(labelled: .current)?.id,
-                rotationToken: run?.isTest == false ? run?.token : nil)
-        }
-    }
-
-    /// Returns the items that a mutation may change, and its author.
-    private func affectedItems(of mutation: Mutation) -> (items: [ItemID], author: Author, mayDelete: Bool) {
-        let caller = mutation.origin?.callRecord?.fields[.caller]
-        var author = Author.caller(caller)
-        var mayDelete = false
-        let items: [ItemID]
-        if let (ids, kind) = mutation.command.parameterChange {
-            items = ids.map(ItemID.parameter)
-            switch kind {
-            case .put(let arn): author = .caller(arn)
-            case .deletion: mayDelete = true
-            case .expiration: (author, mayDelete) = (.system, true)
-            case .other: break
-            }
-        } else if let command = mutation.command.value as? SecretCommand, let name = command.secretName {
-            items = [.secret(SecretKey(account: mutation.account, name: name))]
-            switch command {
-            case .deleteSecret: mayDelete = true
-            case .purgeDeletedSecret: (author, mayDelete) = (.system, true)
-            default: author = .caller(command.newVersion?.author ?? caller)
-            }
-        } else {
-            items = []
-        }
-        return (items, mutation.isRestoration ? .restoration : author, mayDelete)
     }
 }

@@ -1,5 +1,6 @@
 internal import CommandLine
 internal import ParameterStore
+internal import Replicas
 internal import Secrets
 internal import State
 
@@ -7,6 +8,13 @@ internal import State
 enum ItemID: Hashable, Sendable {
     case secret(SecretKey)
     case parameter(ParameterID)
+
+    init(_ resource: ReplicatedResource) {
+        switch resource {
+        case .secret(let key, _): self = .secret(key)
+        case .parameter(let id, _): self = .parameter(id)
+        }
+    }
 
     var kind: String { if case .secret = self { "secret" } else { "parameter" } }
 
@@ -36,9 +44,6 @@ extension StateStore {
 
 /// Which changes an undo covers.
 struct UndoSelection: Sendable {
-    /// The author of the versions that an undo writes.
-    static let author = "conclave-undo"
-
     var since: Timestamp
     let prefix: String?
     let principal: String?
@@ -76,6 +81,14 @@ struct ChangeSummary: Sendable {
     enum Reason: String {
         case unknownAuthor = "the author of its change is unknown"
         case rotated = "a rotation changed it"
+        case rotatedAndOverwritten =
+            "a rotation and a later value arrived together; --versions-only returns to the rotated value"
+        case severalAuthors = "the changes of several authors arrived together; undo it without --principal"
+        case arrivedLate = "a change that another region made before that time arrived after it, and is kept"
+        case deletedElsewhere =
+            "another region deleted it; 'conclave region replaced list' shows how long it can be restored"
+        case notReplicated =
+            "it was a replica, which keeps only labelled versions; restoring it needs a backup of either region"
         case created = "it was created since"
         case createdAndDeleted = "it was created and deleted since; 'snapshot restore-secret --at' restores it"
         case deleted = "it was deleted; restoring it needs a backup"
@@ -83,6 +96,7 @@ struct ChangeSummary: Sendable {
         case ambiguousVersion =
             "its versions were written together, as by a restore, so the value of that time is unknown; restoring it needs a backup"
         case noNewVersion = "it has changed, but has no new version; restoring it needs a backup"
+        case clocksDisagree = "the clocks that dated its versions disagree about that time, so check its value"
         case noValue = "it had no value then"
     }
 
@@ -98,6 +112,10 @@ struct ChangeSummary: Sendable {
     var isUnchangedSinceRecreation = false
     /// Whether the last change was a restore or an undo.
     var lastChangeWasRestore = false
+    /// Whether it was changed only by deliveries, or by the cluster itself.
+    var isOnlyReplicated = false
+    /// Whether its deletion arrived in place of other changes, which may have narrowed its access.
+    var mayLackLastChanges = false
 
     mutating func recordLaterChange(by author: String?) { laterAuthor = author ?? "an unknown author" }
 }
@@ -112,6 +130,8 @@ protocol ChangeHistory: Sendable {
 
     /// The known authors of the changes to the selected names, whether or not they match the principal.
     func authors() throws -> Set<String>
+    /// Nil unless the item was deleted while it was replicated between regions.
+    func roleAtDeletion(of item: ItemID) -> RoleAtDeletion?
     func history(of key: SecretKey) throws -> ItemHistory<SavedSecret>
     func history(of id: ParameterID) throws -> ItemHistory<WholeParameter>
 }

@@ -5,6 +5,7 @@ internal import Node
 internal import Operator
 internal import ParameterStore
 internal import Processes
+internal import Replicas
 internal import Seals
 internal import Secrets
 internal import State
@@ -38,6 +39,8 @@ struct UndoCommand<Main: Program>: AsyncParsableCommand {
     var yes = false
     @Flag(help: "Use only the version history, for when the backup cannot be read.")
     var versionsOnly = false
+    @Option(help: KeyChoice.help)
+    var kmsKey: KeyChoice?
     @OptionGroup var seal: SealOptions
     @OptionGroup var node: LocalNodeOptions
 
@@ -66,7 +69,8 @@ struct UndoCommand<Main: Program>: AsyncParsableCommand {
         let directory = cluster.client.directory.path
         let requested = UndoSelection(
             since: resumedTime(in: directory, at: now) ?? givenTime, prefix: prefix, principal: principal)
-        let planner = try UndoPlanner(try await readHistory(requested, of: cluster), at: WallClock.now)
+        let planner = try UndoPlanner(
+            try await readHistory(requested, of: cluster), at: WallClock.now, keyChoice: kmsKey)
         let selection = planner.selection
         var report = try makeReport(planner)
         if node.format == .text { FileHandles.print(report.planText) }
@@ -147,6 +151,8 @@ struct UndoCommand<Main: Program>: AsyncParsableCommand {
         let items = planner.history.items.map { (key: "\($0.account) \($0.name) \($0.kind)", id: $0) }.sorted {
             $0.key < $1.key
         }
+        var differences: [Difference] = []
+        var undecidedCount = 0
         for (number, (_, id)) in items.enumerated() {
             progress.update("Planning", done: number, of: items.count)
             guard let plan = try planner.plan(for: id) else { continue }
@@ -154,7 +160,18 @@ struct UndoCommand<Main: Program>: AsyncParsableCommand {
                 UndoReport.Item(
                     id: id, action: plan.action, restores: plan.restored, notes: plan.notes, evicts: plan.evictedVersion
                 ))
+            if plan.needsKeyChoice { undecidedCount += 1 }
+            guard !plan.widenedAttributes.isEmpty else { continue }
+            differences.append(
+                Difference(
+                    type: id.kind, name: plan.arn ?? id.name, change: plan.action == .recreate ? .deleted : .changed,
+                    attributes: plan.widenedAttributes, effects: [.accessMayWiden]))
         }
+        progress.end()
+        if undecidedCount > 0 {
+            warn("the KMS key of \(undecidedCount) of the items has changed; to restore them, choose with --kms-key")
+        }
+        report.differences = differences.isEmpty ? nil : differences
         let changedReplicas = try planner.changedReplicas()
         report.changedReplicas = changedReplicas.isEmpty ? nil : changedReplicas
         return report

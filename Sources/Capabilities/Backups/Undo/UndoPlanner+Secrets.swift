@@ -19,20 +19,27 @@ extension UndoPlanner {
         let record = target.secret.record
         let current = try store.savedSecret(record.key)
         var beforeDeletion = history.beforeDeletion ?? target
-        guard (current ?? beforeDeletion).replicaRole != .replica else {
-            return .leave(Self.replicaReason)
-        }
+        let hadNewKey = !hasSameKey(beforeDeletion, as: target)
+        if keyChoice == .earlier { beforeDeletion.useKey(of: target) }
         guard record.deletion == nil else { return .leave("it was already scheduled for deletion") }
-        guard let current else { return try planCreation(of: target, beforeDeletion: beforeDeletion, resuming: nil) }
+        guard let current else {
+            var plan = try planCreation(of: target, beforeDeletion: beforeDeletion, resuming: nil)
+            if hadNewKey { plan.widenedAttributes.append("KMS key") }
+            return plan
+        }
         let currentRecord = current.secret.record
         guard currentRecord.suffix == record.suffix else { return .leave(Self.reusedNameReason) }
         if currentRecord.number != record.number {
             let hasTargetValue = currentRecord.version(labelled: .current)?.id == record.version(labelled: .current)?.id
             let isEmpty = currentRecord.versions.isEmpty && currentRecord.deletion == nil
             if history.summary.isUnchangedSinceRecreation, hasTargetValue || isEmpty {
+                // The restored value shows which key the first run was given.
+                if hadNewKey, !isEmpty, current.secret.currentKey == target.secret.currentKey {
+                    beforeDeletion.useKey(of: target)
+                }
                 return try planCreation(of: target, beforeDeletion: beforeDeletion, resuming: current)
             }
-            if currentRecord.kmsKeyID != beforeDeletion.secret.record.kmsKeyID,
+            if !hasSameKey(current, as: beforeDeletion),
                 beforeDeletion.secret.record.hasOwnKey || isEmpty
             {
                 return .leave(
@@ -63,8 +70,7 @@ extension UndoPlanner {
         saved.secret = target.secret
         saved.secret.policy = beforeDeletion.secret.policy
         saved.secret.record.tags = beforeDeletion.secret.record.tags
-        saved.secret.record.kmsKeyID = beforeDeletion.secret.record.kmsKeyID
-        saved.secret.record.hasOwnKey = beforeDeletion.secret.record.hasOwnKey
+        saved.useKey(of: beforeDeletion)
         if let policy = partial?.secret.policy { saved.secret.policy = policy }
         let record = saved.secret.record
         let omittedVersions = Set(
@@ -76,14 +82,13 @@ extension UndoPlanner {
         if let version = record.version(labelled: .current) { _ = try value(of: version, in: saved.secret) }
         let material = try keyMaterial(of: record)
         let hasNewKey = record.kmsKeyID != target.secret.record.kmsKeyID
+        if hasNewKey, keyChoice == nil, let key = target.secret.labelledKeys.first(where: { $0 != material?.keyID }) {
+            throw KeyChoice.Missing(earlier: key, present: material?.keyID, in: store.scope)
+        }
         // A scheduled deletion disables the rotation, and replicas must be removed before any deletion.
         var notes = target.restoreNotes + beforeDeletion.restoreNotes.filter { !target.restoreNotes.contains($0) }
         notes += accessDifferences(of: saved, from: target)
-        if hasNewKey, material == nil,
-            record.versions.contains(where: { $0.isLabelled && saved.secret.material(of: $0.id) != nil })
-        {
-            notes.append(Self.defaultKeyNote)
-        }
+        if hasNewKey, material == nil, !target.secret.labelledKeys.isEmpty { notes.append(Self.defaultKeyNote) }
         if saved.secret.undecryptableCount > 0 {
             notes.append(
                 "\(saved.secret.undecryptableCount) of its old versions are left out: their KMS key is deleted")
@@ -96,7 +101,10 @@ extension UndoPlanner {
         if laterVersions.contains(where: { $0.labels.contains(.pending) }) {
             notes.append("its later AWSPENDING version is left out")
         }
-        return ItemPlan(action: .recreate, restored: record.versions.isEmpty ? [] : ["value"], notes: notes) {
+        return ItemPlan(
+            action: .recreate, restored: record.versions.isEmpty ? [] : ["value"], notes: notes,
+            widenedAttributes: changedAttributes(of: saved, from: target)
+        ) {
             [saved] writer in
             let restoration = SecretRestoration(saved, name: record.name, from: store.keyring, to: writer)
             restoration.omittedVersions = omittedVersions
@@ -129,7 +137,8 @@ extension UndoPlanner {
     private func planRevert(of current: SavedSecret, to target: SavedSecret) throws -> ItemPlan {
         let record = current.secret.record
         let targetRecord = target.secret.record
-        var plan = ItemPlan(action: .revert, notes: remainingDifferences(of: current, from: target))
+        var plan = ItemPlan(action: .revert)
+        var reverted = current
         var commands: [Command] = []
         if record.deletion != nil {
             plan.restored.append("scheduled deletion")
@@ -164,8 +173,16 @@ extension UndoPlanner {
             // If the value cannot be restored, the rest still is, above all the cancellation of a deletion.
             do {
                 let bytes = try value(of: version, in: target.secret)
-                material = try keyMaterial(of: record)
                 if !isFull || evictable != nil {
+                    (material, update.kmsKeyID) = try key(forValueOf: target, in: current)
+                    if update.kmsKeyID != nil {
+                        plan.restored.append("KMS key")
+                        reverted.useKey(of: target)
+                    }
+                    plan.widenedAttributes = changedAttributes(of: current, from: target)
+                    if update.kmsKeyID != nil || material?.keyID != target.secret.currentKey {
+                        plan.widenedAttributes.append("KMS key")
+                    }
                     plan.restored.insert("value", at: 0)
                     newValue = (version.kind, bytes)
                     if isFull { plan.evictedVersion = evictable?.id.rawValue }
@@ -185,6 +202,7 @@ extension UndoPlanner {
                 plan.notes.insert("its value is not restored: its KMS key cannot be used: \(failure)", at: 0)
             }
         }
+        plan.notes += remainingDifferences(of: reverted, from: target)
         guard !plan.restored.isEmpty else { return ItemPlan(action: .leave, notes: plan.notes) }
         plan.write = { [commands, update, newValue, material] writer in
             let writes = ConditionalSecretWriter(
@@ -195,11 +213,35 @@ extension UndoPlanner {
             update.version = newValue.map {
                 writer.cipher.newVersion(
                     selection.newVersionID(), $0, of: current.secret.arn, at: time, under: material,
-                    by: UndoSelection.author)
+                    by: SecretVersion.undoAuthor)
             }
-            if update.version != nil || update.description != nil { try writes.submit(.updateSecret(update), at: time) }
+            if update.kmsKeyID != nil {
+                try writes.submit(.changeSecretKey(ChangeSecretKey(update)), at: time)
+            } else if update.version != nil || update.description != nil {
+                try writes.submit(.updateSecret(update), at: time)
+            }
         }
         return plan
+    }
+
+    /// Returns the material for the reverted value, and the secret's new `KmsKeyId` if that changes too.
+    private func key(forValueOf target: SavedSecret, in current: SavedSecret) throws -> (KeyMaterial?, String?) {
+        let earlierKey = target.secret.currentKey
+        if keyChoice == .earlier, !usesKey(earlierKey, current) {
+            let name =
+                usesKey(earlierKey, target) ? target.secret.protection.kmsKeyID : earlierKey?.arn(in: store.scope)
+            return (try earlierKey.flatMap { try store.material(of: $0) }, name ?? "")
+        }
+        let material = try keyMaterial(of: current.secret.record)
+        if keyChoice == nil, let earlierKey, earlierKey != material?.keyID {
+            throw KeyChoice.Missing(earlier: earlierKey, present: material?.keyID, in: store.scope)
+        }
+        return (material, nil)
+    }
+
+    private func changedAttributes(of current: SavedSecret, from target: SavedSecret) -> [String] {
+        let (present, earlier) = (current.secret.protection, target.secret.protection)
+        return (present.policy == earlier.policy ? [] : ["policy"]) + (present.tags == earlier.tags ? [] : ["tags"])
     }
 
     private func accessDifferences(of current: SavedSecret, from target: SavedSecret) -> [String] {
@@ -210,7 +252,7 @@ extension UndoPlanner {
             notes.append("its policy \(current.secret.policy == nil ? "was deleted" : "changed"), and is not restored")
         }
         if record.tags ?? [] != targetRecord.tags ?? [] { notes.append("its tags changed, and are not restored") }
-        if record.kmsKeyID != targetRecord.kmsKeyID {
+        if !hasSameKey(current, as: target) {
             notes.append(
                 "its KMS key changed from \(keyName(of: target)) to \(keyName(of: current)), and is not restored")
         }
@@ -241,7 +283,7 @@ extension UndoPlanner {
         }
         if target.rotation?.settings.isEnabled == true, current.rotation?.settings.isEnabled == false {
             notes.append(SavedSecret.pausedRotationNote)
-        } else if current.rotation?.settings != target.rotation?.settings {
+        } else if current.rotation?.settings.withoutRegion != target.rotation?.settings.withoutRegion {
             notes.append("its rotation settings changed, and are not restored")
         }
         if target.replicaRole == .primary, current.replicaRole != .primary {
@@ -275,9 +317,7 @@ extension UndoPlanner {
 
     /// - Throws: `KeyFailure` unless the version's key is enabled, since a copy under another key would bypass that.
     private func value(of version: SecretVersion, in secret: WholeSecret) throws -> SecretBytes {
-        if let key = secret.material(of: version.id).flatMap({ KeyGeneration(reference: $0.reference) })?.key {
-            _ = try store.material(ofKeyNamed: key.arn(in: store.scope), for: key.account)
-        }
+        if let key = secret.material(of: version.id)?.keyID { _ = try store.material(of: key) }
         guard let value = try secret.plaintext(of: version.id, with: store.keyring) else {
             throw KeyFailure.notFound("it is deleted")
         }
@@ -287,5 +327,33 @@ extension UndoPlanner {
     /// Returns the material for the secret's new versions; nil for the default key.
     private func keyMaterial(of record: SecretRecord) throws -> KeyMaterial? {
         record.hasOwnKey ? try store.material(ofKeyNamed: record.kmsKeyID, for: record.account) : nil
+    }
+
+    /// Whether the secret's new versions get `key`, which is nil for the default key.
+    private func usesKey(_ key: KeyID?, _ saved: SavedSecret) -> Bool {
+        guard let key else { return !saved.secret.record.hasOwnKey }
+        return (try? keyMaterial(of: saved.secret.record))?.keyID == key
+    }
+
+    /// A replica names its key by an alias, so the same key may have two names.
+    private func hasSameKey(_ saved: SavedSecret, as other: SavedSecret) -> Bool {
+        saved.secret.protection.kmsKeyID == other.secret.protection.kmsKeyID
+            || (try? keyMaterial(of: other.secret.record))?.keyID.map { usesKey($0, saved) } == true
+    }
+}
+
+extension SavedSecret {
+    fileprivate mutating func useKey(of other: SavedSecret) {
+        secret.record.kmsKeyID = other.secret.record.kmsKeyID
+        secret.record.hasOwnKey = other.secret.record.hasOwnKey
+    }
+}
+
+extension RotationSettings {
+    /// A new primary rotates with its own copy of the function, whose ARN differs only before the account.
+    fileprivate var withoutRegion: RotationSettings {
+        var settings = self
+        settings.function = function.split(separator: ":").dropFirst(4).joined(separator: ":")
+        return settings
     }
 }

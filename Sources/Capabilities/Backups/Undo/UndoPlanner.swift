@@ -20,6 +20,12 @@ struct ItemPlan {
     var restored: [String] = []
     /// Why the item is left alone, or what still differs afterwards.
     var notes: [String] = []
+    /// The attributes through which the restored value may have more readers than before.
+    var widenedAttributes: [String] = []
+    /// Set if the item has a state to return to.
+    var arn: String?
+    /// Whether the item is left alone until the operator gives `--kms-key`.
+    var needsKeyChoice = false
     /// The version that the version limit evicts.
     var evictedVersion: String?
     /// Throws `StoreFailure` if the cluster refuses a write.
@@ -32,8 +38,9 @@ struct ItemPlan {
 /// for the write instead of being kept in memory.
 ///
 /// A plan leaves alone a deleted item whose name is used again, a recreated secret that has since lost its policy or
-/// KMS key, replicas, and secrets whose rotation is under way. If a secret at the version limit has no version to
-/// evict, AWSCURRENT moves back instead of being written again.
+/// KMS key, what another region owns, and secrets whose rotation is under way. It takes no value or item out of a KMS
+/// key unless the operator has chosen. If a secret at the version limit has no version to evict, AWSCURRENT moves back
+/// instead of being written again.
 struct UndoPlanner: Sendable {
     static let replicaReason = "it is a replica, which follows its primary"
     static let reusedNameReason =
@@ -41,12 +48,14 @@ struct UndoPlanner: Sendable {
 
     let history: any ChangeHistory
     let now: Timestamp
+    let keyChoice: KeyChoice?
     private let accounts: Set<AccountID>
 
     var store: StateStore { history.currentState }
     var selection: UndoSelection { history.selection }
 
-    init(_ history: any ChangeHistory, at now: Timestamp) throws {
+    init(_ history: any ChangeHistory, at now: Timestamp, keyChoice: KeyChoice?) throws {
+        self.keyChoice = keyChoice
         self.history = history
         self.now = now
         accounts = Set(try history.currentState.accounts())
@@ -55,50 +64,36 @@ struct UndoPlanner: Sendable {
     /// - Returns: Nil if the item equals its earlier state, and needs no mention.
     func plan(for item: ItemID) throws -> ItemPlan? {
         guard accounts.contains(item.account) else { return .leave("its account is deleted") }
+        let owner = try owningRegion(of: item)
         switch item {
         case .secret(let key):
+            let history = try history.history(of: key)
             let record = try store.environment.read { try store.record(key, in: $0) }
-            var plan = try plan(try history.history(of: key), exists: record != nil, using: planSecret)
+            let isReplica = try owner != nil || isCrossAccountReplica(record, history)
+            if isReplica, history.summary.isOnlyReplicated { return nil }
+            var plan =
+                isReplica ? .leave(Self.replicaReason) : try plan(history, exists: record != nil, using: planSecret)
             if plan?.action == .leave, let date = record?.deletion?.date {
                 plan?.notes.append("it is still scheduled for deletion on \(date.rfc3339)")
             }
+            plan?.arn = history.target?.secret.arn.description
             return plan
         case .parameter(let id):
+            let history = try history.history(of: id)
+            guard owner == nil else { return history.summary.isOnlyReplicated ? nil : .leave(Self.replicaReason) }
             let exists = try store.environment.read { try store.changeIndex(of: id, in: $0) } != nil
-            return try plan(try history.history(of: id), exists: exists, using: planParameter)
+            var plan = try plan(history, exists: exists, using: planParameter)
+            plan?.arn = id.arn(in: store.scope)
+            return plan
         }
     }
 
-    /// Counts the selected replicas that have changed or were deleted, whoever the author. It reads the current state,
-    /// because a ``BackupHistory`` does not follow deliveries.
-    func changedReplicas() throws -> [UndoReport.ChangedReplicas] {
-        guard try !store.regions().isEmpty else { return [] }
-        var itemsByRegion: [String: Set<ItemID>] = [:]
-        func add(_ item: ItemID, from region: String?) {
-            if let region, selection.includes(item) { itemsByRegion[region, default: []].insert(item) }
-        }
-        for item in try store.items(changedAfter: selection.since) { add(item, from: try primaryRegion(of: item)) }
-        for replaced in try store.replacedSecrets() where replaced.replacedAt > selection.since {
-            add(.secret(replaced.record.key), from: replaced.region)
-        }
-        try store.forEachReplacedParameter { replaced in
-            if replaced.replacedAt > selection.since { add(.parameter(replaced.parameter.id), from: replaced.region) }
-            return .continue
-        }
-        return itemsByRegion.sorted { $0.key < $1.key }.map { .init(primaryRegion: $0.key, count: $0.value.count) }
-    }
-
-    /// Returns nil unless the item is a replica of another region's.
-    private func primaryRegion(of item: ItemID) throws -> String? {
-        try store.environment.read { txn in
-            let number =
-                switch item {
-                case .secret(let key): try store.record(key, in: txn)?.number
-                case .parameter(let id): try store.parameterNumber(of: id, in: txn)
-                }
-            guard let number else { return nil }
-            return try store.replication(of: number, in: txn)?.primaryRegion
-        }
+    /// Requires that no other region owns the secret.
+    private func isCrossAccountReplica(_ record: SecretRecord?, _ history: ItemHistory<SavedSecret>) throws -> Bool {
+        if let record { return try store.environment.read { try store.replicaRole(of: record, in: $0) } == .replica }
+        guard let deleted = history.beforeDeletion ?? history.target else { return false }
+        if case .replica? = self.history.roleAtDeletion(of: .secret(deleted.secret.record.key)) { return false }
+        return deleted.replicaRole == .replica
     }
 
     private func plan<Saved>(
@@ -113,6 +108,9 @@ struct UndoPlanner: Sendable {
         var plan: ItemPlan
         do { plan = try compare(target, history) } catch let refusal as ParameterRestoration.Refusal {
             return .leave(refusal.description)
+        } catch let missing as KeyChoice.Missing {
+            if let author = history.summary.laterAuthor { return .leave("\(author) changed it later") }
+            return ItemPlan(action: .leave, notes: [missing.description], needsKeyChoice: true)
         } catch let failure as KeyFailure {
             return .leave("its KMS key cannot be used: \(failure)")
         }
@@ -125,6 +123,13 @@ struct UndoPlanner: Sendable {
         if history.summary.reason == .rotated {
             plan.notes.append("it returns to its last rotated value")
         }
+        if history.summary.reason == .rotatedAndOverwritten {
+            plan.notes.append(ChangeSummary.Reason.rotatedAndOverwritten.rawValue)
+        }
+        if history.summary.mayLackLastChanges, plan.action == .recreate {
+            plan.notes.append("changes just before its deletion may not have reached this region")
+            plan.widenedAttributes.append("last changes")
+        }
         if history.summary.lastChangeWasRestore, plan.action == .revert {
             plan.notes.append("its last change was an undo or a restore")
         }
@@ -132,14 +137,13 @@ struct UndoPlanner: Sendable {
     }
 
     private func planParameter(_ target: WholeParameter, _ history: ItemHistory<WholeParameter>) throws -> ItemPlan {
-        guard try primaryRegion(of: .parameter(target.id)) == nil else { return .leave(Self.replicaReason) }
-        let restoration = ParameterRestoration(target, keysIn: store, at: now)
+        let restoration = ParameterRestoration(target, keysIn: store, at: now, keyChoice: keyChoice)
         let current = try store.wholeParameter(target.id)
         guard current == nil || !history.summary.isNameReused else { return .leave(Self.reusedNameReason) }
         let plan =
             try current.map {
                 try restoration.planRevert(
-                    of: $0, author: UndoSelection.author, keepsKey: history.summary.isUnchangedSinceRecreation)
+                    of: $0, author: SecretVersion.undoAuthor, keepsKey: history.summary.isUnchangedSinceRecreation)
             }
             ?? restoration.planCreation(as: target.id, beforeDeletion: history.beforeDeletion ?? target)
         return ItemPlan(
@@ -147,7 +151,7 @@ struct UndoPlanner: Sendable {
             // After a restore, the differences are the tags and policies that it took from the time of the deletion.
             notes: history.summary.isUnchangedSinceRecreation && current != nil && plan.restored.isEmpty
                 ? [] : plan.notes,
-            evictedVersion: plan.evictedVersion.map { "\($0)" }
+            widenedAttributes: plan.widenedAttributes, evictedVersion: plan.evictedVersion.map { "\($0)" }
         ) { try $0.submit(plan, in: target.id.account) }
     }
 }

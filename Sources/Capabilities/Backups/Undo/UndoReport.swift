@@ -1,4 +1,5 @@
 internal import CommandLine
+internal import Replicas
 internal import State
 
 /// The plan of an undo and, once it has run, its results. It contains no value.
@@ -37,7 +38,7 @@ struct UndoReport: Encodable {
         }
     }
 
-    /// Replicas that a primary's region has changed or deleted. Only an undo in that region restores them.
+    /// Changed or deleted items that another region owns. Only an undo in that region restores them.
     struct ChangedReplicas: Encodable {
         let primaryRegion: String
         let count: Int
@@ -49,6 +50,8 @@ struct UndoReport: Encodable {
     var items: [Item] = []
     /// Nil if there are none.
     var changedReplicas: [ChangedReplicas]?
+    /// The restored values that may have more readers than before. Nil if there are none.
+    var differences: [Difference]?
 
     var writeCount: Int { items.count { $0.action != .leave } }
 
@@ -70,7 +73,9 @@ struct UndoReport: Encodable {
             return (item, item.action.rawValue, details.joined(separator: "; "))
         }
         let counts = [ItemPlan.Action.revert, .recreate, .leave].map { action in items.count { $0.action == action } }
-        return table("ACTION", rows)
+        var widenings = DifferenceList(limit: DifferenceList.textItemsMax)
+        for difference in differences ?? [] { widenings.append(difference) }
+        return table("ACTION", rows) + widenings.text(title: "Restored values that may have new readers")
             + "\nBack to \(since): \(counts[0]) to revert, \(counts[1]) to recreate, \(counts[2]) left alone.\n"
     }
 

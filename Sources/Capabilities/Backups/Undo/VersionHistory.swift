@@ -1,6 +1,7 @@
 internal import Crypto
 internal import LMDB
 internal import ParameterStore
+internal import Replicas
 internal import Rotation
 internal import Secrets
 internal import State
@@ -17,6 +18,8 @@ struct VersionHistory: ChangeHistory {
     let items: [ItemID]
     let selection: UndoSelection
     private let deletedItems: Set<ItemID>
+    /// The replicas that were removed and can still be restored, with their primary's region.
+    private let removedReplicas: [ItemID: String]
 
     init(_ selection: UndoSelection, in store: StateStore) throws {
         self.selection = selection
@@ -35,8 +38,20 @@ struct VersionHistory: ChangeHistory {
                 }
             }
         }
+        var removedReplicas: [ItemID: String] = [:]
+        for replaced in try store.replacedSecrets() where replaced.replacedAt > selection.since {
+            removedReplicas[.secret(replaced.record.key)] = replaced.region
+        }
+        try store.forEachReplacedParameter { replaced in
+            if replaced.replacedAt > selection.since {
+                removedReplicas[.parameter(replaced.parameter.id)] = replaced.region
+            }
+            return .continue
+        }
+        self.removedReplicas = removedReplicas
         self.deletedItems = deletedItems
-        items = deletedItems.union(try store.items(changedAfter: selection.since)).filter(selection.includes)
+        items = deletedItems.union(removedReplicas.keys).union(try store.items(changedAfter: selection.since)).filter(
+            selection.includes)
     }
 
     func authors() throws -> Set<String> {
@@ -47,18 +62,38 @@ struct VersionHistory: ChangeHistory {
                 let versions = try currentState.wholeSecret(key)?.record.versions ?? []
                 authors.formUnion(versions.filter { $0.createdAt > selection.since }.compactMap(\.author))
             case .parameter(let id):
-                authors.formUnion(try currentState.wholeParameter(id)?.authors(after: selection.since) ?? [])
+                let writes = try currentState.wholeParameter(id)?.writes ?? []
+                authors.formUnion(writes.filter { $0.time > selection.since }.map(\.author))
             }
         }
-        return authors.subtracting([UndoSelection.author])
+        return authors.subtracting([SecretVersion.undoAuthor])
+    }
+
+    func roleAtDeletion(of item: ItemID) -> RoleAtDeletion? {
+        removedReplicas[item].map { .replica(of: $0, isRuleReplica: true) }
+    }
+
+    private func summary(ofDeleted item: ItemID) -> ChangeSummary {
+        ChangeSummary(reason: removedReplicas[item] == nil ? .deleted : .deletedElsewhere)
+    }
+
+    /// Whether the secret was a replica at some time after the selected one.
+    private func wasReplica(_ record: SecretRecord) throws -> Bool {
+        try currentState.environment.read { txn in
+            guard case .primary(_, let former?)? = try currentState.replication(of: record.number, in: txn),
+                let promotion = try currentState.region(former.region, in: txn)?.lastPromotion
+            else { return false }
+            return promotion.at > selection.since
+        }
     }
 
     func history(of key: SecretKey) throws -> ItemHistory<SavedSecret> {
         guard !deletedItems.contains(.secret(key)), var saved = try currentState.savedSecret(key) else {
-            return ItemHistory(summary: ChangeSummary(reason: .deleted))
+            return ItemHistory(summary: self.summary(ofDeleted: .secret(key)))
         }
         var record = saved.secret.record
-        let laterVersions = record.versions.drop { $0.createdAt <= selection.since }
+        let dates = record.versions.map(\.createdAt)
+        let laterVersions = record.versions.suffix(laterCount(among: dates))
         var (undoneCount, summary) = countVersionsToUndo(authors: laterVersions.map(\.author))
         let isNewlyScheduled = record.deletion.map { $0.requestedAt > selection.since } ?? false
         if selection.principal != nil, undoneCount == 0 {
@@ -88,10 +123,11 @@ struct VersionHistory: ChangeHistory {
             record.versions[index].labels.removeAll { $0 != .current && ($0 != .previous || laterCurrent == nil) }
         }
         if let laterCurrent, !selection.hasWritten(laterCurrent.id) {
-            restoreCurrentLabel(in: &record, among: earlierVersions, lastRotatedAt: lastRotatedAt, &summary)
+            try restoreCurrentLabel(in: &record, among: earlierVersions, lastRotatedAt: lastRotatedAt, &summary)
         } else if laterVersions.isEmpty, summary.reason == nil {
             summary.reason = .noNewVersion
         }
+        noteDisagreement(of: dates, in: &summary)
         saved.secret.record = record
         return ItemHistory(target: saved, summary: summary)
     }
@@ -100,7 +136,7 @@ struct VersionHistory: ChangeHistory {
     private func restoreCurrentLabel(
         in record: inout SecretRecord, among earlierVersions: ArraySlice<SecretVersion>, lastRotatedAt: Timestamp?,
         _ summary: inout ChangeSummary
-    ) {
+    ) throws {
         let previousIndex = earlierVersions.firstIndex { $0.labels.contains(.previous) }
         // A finished rotation may leave AWSPENDING on its version.
         let newestIndex = earlierVersions.lastIndex { version in
@@ -111,6 +147,8 @@ struct VersionHistory: ChangeHistory {
             // Eviction skips labelled versions, so newer ones may be gone if only those are left.
             if record.versions.count >= StateLimits.versionsPerSecretMax, earlierVersions.allSatisfy(\.isLabelled) {
                 obstacle = .evicted
+            } else if earlierVersions.allSatisfy(\.isLabelled), try wasReplica(record) {
+                obstacle = .notReplicated
             } else if let newestIndex, mayBeFromRestore(earlierVersions[...newestIndex], createdAt: record.createdAt) {
                 obstacle = .ambiguousVersion
             }
@@ -138,9 +176,10 @@ struct VersionHistory: ChangeHistory {
 
     func history(of id: ParameterID) throws -> ItemHistory<WholeParameter> {
         guard !deletedItems.contains(.parameter(id)), let parameter = try currentState.wholeParameter(id) else {
-            return ItemHistory(summary: ChangeSummary(reason: .deleted))
+            return ItemHistory(summary: self.summary(ofDeleted: .parameter(id)))
         }
-        let authors = parameter.authors(after: selection.since)
+        let dates = parameter.writes.map(\.time)
+        let authors = parameter.writes.suffix(laterCount(among: dates)).map(\.author)
         var (undoneCount, summary) = countVersionsToUndo(authors: authors)
         let target = parameter.droppingNewestVersions(undoneCount)
         if target == nil {
@@ -148,7 +187,18 @@ struct VersionHistory: ChangeHistory {
         } else if authors.isEmpty, selection.principal == nil {
             summary.reason = .noNewVersion
         }
+        noteDisagreement(of: dates, in: &summary)
         return ItemHistory(target: target, summary: summary)
+    }
+
+    /// Counts the versions that follow the last one from before the selected time. The order of writing decides, since
+    /// each date comes from the clock of the node that took the write.
+    private func laterCount(among dates: [Timestamp]) -> Int { dates.reversed().prefix { $0 > selection.since }.count }
+
+    private func noteDisagreement(of dates: [Timestamp], in summary: inout ChangeSummary) {
+        guard dates.count(where: { $0 > selection.since }) != laterCount(among: dates) else { return }
+        if summary.reason == nil || summary.reason == .noNewVersion { summary.reason = .clocksDisagree }
+        summary.valueNote = ChangeSummary.Reason.clocksDisagree.rawValue
     }
 
     /// Returns how many of the newest versions are undone.
@@ -156,9 +206,9 @@ struct VersionHistory: ChangeHistory {
     /// - Parameter authors: The author of each version that was written since the time, oldest first.
     private func countVersionsToUndo(authors: [String?]) -> (count: Int, summary: ChangeSummary) {
         let undoneAuthors = authors.drop { !selection.includes(author: $0) }
-        var summary = ChangeSummary(lastChangeWasRestore: authors.last == UndoSelection.author)
+        var summary = ChangeSummary(lastChangeWasRestore: authors.last == SecretVersion.undoAuthor)
         if undoneAuthors.isEmpty, authors.contains(nil) { summary.reason = .unknownAuthor }
-        for author in undoneAuthors where author != UndoSelection.author && !selection.includes(author: author) {
+        for author in undoneAuthors where author != SecretVersion.undoAuthor && !selection.includes(author: author) {
             summary.recordLaterChange(by: author)
         }
         return (undoneAuthors.count, summary)

@@ -2,6 +2,7 @@ internal import ByteCodec
 internal import Crypto
 internal import KMS
 package import Keyring
+internal import Secrets
 package import State
 
 /// Plans the commands that return a parameter to an earlier state.
@@ -16,6 +17,8 @@ package struct ParameterRestoration: Sendable {
         package var restored: [String] = []
         /// Differences that remain.
         package var notes: [String] = []
+        /// The attributes through which the restored value may have more readers than before.
+        package var widenedAttributes: [String] = []
         /// The version that the limit of 100 evicts.
         package var evictedVersion: Int64?
         package var versionCount = 0
@@ -31,8 +34,10 @@ package struct ParameterRestoration: Sendable {
     /// Has the KMS keys, and the cluster's keys for both the saved and the current values.
     private let store: StateStore
     private let now: Timestamp
+    private let keyChoice: KeyChoice?
 
-    package init(_ saved: WholeParameter, keysIn store: StateStore, at now: Timestamp) {
+    package init(_ saved: WholeParameter, keysIn store: StateStore, at now: Timestamp, keyChoice: KeyChoice? = nil) {
+        self.keyChoice = keyChoice
         self.saved = saved
         self.store = store
         self.now = now
@@ -43,10 +48,23 @@ package struct ParameterRestoration: Sendable {
     /// Plans to create the parameter with its versions, their numbers and their labels.
     ///
     /// - Parameter beforeDeletion: The parameter just before its deletion, whose tags, policies and key are used.
-    package func planCreation(as id: ParameterID, beforeDeletion: WholeParameter? = nil) throws -> Plan {
+    /// - Parameter latest: Instead of that, a state from which only the key is used, and the store that has the key.
+    /// - Throws: ``KeyChoice/Missing``, ``Refusal`` or `KeyFailure`.
+    package func planCreation(
+        as id: ParameterID, beforeDeletion: WholeParameter? = nil,
+        keyOf latest: (parameter: WholeParameter, store: StateStore)? = nil
+    ) throws -> Plan {
         var newest = saved.record.currentVersion
         var newestMaterial = try material(of: newest)
         var notes: [String] = []
+        if let latest, case let version = latest.parameter.record.currentVersion, version.key != newest.key,
+            version.settings.type == .secureString, try requireKeyChoice(present: version) == .present
+        {
+            if let key = newest.key { _ = try latest.store.material(of: key) }
+            newest.settings.useEncryption(of: version.settings)
+            newestMaterial = try version.key.flatMap { try latest.store.material(of: $0) }
+        }
+        var widened: [String] = []
         if let beforeDeletion {
             let deletedVersion = beforeDeletion.record.currentVersion
             try requireUsableKey(of: newest)
@@ -56,7 +74,12 @@ package struct ParameterRestoration: Sendable {
                 notes.append("its last Expiration policy has passed, and is left out")
             }
             if !newest.policies.isEmpty { newest.settings.tier = .advanced }
-            if deletedVersion.settings.type == .secureString {
+            let isEncrypted = deletedVersion.settings.type == .secureString
+            let hasNewKey = isEncrypted && deletedVersion.key != newest.key
+            if hasNewKey, newest.key != nil { _ = try requireKeyChoice(present: deletedVersion) }
+            if hasNewKey { widened.append("KMS key") }
+            if beforeDeletion.tags != saved.tags { widened.append("tags") }
+            if isEncrypted, !hasNewKey || keyChoice != .earlier {
                 try requireUsableKey(of: deletedVersion)
                 newest.settings.useEncryption(of: deletedVersion.settings)
                 newestMaterial = try material(of: deletedVersion)
@@ -75,7 +98,7 @@ package struct ParameterRestoration: Sendable {
         let numbers = Set(olderVersions.map(\.number) + [newest.number])
         let labels = saved.record.labels.filter { numbers.contains($0.version) }
         var plan = Plan(
-            restored: ["value"], notes: notes, versionCount: numbers.count,
+            restored: ["value"], notes: notes, widenedAttributes: widened, versionCount: numbers.count,
             lostVersionCount: saved.versions.count - numbers.count)
         if newest.policies.isEmpty, beforeDeletion == nil, !saved.record.currentVersion.policies.isEmpty {
             plan.notes.append("its policies are removed, since it has expired")
@@ -135,6 +158,8 @@ package struct ParameterRestoration: Sendable {
     package func planRevert(of existing: WholeParameter, author: String, keepsKey: Bool) throws -> Plan {
         let savedVersion = saved.record.currentVersion
         let latestVersion = existing.record.currentVersion
+        let hasNewKey = latestVersion.key != savedVersion.key
+        let keepsKey = hasNewKey ? keyChoice.map { $0 == .present } ?? keepsKey : keepsKey
         let keySource = keepsKey && latestVersion.settings.type == .secureString ? latestVersion : savedVersion
         var version = savedVersion
         version.settings.useEncryption(of: keySource.settings)
@@ -148,7 +173,14 @@ package struct ParameterRestoration: Sendable {
         var record = existing.record
         if writesVersion {
             try requireUsableKey(of: savedVersion)
+            let dropsKey = [savedVersion.key, latestVersion.key].contains { $0 != nil && $0 != keySource.key }
+            if dropsKey { _ = try requireKeyChoice(present: latestVersion) }
             try requireUsableKey(of: keySource)
+            if hasNewKey { plan.widenedAttributes.append("KMS key") }
+            if latestVersion.settings.type == .secureString, version.settings.type != .secureString {
+                plan.widenedAttributes.append("type")
+            }
+            if existing.tags != saved.tags { plan.widenedAttributes.append("tags") }
             plan.notes += encryptionChange(from: latestVersion, to: keySource)
             if keepsKey { plan.notes += encryptionChange(from: savedVersion, to: keySource) }
             version.number = latestVersion.number + 1
@@ -234,12 +266,12 @@ package struct ParameterRestoration: Sendable {
 
     /// Returns a note if the versions differ in type or KMS key.
     private func encryptionChange(from old: ParameterVersion, to new: ParameterVersion) -> [String] {
-        guard old.settings.type != new.settings.type || old.value.generation?.key != new.value.generation?.key else {
+        guard old.settings.type != new.settings.type || old.key != new.key else {
             return []
         }
         func describe(_ version: ParameterVersion) -> String {
             guard version.settings.type == .secureString else { return version.settings.type.name }
-            return "SecureString under " + (version.value.generation?.key.arn(in: store.scope) ?? "the default key")
+            return "SecureString under " + (version.key?.arn(in: store.scope) ?? "the default key")
         }
         return ["it becomes a \(describe(new)) instead of a \(describe(old))"]
     }
@@ -264,8 +296,12 @@ package struct ParameterRestoration: Sendable {
 
     /// - Throws: `KeyFailure` if the key is disabled, pending deletion or deleted.
     private func requireUsableKey(of version: ParameterVersion) throws {
-        guard let key = version.value.generation?.key else { return }
-        _ = try store.material(ofKeyNamed: key.arn(in: store.scope), for: key.account)
+        if let key = version.key { _ = try store.material(of: key) }
+    }
+
+    private func requireKeyChoice(present: ParameterVersion) throws(KeyChoice.Missing) -> KeyChoice {
+        if let keyChoice { return keyChoice }
+        throw KeyChoice.Missing(earlier: saved.record.currentVersion.key, present: present.key, in: store.scope)
     }
 
     private func plaintext(of version: ParameterVersion) throws -> SecretBytes {
@@ -298,6 +334,11 @@ package struct ParameterRestoration: Sendable {
     private func labelCommands(_ labels: [ParameterLabel], of id: ParameterID) -> [Command] {
         labels.map { .parameters(.label(id, version: $0.version, [$0.name])) }
     }
+}
+
+extension ParameterVersion {
+    /// Nil for the default key, and for a value that is not a SecureString.
+    fileprivate var key: KeyID? { value.generation?.key }
 }
 
 extension ParameterSettings {

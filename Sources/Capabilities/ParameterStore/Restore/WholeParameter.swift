@@ -12,13 +12,27 @@ package struct WholeParameter: Sendable {
     var changeIndex: UInt64 { record.changeIndex }
     var versions: [ParameterVersion] { olderVersions + [record.currentVersion] }
 
+    package var changedAt: Timestamp { record.changedAt }
+    package var tags: [Tag] {
+        get { record.tags }
+        set { record.tags = newValue }
+    }
+
+    /// False for another parameter that has got the name. A restored one has a new number, but the same versions.
+    package func isLaterState(of earlier: WholeParameter) -> Bool {
+        record.parameterNumber == earlier.record.parameterNumber
+            || versions.contains { version in
+                earlier.versions.contains { $0.number == version.number && $0.createdAt == version.createdAt }
+            }
+    }
+
     /// Whether version 1 was written after `time`.
     package func wasCreated(after time: Timestamp) -> Bool {
         versions.first.map { $0.number == 1 && $0.createdAt > time } ?? false
     }
 
-    /// The authors of the versions that were written after `time`, oldest first.
-    package func authors(after time: Timestamp) -> [String] { versions.filter { $0.createdAt > time }.map(\.author) }
+    /// The date and the author of each version, in the order of writing.
+    package var writes: [(time: Timestamp, author: String)] { versions.map { ($0.createdAt, $0.author) } }
 
     /// Returns the parameter without its newest versions and their labels; nil if no version is left.
     package func droppingNewestVersions(_ count: Int) -> WholeParameter? {
@@ -47,7 +61,41 @@ extension WholeParameter {
     }
 }
 
+/// A parameter's metadata, with that of its current version.
+package struct ParameterSummary: Sendable {
+    package let resourceNumber: UInt64
+    package let changeIndex: UInt64
+    package let version: Int64
+    package let writtenAt: Timestamp
+    package let author: String
+    package let labels: [String: Int64]
+    package let tags: [Tag]
+}
+
 extension StateStore {
+    package func parameterSummary(_ id: ParameterID, in txn: borrowing some Transaction & ~Copyable) throws
+        -> ParameterSummary?
+    {
+        guard let record = try parameter(id, in: txn) else { return nil }
+        let version = record.currentVersion
+        return ParameterSummary(
+            resourceNumber: record.parameterNumber, changeIndex: record.changeIndex, version: version.number,
+            writtenAt: version.createdAt, author: version.author,
+            labels: Dictionary(record.labels.map { ($0.name, $0.version) }) { first, _ in first }, tags: record.tags)
+    }
+
+    /// Returns the tags that a parameter had when it was last deleted; nil if its tombstone has expired.
+    package func tagsAtDeletion(of id: ParameterID) throws -> [Tag]? {
+        var tags: [Tag]?
+        try environment.read { txn in
+            try forEachRemoved(ChangedParameter.self, of: id.account, in: txn) { _, removed in
+                if removed.id == id { tags = removed.attributes.tags }
+                return .continue
+            }
+        }
+        return tags
+    }
+
     package func wholeParameter(_ id: ParameterID) throws -> WholeParameter? {
         try environment.read { txn in try wholeParameter(id, in: txn) }
     }

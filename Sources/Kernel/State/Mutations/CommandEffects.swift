@@ -48,6 +48,11 @@ package struct CommandEffects: Equatable, Sendable {
         CommandEffects(resource: nil, otherResources: [], permissions: .unchanged, commit: .batched)
     }
 
+    /// The resources that the command may change.
+    package func resources(in account: AccountID) -> [ResourceKey] {
+        (resource.map { [ResourceKey(account: account, name: $0)] } ?? []) + otherResources
+    }
+
     /// Whether the account's revision may advance. Before release 0.5, every permission change advanced it.
     func changesAccount(at level: FeatureLevel) -> Bool {
         permissions == .accountRevision || level < .v0_5 && permissions != .unchanged

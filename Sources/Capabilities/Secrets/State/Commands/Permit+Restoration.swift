@@ -18,6 +18,11 @@ extension Mutation {
     package var isRestoration: Bool { level >= .v0_10 && permit?.accountRevisions.isEmpty == true }
 }
 
+extension SecretVersion {
+    /// The author of the versions that an undo writes, also of parameters.
+    package static let undoAuthor = "conclave-undo"
+}
+
 extension Digest {
     /// `apply` compares this hash, so its encoding must never change.
     init(revisionOf secret: SecretReference, changedAt: Timestamp) {
