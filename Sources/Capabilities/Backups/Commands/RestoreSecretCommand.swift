@@ -1,7 +1,9 @@
 internal import ArgumentParser
 internal import CommandLine
 internal import Crypto
+internal import Files
 internal import FoundationEssentials
+internal import KMS
 internal import Keyring
 internal import Node
 internal import Operator
@@ -19,8 +21,9 @@ extension SnapshotCommands {
                 commandName: "restore-secret",
                 abstract: "Restore one secret or parameter from a backup into the running cluster.",
                 discussion: """
-                    The secret keeps its versions, labels, tags, description and policy, and under its own name its old ARN. Its rotation keeps \
-                    its settings, and is paused. A secret or parameter that exists is never changed: give --as to have both. The backup must be of \
+                    The secret keeps its versions, labels and description, and under its own name its old ARN. It gets the original's present, or last, \
+                    policy and tags. Its rotation keeps its settings, and is paused. If the command is interrupted, run it again. \
+                    A secret or parameter that exists is never changed: give --as to have both. The backup must be of \
                     this cluster; one from before a rotation of the keys takes a seal of its time. Run this as the user who runs the node.
 
                     Example:
@@ -39,6 +42,8 @@ extension SnapshotCommands {
         var at: String?
         @Option(name: .customLong("as"), help: "Restore it under this name.")
         var newName: String?
+        @Option(help: KeyChoice.help)
+        var kmsKey: KeyChoice?
         @OptionGroup var seal: SealOptions
         @OptionGroup var node: LocalNodeOptions
         @OptionGroup(title: S3Options.title) var s3: S3Options
@@ -50,19 +55,27 @@ extension SnapshotCommands {
         }
 
         func run() async throws {
-            let point = try at.map { try RestorePoint($0, option: "--at") }
+            var point = try at.map { try RestorePoint($0, option: "--at") }
             let cluster = try RunningCluster(node, seal: seal, schema: Main.schema)
+            let present = PresentProtection(cluster: cluster, store: try cluster.currentState(), keyChoice: kmsKey)
+            let checkpoint = RestoreCheckpoint.read(at: checkpointPath(in: cluster))
+            let partial = try checkpoint?.partialSecret(in: present.store)
+            if partial != nil { point = checkpoint?.point ?? point }
             let (store, source) = try await load(at: point, of: cluster)
-            let progress = ProgressLine("Writing to the cluster")
-            defer { progress.end() }
-            let writer = try cluster.writer()
             let result: RestoreResult
-            if let key = try findSecret(in: store, from: source), let secret = try store.savedSecret(key) {
-                result = try restore(secret, from: store, with: writer)
-            } else {
-                result = try restore(try findParameter(in: store, from: source), from: store, with: writer)
+            do {
+                if let key = try findSecret(in: store, from: source), let secret = try store.savedSecret(key) {
+                    result = try await restore(secret, at: point, from: store, resuming: partial, present)
+                } else {
+                    result = try await restore(try findParameter(in: store, from: source), from: store, present)
+                }
+            } catch let missing as KeyChoice.Missing {
+                throw CommandFailure(description: "'\(name)' is not restored: \(missing)")
+            } catch let failure as KeyFailure {
+                throw CommandFailure(
+                    description: "'\(name)' cannot move to its present KMS key: \(failure); "
+                        + "to keep the backup's key, give --kms-key earlier")
             }
-            progress.end()
             FileHandles.print(node.format == .json ? JSONText.line(result) : result.text)
         }
 
@@ -95,14 +108,53 @@ extension SnapshotCommands {
             return (store, "the backup at \(time)")
         }
 
-        private func restore(_ saved: SavedSecret, from store: StateStore, with writer: RestoreWriter) throws
-            -> RestoreResult
-        {
+        private func checkpointPath(in cluster: RunningCluster) -> String {
+            RestoreCheckpoint.path(for: [name, file, at, newName], in: cluster.client.directory.path)
+        }
+
+        /// Writes the secret. A checkpoint exists for as long as the cluster may have only a part of it.
+        ///
+        /// - Returns: The number of versions.
+        private func write(
+            _ restoration: SecretRestoration, at point: RestorePoint?, resuming partial: WholeSecret?,
+            to cluster: RunningCluster
+        ) throws -> Int {
+            let progress = ProgressLine("Writing to the cluster")
+            defer { progress.end() }
+            let path = checkpointPath(in: cluster)
+            let time: Timestamp? = if case .time(let time)? = point { time } else { nil }
+            try RestoreCheckpoint(arn: restoration.arn.description, atMilliseconds: time?.millisecondsSince1970)
+                .write(to: path)
+            let count: Int
+            do {
+                count = try partial.map(restoration.resume) ?? restoration.run().versionCount
+            } catch  where partial == nil && (error is StoreFailure || error is SecretRestoration.MissingKey) {
+                try DurableFile.remove(path)
+                throw error
+            }
+            try DurableFile.remove(path)
+            return count
+        }
+
+        private func restore(
+            _ saved: SavedSecret, at point: RestorePoint?, from store: StateStore, resuming partial: WholeSecret?,
+            _ present: PresentProtection
+        ) async throws -> RestoreResult {
             guard let target = SecretName(newName ?? saved.secret.record.name.rawValue) else {
                 throw CommandFailure(description: "'\(newName ?? "")' (--as) cannot be the name of a secret")
             }
             do {
-                let (arn, count) = try SecretRestoration(saved, name: target, from: store.keyring, to: writer).run()
+                let existing = try present.store.wholeSecret(SecretKey(account: saved.secret.arn.account, name: target))
+                if existing?.record.deletion != nil { throw StoreFailure.nameScheduledForDeletion }
+                if existing != nil, partial == nil { throw StoreFailure.secretAlreadyExists(target) }
+                var saved = saved
+                let protection = try await present.apply(to: &saved.secret, resuming: partial)
+                let restoration = SecretRestoration(
+                    saved, name: target, suffix: partial?.record.suffix, from: store.keyring,
+                    to: try present.cluster.writer())
+                restoration.replacementKey = protection.key
+                if let partial, !restoration.canResume(partial) { throw StoreFailure.secretAlreadyExists(target) }
+                let count = try write(restoration, at: point, resuming: partial, to: present.cluster)
                 let lostCount = saved.secret.record.versions.count - count
                 var notes = lostCount == 0 ? [] : ["left out \(lostCount) more, whose KMS key is deleted"]
                 let freeCount = StateLimits.versionsPerSecretMax - count
@@ -110,8 +162,8 @@ extension SnapshotCommands {
                     notes.append("it has room for \(freeCount) more versions until the restored ones are a day old")
                 }
                 return RestoreResult(
-                    name: target.rawValue, arn: arn.description, versions: count, lost: lostCount,
-                    notes: notes + saved.restoreNotes)
+                    name: target.rawValue, arn: restoration.arn.description, versions: count, lost: lostCount,
+                    notes: notes + saved.restoreNotes + protection.notes)
             } catch let change as SecretRestoration.ConcurrentChange {
                 throw CommandFailure(
                     description: "'\(target.rawValue)' is only partly restored: \(change); "
@@ -131,14 +183,18 @@ extension SnapshotCommands {
             }
         }
 
-        private func restore(_ saved: WholeParameter, from store: StateStore, with writer: RestoreWriter) throws
+        private func restore(_ saved: WholeParameter, from store: StateStore, _ present: PresentProtection) async throws
             -> RestoreResult
         {
             guard let id = ParameterID(account: saved.id.account, name: newName ?? saved.id.name.path, in: store.scope)
             else { throw CommandFailure(description: "'\(newName ?? name)' (--as) cannot be the name of a parameter") }
             let reason: String
             do {
-                let plan = try ParameterRestoration(saved, keysIn: store, at: WallClock.now).planCreation(as: id)
+                var saved = saved
+                let protection = try await present.applyTags(to: &saved)
+                let plan = try ParameterRestoration(saved, keysIn: store, at: WallClock.now, keyChoice: kmsKey)
+                    .planCreation(as: id, keyOf: protection.last.map { ($0, present.store) })
+                let writer = try present.cluster.writer()
                 // Under another name it is a new parameter, which an undo must not take for a deleted one.
                 let droppedCount = try writer.submit(plan, in: id.account, permit: id == saved.id ? .restoration : nil)
                 let count = writer.level >= .v0_10 ? plan.versionCount - droppedCount : 1
@@ -150,7 +206,7 @@ extension SnapshotCommands {
                         ? ["old versions are left out until the upgrade to 0.10.0 is finished"] : []
                 return RestoreResult(
                     name: id.name.displayName, arn: id.arn(in: store.scope), versions: count, lost: lostCount,
-                    notes: notes + plan.notes)
+                    notes: notes + plan.notes + protection.notes)
             } catch let refusal as ParameterRestoration.Refusal {
                 reason = refusal.description
             } catch StoreFailure.accessChanged {
