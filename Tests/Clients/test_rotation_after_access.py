@@ -29,6 +29,7 @@ from support.keys import SHORT
 from support.marks import LONG
 from support.runner import running_runner
 from support.sign_in import enable
+from support.undo import moment, undo
 from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("exposure", "rotation")
@@ -152,6 +153,33 @@ def test_what_cannot_be_rotated_is_a_finding_until_it_is_changed(server, provide
         client.put_secret_value(SecretId=secret, SecretString="changed by hand")
     for code in ("value-not-rotated", "value-partly-rotated"):
         wait_for(lambda code=code: not findings_with_code(server, code), 60, "the finding's end", every=0.5)
+
+
+@LONG
+def test_known_value_is_a_finding_again_when_an_undo_returns_it(server, provider):
+    scene = OnRequest(server, provider, RotateAfter=True)
+    client = server.client()
+    late, early = (client.describe_secret(SecretId=name)["ARN"] for name in (scene.db, scene.api))
+    request = scene.approved(scene.pattern)
+    assert {scene.person.read(scene.db), scene.person.read(scene.api)} == {"ok"}
+    since = moment()
+
+    def wait_for_findings(*expected: str) -> None:
+        def reported() -> set[str]:
+            return {arn for arn in (late, early) if findings_with_code(server, "value-not-rotated", arn)}
+
+        wait_for(lambda: reported() == set(expected), 60, f"findings for {expected}", every=0.5)
+
+    client.put_secret_value(SecretId=early, SecretString="changed during the access")
+    end(server, request)
+    wait_for_findings(late)
+    client.put_secret_value(SecretId=late, SecretString="changed after the access")
+    wait_for_findings()
+    undo(server, since, "--prefix", scene.folder)
+    wait_for_findings(late, early)
+    for arn in (late, early):
+        client.put_secret_value(SecretId=arn, SecretString="changed again")
+    wait_for_findings()
 
 
 @pytest.fixture

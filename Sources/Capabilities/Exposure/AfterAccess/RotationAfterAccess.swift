@@ -16,11 +16,10 @@ internal import State
 /// A request waits in the state until the result is recorded. Everything else follows from the audit trail and the
 /// secrets' versions, so the next leader starts over without rotating anything again.
 struct RotationAfterAccess: LeaderTask {
-    /// Limits the findings that one request causes.
+    /// Limits the findings that one request causes, and separately its replaced values that are watched.
     static let unrotatedPerRequestMax = 1_000
     /// Completes "It is not rotated because ...".
     private static let unreadableReason = "the leader cannot read it"
-    private static let partialFindingMilliseconds: Int64 = 7 * 86_400_000
     /// Lets the calls that were running at the end of the access write their records.
     private static let recordDelayMilliseconds: Int64 = 2_000
     /// How long a session from AssumeRole can outlast the early end of an administrator's access.
@@ -36,6 +35,7 @@ struct RotationAfterAccess: LeaderTask {
         /// The name of each value that cannot be rotated, with the reason.
         var unrotated: [String: String] = [:]
         var partlyRotated: Set<String> = []
+        var replacedCount = 0
         /// When each value first failed to be read, by ARN.
         var unreadableSince: [String: Timestamp] = [:]
 
@@ -51,6 +51,7 @@ struct RotationAfterAccess: LeaderTask {
 
     func run(with state: StateHandle) async {
         var progress: [String: RequestProgress] = [:]
+        var monitor = UnrotatedValueMonitor()
         var delay = Duration.zero
         let delayMax = Duration.seconds(services.allowsShortSchedules ? 1 : 60)
         await PeriodicTask("rotate values after an access", state, node.logger).run(every: .zero) {
@@ -67,7 +68,7 @@ struct RotationAfterAccess: LeaderTask {
                     try await advance(request, &progress[request.id, default: RequestProgress()], with: state)
                 }
             } catch { requestError = error }
-            try await updateUnrotatedValues(with: state)
+            try await update(&monitor, with: state)
             if let requestError { throw requestError }
         }
     }
@@ -145,7 +146,13 @@ struct RotationAfterAccess: LeaderTask {
             return true
         }
         progress.unreadableSince[arn] = nil
-        guard let value = exposed else { return true }
+        guard let value = exposed else {
+            if try state.store.level() >= .v0_11, progress.replacedCount < Self.unrotatedPerRequestMax {
+                try await recordReplaced(arn, accessed, after: request, with: state)
+                progress.replacedCount += 1
+            }
+            return true
+        }
         let reason: String
         var isRotated = false
         switch rotatability {
@@ -231,29 +238,34 @@ struct RotationAfterAccess: LeaderTask {
         try await state.proposeAndWait(Command(UnrotatedValueCommand.put(row))).throwIfRefused()
     }
 
-    /// Ends the findings of values that have been changed.
-    private func updateUnrotatedValues(with state: StateHandle) async throws {
-        let keys = try state.store.withIndex(UnrotatedGroup.self) { index, _ in index.entries.values.joined().map(\.key)
+    /// Records a known value that no longer works, so that its return is noticed.
+    private func recordReplaced(
+        _ arn: String, _ accessed: AccessedVersions, after request: AccessRequestRecord, with state: StateHandle
+    ) async throws {
+        var knownIDs = accessed.versionIDs
+        if let time = accessed.anyVersionUntil {
+            let history = try await runBlocking { [store = state.store] in try store.valueHistory(of: arn) }
+            knownIDs.formUnion(history?.versions.filter { $0.createdAt <= time }.map(\.id) ?? [])
         }
-        guard !keys.isEmpty else { return }
-        let partialCutoff = state.now.adding(milliseconds: -Self.partialFindingMilliseconds)
-        let commands = try await runBlocking { [store = state.store] in
-            // A row or a value that cannot be read keeps its finding.
-            keys.compactMap { try? Self.update(ofRowAt: $0, partialCutoff: partialCutoff, in: store) }
-        }
-        for command in commands { try await state.proposeAndWait(Command(command)).throwIfRefused() }
+        let earlier = try state.store.unrotatedValue(at: UnrotatedValue.key(of: arn))
+        var row = UnrotatedValue(
+            account: state.store.secretKey(of: arn)?.account ?? request.account, arn: arn, versionIDs: [],
+            requestID: request.id, person: request.requester.name, reason: "", isPartial: false,
+            since: request.endedAt ?? state.now, replacedAt: state.now)
+        // The finding of an earlier request continues.
+        if let earlier, earlier.replacedAt == nil { row = earlier }
+        let versionIDs = (earlier?.versionIDs ?? []).filter { !knownIDs.contains($0) } + knownIDs.sorted()
+        row.versionIDs = versionIDs.suffix(UnrotatedValue.versionCountMax)
+        try await state.proposeAndWait(Command(UnrotatedValueCommand.put(row))).throwIfRefused()
     }
 
-    /// - Returns: Nil if the row is up to date.
-    private static func update(ofRowAt key: [UInt8], partialCutoff: Timestamp, in store: StateStore) throws
-        -> UnrotatedValueCommand?
-    {
-        guard var row = try store.unrotatedValue(at: key) else { return nil }
-        guard let value = try store.exposedValue(row.arn, row.accessed),
-            value.state != .partlyChanged || row.since > partialCutoff
-        else { return .remove(arn: row.arn) }
-        guard row.isPartial != (value.state == .partlyChanged) else { return nil }
-        row.isPartial.toggle()
-        return .put(row)
+    private func update(_ monitor: inout UnrotatedValueMonitor, with state: StateHandle) async throws {
+        guard try state.store.withIndex(UnrotatedGroup.self, { index, _ in !index.entries.isEmpty }) else { return }
+        let commands: [UnrotatedValueCommand]
+        (commands, monitor) = try await runBlocking { [monitor] in
+            var monitor = monitor
+            return (try monitor.updates(in: state.store, at: state.now), monitor)
+        }
+        for command in commands { try await state.proposeAndWait(Command(command)).throwIfRefused() }
     }
 }

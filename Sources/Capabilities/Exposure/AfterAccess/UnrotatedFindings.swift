@@ -7,6 +7,7 @@ internal import State
 struct UnrotatedGroup: RowGroup {
     let account: AccountID
     let isPartial: Bool
+    let isReplaced: Bool
 
     static var table: TableDescription { .unrotatedValues }
 
@@ -14,7 +15,7 @@ struct UnrotatedGroup: RowGroup {
         throws -> [Self: Timestamp]
     {
         guard let row = try store.unrotatedValue(at: key, in: txn) else { return [:] }
-        return [Self(account: row.account, isPartial: row.isPartial): row.since]
+        return [Self(account: row.account, isPartial: row.isPartial, isReplaced: row.replacedAt != nil): row.since]
     }
 }
 
@@ -22,7 +23,7 @@ extension StateStore {
     func unrotatedValueFindings(_ scope: FindingScope) throws -> [Finding] {
         try withIndex(UnrotatedGroup.self) { index, txn in
             var findings: [Finding] = []
-            for (group, entries) in index.entries where scope.includes(group.account) {
+            for (group, entries) in index.entries where !group.isReplaced && scope.includes(group.account) {
                 for entry in entries.prefix(scope.listedMax) {
                     if let value = try unrotatedValue(at: entry.key, in: txn) { findings.append(value.finding) }
                 }
@@ -40,7 +41,7 @@ extension UnrotatedValue {
         let exposure = "\(person.asOneLine) may know this value from the access request \(requestID), which has ended."
         return Finding(
             isPartial ? ExposureFindingCode.valuePartlyRotated : .valueNotRotated, subject: arn,
-            owner: arn.contains(":secretsmanager:") ? .secret(account, arn: arn) : .resource(account, arn: arn),
+            owner: isSecret ? .secret(account, arn: arn) : .resource(account, arn: arn),
             text: exposure
                 + (isPartial ? " Only a part of it has changed since." : " It is not rotated because \(reason)."),
             advice: isPartial

@@ -5,51 +5,57 @@ internal import Keyring
 internal import LMDB
 internal import State
 
-/// A value that was accessed under an approved request, and that the cluster could not rotate afterwards. It is a
-/// finding until somebody changes the value.
+/// A value that was accessed under an approved request. It is a finding while it works and the cluster cannot rotate it.
 ///
-/// Its sealed row is `format | account | ARN | version IDs | request ID | person | reason | is partial | since`.
+/// Its sealed row is `format | account | ARN | version IDs | request ID | person | reason | is partial | since`. In
+/// format 2, the time of the replacement follows.
 struct UnrotatedValue: Equatable, Sendable {
     static let versionCountMax = 100
     private static let format: UInt8 = 1
+    private static let replacedFormat: UInt8 = 2
     private static let textByteCountMax = 4_096
 
     let account: AccountID
     let arn: String
-    let versionIDs: [String]
+    var versionIDs: [String]
     let requestID: String
     let person: String
     /// Completes "It is not rotated because ...".
-    let reason: String
+    var reason: String
     /// Whether only a part of the value is still the same, which may be a harmless setting.
     var isPartial: Bool
     /// When the access ended.
     let since: Timestamp
+    /// When the value was found to be replaced; nil while it is a finding. Since ``FeatureLevel/v0_11``.
+    var replacedAt: Timestamp?
 
+    var isSecret: Bool { arn.contains(":secretsmanager:") }
     var accessed: AccessedVersions { AccessedVersions(versionIDs: Set(versionIDs), lastAccessedAt: since) }
 
     /// Hashes the ARN, since keys are short and not encrypted.
     static func key(of arn: String) -> [UInt8] { SHA256.hash(arn.utf8.span.bytes).withUnsafeBytes { [UInt8]($0) } }
 
     func write(to bytes: inout [UInt8]) {
-        bytes.write(Self.format)
+        bytes.write(replacedAt == nil ? Self.format : Self.replacedFormat)
         bytes.write(account)
         bytes.write(arn)
         bytes.write(list: versionIDs) { $0.write($1) }
         for text in [requestID, person, reason] { bytes.write(text) }
         bytes.write(isPartial)
         bytes.write(since)
+        if let replacedAt { bytes.write(replacedAt) }
     }
 }
 
 extension UnrotatedValue {
     init(from reader: inout ByteReader) throws(DecodingFailure) {
-        try reader.expect(Self.format)
+        let format = try reader.number(UInt8.self)
+        guard format == Self.format || format == Self.replacedFormat else { throw .unknownValue }
         self.init(
             account: try reader.account(), arn: try Self.text(&reader),
             versionIDs: try reader.list(max: Self.versionCountMax, Self.text), requestID: try Self.text(&reader),
             person: try Self.text(&reader), reason: try Self.text(&reader), isPartial: try reader.flag(),
-            since: try reader.timestamp())
+            since: try reader.timestamp(), replacedAt: format == Self.format ? nil : try reader.timestamp())
     }
 
     fileprivate static func text(_ reader: inout ByteReader) throws(DecodingFailure) -> String {
@@ -122,7 +128,7 @@ extension UnrotatedValueCommand: StateCommand {
         return .done
     }
 
-    var level: FeatureLevel { .v0_10 }
+    var level: FeatureLevel { if case .put(let value) = self, value.replacedAt != nil { .v0_11 } else { .v0_10 } }
     func effects(in schema: Schema) -> CommandEffects { .none }
     var lowDiskExemption: Revocation? { nil }
     var requiresConfirmedTime: Bool { true }

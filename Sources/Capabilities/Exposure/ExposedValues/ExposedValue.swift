@@ -105,7 +105,11 @@ extension StateStore {
     /// - Returns: Nil if none of the accessed values still works, or the resource does not exist in this region.
     func exposedValue(_ arn: String, _ accessed: AccessedVersions, comparesValues: Bool = true) throws -> ExposedValue?
     {
-        let history: ValueHistory? = try environment.read { txn in
+        try valueHistory(of: arn).flatMap { ExposedValue(accessed, of: $0, comparesValues: comparesValues) }
+    }
+
+    func valueHistory(of arn: String) throws -> ValueHistory? {
+        try environment.read { txn in
             if let key = secretKey(of: arn) {
                 guard let record = try record(key, in: txn) else { return nil }
                 return try ValueHistory(record, in: self, txn)
@@ -113,7 +117,6 @@ extension StateStore {
             guard let id = parameterID(of: arn), let parameter = try decryptedParameter(id, in: txn) else { return nil }
             return ValueHistory(parameter, in: scope)
         }
-        return history.flatMap { ExposedValue(accessed, of: $0, comparesValues: comparesValues) }
     }
 
     /// Calls ``exposedValue(_:_:comparesValues:)`` for each ARN. One that cannot be read does not stop the others.
