@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from harness.disasters.ledger.backups import Restore, check_restore
-from harness.disasters.ledger.health import check_damage, check_fixes, check_green_regions, check_notified
+from harness.disasters.ledger.health import check_damage, check_fence, check_fixes, check_green_regions, check_notified
 from harness.disasters.ledger.history import LATE_SECONDS, History
 from harness.disasters.ledger.records import (
     ACCESS,
@@ -251,6 +251,15 @@ def test_damaged_node_must_restart_if_it_was_verified_or_has_peers():
     assert judge(True, False) == [Check.VERIFIED_NODE_DOWN]
     assert judge(False, True) == [Check.DAMAGE_NOT_HEALED]
     assert judge(False, False) == judge(True, True, serves=True) == []
+
+
+def test_returning_original_must_refuse_writes_report_that_and_keep_its_data():
+    def judge(after=START, is_reported=True, accepts_writes=False):
+        return checks(check_fence("a", START, after, is_reported=is_reported, accepts_writes=accepts_writes))
+
+    assert judge() == []
+    assert judge(is_reported=False) == judge(accepts_writes=True) == [Check.ORIGINAL_NOT_FENCED]
+    assert judge({**START, SECRET: "v2"}) == [Check.VALUE_DESTROYED]
 
 
 def test_fixes_must_not_contradict(history):

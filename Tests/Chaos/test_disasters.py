@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import subprocess
 from pathlib import Path
 
@@ -9,53 +10,103 @@ import pytest
 
 from harness.disasters.__main__ import parse_arguments
 from harness.disasters.coverage import Coverage
-from harness.disasters.expected import KNOWN_FAULTS, OPEN_FAULTS, Expectations
+from harness.disasters.expected import KNOWN_FAULTS, Expectations
 from harness.disasters.generator import generate
-from harness.disasters.ledger.records import Check, Violation
+from harness.disasters.ledger.records import ACCESS, VALUE, Check, Fact, Violation
+from harness.disasters.plans import named_losses
 from harness.disasters.script import GRAMMAR, Script
 from harness.program import REPOSITORY
 from support.marks import LONG
+from support.release import previous_executable
 
-pytestmark = pytest.mark.about("replicas", "backups", "rotation")
+pytestmark = [pytest.mark.about("replicas", "backups", "rotation"), pytest.mark.timeout(900)]
 
 SCRIPTS = sorted(Path(__file__).with_name("disasters").glob("*.steps"))
+SHORT_SEED, SHORT_STEPS = 2479, 6
 
 
-@LONG
-@pytest.mark.timeout(900)
-@pytest.mark.parametrize("script", SCRIPTS, ids=lambda script: script.stem)
-def test_script_shows_its_expected_failure_and_no_unknown_one(script):
-    command = [REPOSITORY / "Cluster/chaos", "--disasters", "--replay", script]
-    with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True) as run:
+def run_disasters(*options, **environment):
+    with subprocess.Popen(
+        [REPOSITORY / "Cluster/chaos", "--disasters", *map(str, options)],
+        env={**os.environ, **environment},
+        stdout=subprocess.PIPE,
+        stderr=subprocess.STDOUT,
+        text=True,
+    ) as run:
         try:
             output, _ = run.communicate()
         finally:
             # SIGKILL would leave the database and the runners behind.
             run.terminate()
     assert run.returncode == 0, output
-    if script.stem in OPEN_FAULTS:
-        assert f"Expected failure {script.stem}:" in output, output
+    return output
+
+
+def test_short_seed_recovers_from_a_lost_primary():
+    output = run_disasters("--seed", SHORT_SEED, "--steps", SHORT_STEPS)
+    assert "destroy primary" in output and "$ conclave operator resume" in output, "choose another SHORT_SEED"
+    assert "Ended early" not in output, output
+
+
+@LONG
+@pytest.mark.parametrize("script", SCRIPTS, ids=lambda script: script.stem)
+def test_script_passes(script):
+    output = run_disasters("--replay", script)
+    assert "Expected failure" not in output and "Ended early" not in output, output
+
+
+@LONG
+@pytest.mark.parametrize("fault", KNOWN_FAULTS)
+def test_script_shows_its_fault_in_the_last_release(fault):
+    (script,) = (script for script in SCRIPTS if script.stem == fault)
+    output = run_disasters("--replay", script, CONCLAVE_BINARY=str(previous_executable("--last")))
+    assert f"Expected failure {fault}:" in output, output
+
+
+@LONG
+@pytest.mark.parametrize("role", ["primary", "standby"])
+def test_region_of_the_last_release_causes_only_its_known_faults(role):
+    run_disasters("--seed", SHORT_SEED, "--previous", previous_executable("--last"), "--previous-in", role)
 
 
 def test_every_known_fault_has_a_valid_script():
     valid = {script.stem for script in SCRIPTS if Script.parse(script.read_text()).steps}
-    assert valid >= KNOWN_FAULTS
+    assert valid >= KNOWN_FAULTS.keys()
 
 
 def test_expected_failure_needs_its_cause_or_details():
-    assert not any(Expectations("0.10.0").name_of(Violation(check, "item", "details")) for check in Check)
+    assert not any(Expectations({"a": "0.10.0"}).name_of(Violation(check, "item", "details")) for check in Check)
 
 
-def test_fixed_fault_is_expected_only_of_its_release():
+@pytest.mark.parametrize("old_regions", ["", "a", "b", "ab"])
+@pytest.mark.parametrize("culprit", ["", "a", "a-successor-2"])
+def test_fault_is_expected_only_where_its_release_may_be_the_cause(old_regions, culprit):
     name = "stalled-node-applies-abandoned-write"
-    violation = Violation(Check.LATE_EFFECT, "item", "details", frozenset({"stall"}))
-    old, new = Expectations("0.10.0"), Expectations("0.11.0")
-    assert (old.name_of(violation), new.name_of(violation)) == (name, None)
-    assert old.is_missing(name, []) and not old.is_missing(name, [violation]) and not new.is_missing(name, [])
+    violation = Violation(Check.LATE_EFFECT, "item", "details", frozenset({"stall"}), culprit)
+    expected = Expectations({region: "0.10.0" if region in old_regions else "0.11.0" for region in "ab"})
+    is_excused = "a" in old_regions if culprit else old_regions
+    assert expected.name_of(violation) == (name if is_excused else None)
+    assert expected.is_missing(name, []) == (old_regions == "ab")
+    assert not expected.is_missing(name, [violation])
+
+
+@pytest.mark.parametrize(
+    ("row", "aspects"),
+    [
+        ({}, set()),
+        ({"lost_versions": ["1"]}, {VALUE}),
+        ({"change": "changed", "effects": ["setting-reverted", "primary-differs"]}, set()),
+        ({"change": "changed", "effects": ["access-may-widen"]}, {ACCESS}),
+        ({"change": "changed", "effects": ["value-lost", "access-may-widen"]}, {VALUE, ACCESS}),
+    ],
+)
+def test_plan_names_only_the_losses_that_it_states(row, aspects):
+    plan = {"differences": [{"type": "secret", "name": "app/plain", **row}]}
+    assert set(named_losses(plan)) == {Fact("app/plain", aspect) for aspect in aspects}
 
 
 def test_seeds_repeat_and_draw_every_step():
-    scripts = [generate(seed, 50) for seed in range(30)]
+    scripts = [generate(seed, 50) for seed in range(100)]
     assert scripts[7] == generate(7, 50)
     assert all(Script.parse(str(script)) == script for script in scripts)
     assert {step.name for script in scripts for step in script.steps} == GRAMMAR.keys() - {"await"}
@@ -91,6 +142,8 @@ def test_script_may_have_a_bom_and_crlf(tmp_path, monkeypatch):
     [
         ("--seeds 5..1", "ascending range"),
         ("--seeds 1-3", "such as 1..20"),
+        ("--previous missing", "missing: no such executable"),
+        ("--previous-in primary", "needs --previous"),
         ("--replay missing", "missing: No such file"),
         ("--replay utf-16", "utf-16: save the script as UTF-8"),
         ("--replay utf-8 empty", "empty: a script begins"),
@@ -118,4 +171,4 @@ def test_pair_counts_only_while_a_fault_with_an_effect_is_in_force():
     coverage.in_force.clear()
     coverage.command_ran("rejoin", 0)
     assert set(coverage.pairs) == {("promote", "cut"), ("promote", "interrupt"), ("rejoin", "none")}
-    assert "2 of 80 pairs" in str(coverage)
+    assert "2 of 90 pairs" in str(coverage)

@@ -8,8 +8,10 @@
 | `workload`, `reader` | the calls of clients, and reading what a cluster serves |
 | `faults`, `damage` | faults of processes, links and clocks, and faults in files |
 | `commands`, `restores` | the commands that the operator decides to run |
-| `advice`, `plans` | the fixes that `status` prints, and what a confirmed plan has named |
+| `advice` | the fixes that `status` prints |
+| `recoveries`, `plans` | resuming, rejoining and repairing, and what a confirmed plan has named |
+| `succession` | a returning original, and a copy that is resumed by mistake |
 | `settling` | the return to green regions |
 | `ledger` | the checks |
-| `expected`, `coverage` | the known failures, and which commands have met which faults |
+| `expected`, `coverage` | the faults of releases, and which commands have met which faults |
 """

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import argparse
 import os
+import shlex
 import shutil
 import signal
 import sys
@@ -17,15 +18,15 @@ from typing import Any
 
 from support.databases import PostgreSQL, running_database
 
-from ..program import REPOSITORY, executable
-from ..system import run as run_program
+from ..program import REPOSITORY, Program, executable, unpacked
 from .coverage import Coverage
-from .expected import KNOWN_FAULTS, Expectations
 from .generator import generate
 from .run import Run
-from .script import Script
+from .script import ROLES, Script
+from .world import REGIONS
 
 PASSED, VIOLATED, BROKEN = 0, 1, 2
+SCRIPTS = REPOSITORY / "Tests/Chaos/disasters"
 
 
 def seeds(text: str) -> range:
@@ -43,9 +44,15 @@ def parse_arguments() -> tuple[argparse.Namespace, dict[str, Script]]:
     source.add_argument("--seeds", "--seed", type=seeds, default="1")
     source.add_argument("--replay", type=Path, nargs="+")
     parser.add_argument("--steps", type=int, default=50)
+    parser.add_argument("--previous", type=Path)
+    parser.add_argument("--previous-in", choices=ROLES[:2])
     parser.add_argument("--print", action="store_true")
     parser.add_argument("--keep", action="store_true")
     options = parser.parse_args()
+    if options.previous and not options.previous.is_file():
+        parser.error(f"{options.previous}: no such executable; './Cluster/previous --last --build' prints its path")
+    if options.previous_in and not options.previous:
+        parser.error("--previous-in needs --previous")
     if not options.replay:
         return options, {f"seed-{seed}": generate(seed, options.steps) for seed in options.seeds}
     scripts = {}
@@ -66,10 +73,15 @@ def parse_arguments() -> tuple[argparse.Namespace, dict[str, Script]]:
 class Campaign:
     """Runs scripts one after the other, and sums up their results."""
 
-    def __init__(self, database: Any, *, keeps_files: bool) -> None:
+    def __init__(self, database: Any, options: argparse.Namespace, scratch: Path) -> None:
         self._database = database
-        self._keeps_files = keeps_files
-        self._expected = Expectations(run_program([executable(), "--version"]).strip())
+        self._keeps_files = options.keep
+        self._programs = dict.fromkeys(REGIONS, Program(Path(executable())))
+        self._replay_command = "./Cluster/chaos --disasters"
+        if options.previous:
+            role = options.previous_in or "standby"
+            self._programs[REGIONS[ROLES.index(role)]] = Program(unpacked(options.previous.resolve(), scratch))
+            self._replay_command += f" --previous {shlex.quote(str(options.previous))} --previous-in {role}"
         self._coverage = Coverage()
         self._unfinished: list[str] = []
         # By expected failure, the scripts that have shown it.
@@ -82,11 +94,11 @@ class Campaign:
         status = PASSED
         try:
             with ExitStack() as stack:
-                run = Run(script, folder, self._database, self._expected, stack)
+                run = Run(script, folder, self._database, self._programs, stack)
                 status = self._judge(name, run)
             (folder / "replay.steps").write_text(str(run.executed))
             if status:
-                print(f"To replay these steps: ./Cluster/chaos --disasters --replay {folder}/replay.steps")
+                print(f"To replay these steps: {self._replay_command} --replay {folder}/replay.steps")
                 print(textwrap.indent(str(run.executed), "    "))
         finally:
             if status or self._keeps_files:
@@ -107,14 +119,14 @@ class Campaign:
             traceback.print_exc()
             status = BROKEN
         self._coverage.add(run.world.coverage)
-        found = set(filter(None, map(self._expected.name_of, run.world.violations)))
+        found = set(filter(None, map(run.expected.name_of, run.world.violations)))
         for failure in found:
             self._found[failure].append(name)
-        if status == PASSED and self._expected.is_missing(name, run.world.violations):
-            print(f"VIOLATION: the expected failure {name} did not occur. If it is fixed, move it to FIXED_FAULTS.")
+        if status == PASSED and run.expected.is_missing(name, run.world.violations):
+            print(f"VIOLATION: the expected failure {name} did not occur, so its script tests nothing.")
             return VIOLATED
-        if name in KNOWN_FAULTS and run.skipped_count and not run.unexpected:
-            print("The script of a known fault must not skip a step.")
+        if (SCRIPTS / f"{name}.steps").exists() and run.skipped_count and not run.unexpected:
+            print("A checked-in script must not skip a step.")
             return BROKEN
         return VIOLATED if run.unexpected else status
 
@@ -134,8 +146,8 @@ def main() -> int:
     for number in (signal.SIGINT, signal.SIGTERM):
         signal.signal(number, signal.default_int_handler)
     try:
-        with running_database(PostgreSQL) as database:
-            campaign = Campaign(database, keeps_files=options.keep)
+        with running_database(PostgreSQL) as database, tempfile.TemporaryDirectory() as scratch:
+            campaign = Campaign(database, options, Path(scratch))
             statuses = {campaign.run(name, script) for name, script in scripts.items()}
     except KeyboardInterrupt:
         print("chaos: interrupted; everything is stopped", file=sys.stderr)

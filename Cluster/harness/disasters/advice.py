@@ -6,20 +6,20 @@ import re
 import shlex
 import shutil
 import time
-from collections.abc import Collection
+from collections.abc import Callable, Collection
 from contextlib import suppress
 from pathlib import Path
 
 from botocore.exceptions import ClientError
 
 from ..system import HarnessError
+from . import recoveries
 from .commands import switch_over_to
 from .ledger.health import check_fixes, check_notified, refused_region
-from .ledger.records import ACCESS, LOGIN, PARAMETERS, VALUE, Fact, Recovery, Violation
-from .plans import run_confirmed
+from .ledger.records import ACCESS, PARAMETERS, VALUE, Fact, Recovery, Violation
 from .reader import item_named
 from .script import ROLES, NotApplicable, Step
-from .site import Finding, Site
+from .site import Finding, Result, Site
 from .workload import Workload
 from .world import REGIONS, World, holds_within
 
@@ -30,7 +30,7 @@ REPEAT_SECONDS = 15
 # The findings whose fixes make up the steps `rejoin` and `resume`.
 STEP_FINDINGS = {
     "rejoin": ("region-rejoin-needed",),
-    "resume": ("region-paused", "rotation-paused", "rotation-dormant", "backup-unscheduled"),
+    "resume": ("cluster-is-copy", "region-paused", "rotation-paused", "rotation-dormant", "backup-unscheduled"),
 }
 COMMAND = re.compile(r"(?:^|: |&& )((?:conclave|aws|rm) .*?)(?= ; | && |$)")
 # Commands that only show something, and the runner, which the operator starts anyway.
@@ -59,6 +59,18 @@ class Operator:
             holds_within(FINDING_SECONDS / 3, sites[0].findings, every=1)
         self.fix(self.read_findings(sites))
 
+    def resume(self, step: Step) -> str | None:
+        """Resumes as `status` advises, or in the way that the option `mode` names."""
+        world, interrupt = self._world, int(step["interrupt"])
+        restored = (site for site in world.production if site.has_majority and site.is_paused_by_restore())
+        site = None if step["mode"] == "advised" else next(restored, None)
+        if site is None or (step["mode"] == "keep-restored" and not site.has_succession):
+            self.recover(step)
+            return None
+        if step["mode"] == "keep-restored":
+            return recoveries.resume_cluster(world, site, ["--keep-restored"], interrupt).summary
+        return recoveries.resume_separately(world, site, interrupt)
+
     def recover(self, step: Step) -> None:
         """Waits until `status` advises to rejoin or to resume, and runs only those fixes."""
         world = self._world
@@ -76,7 +88,7 @@ class Operator:
 
     def await_finding(self, step: Step) -> str:
         site = self._world.in_role(step["in"])
-        has_come = holds_within(int(step["seconds"]), lambda: step.target in [f.code for f in site.findings()], every=2)
+        has_come = holds_within(int(step["seconds"]), lambda: step.target in site.finding_codes(), every=2)
         return "" if has_come else "no such finding"
 
     def read_findings(self, sites: Collection[Site]) -> list[tuple[Site, Finding]]:
@@ -117,14 +129,16 @@ class Operator:
             return self._world.primary
         region = re.match(r"In (\S+): ", finding.advice)
         if not region and "ITS_DIRECTORY" in finding.advice:
-            region = re.search(f"({'|'.join(REGIONS)})", finding.subject)
+            others = "|".join(other.region for other in self._world.others(site))
+            region = re.search(f"({others})", f"{finding.subject} {finding.text}")
         return self._world.in_region(region[1]) if region else site
 
     def _applies(self, site: Site, finding: Finding) -> bool:
         """Answers the questions that a finding leaves to a person."""
         world = self._world
         text = f"{finding.text} {finding.advice}"
-        if re.search(r"original (cluster )?is gone", text):
+        # `operator resume` itself asks whether the original is gone.
+        if re.search(r"original (cluster )?is gone|conclave operator resume", text):
             return site is not world.copy
         if "If you know that the region has not taken over" in text:
             standby = world.in_region(finding.subject.split()[-1])
@@ -137,11 +151,13 @@ class Operator:
     def _do_manual_part(self, site: Site, finding: Finding) -> None:
         world = self._world
         item = item_named(finding.subject)
+        if "conclave operator resume" in finding.advice or "conclave region promote --from" in finding.advice:
+            return
         if finding.code in ("rotation-login-refused", "rotation-failing"):
             self.check_login(site, has_finding=True)
         elif finding.code == "region-unreachable" and "belongs to another cluster" in finding.text:
             self._pair_again(site, finding)
-        elif finding.code == "standby-replica-orphaned" and site is not world.copy:
+        elif finding.code.endswith("-replica-orphaned") and site is not world.copy:
             world.detached.add(item)
             self._record_detachment(site)
         elif finding.code == "standby-name-conflict" and _lasts(site, finding):
@@ -200,56 +216,20 @@ class Operator:
             world.await_deliveries(site)
             return result.summary
         arguments = _without_data_directory(command)[1:]
-        if arguments[1] == "switch-over":
-            return switch_over_to(world, site, world.in_region(arguments[3]))
-        if arguments[1] in STEP_FINDINGS:
-            return self._recover(site, arguments, interrupt)
-        known = site.timelines()
-        result = site.operate(*arguments)
-        is_first_schedule = "--every" in arguments and not site.timeline and result.status == 0
-        if is_first_schedule and holds_within(NOTIFICATION_SECONDS, lambda: site.timelines() - known):
-            (site.timeline,) = site.timelines() - known
-        return result.summary
-
-    def _recover(self, site: Site, arguments: list[str], interrupt: int) -> str:
-        """Runs `region rejoin`, or a command that resumes regions or rotations."""
-        world = self._world
-        group, name = arguments[:2]
-        if group != "region":
-            site.start_runner()
-            if site is world.copy:
-                world.rotations.resumed_copies.add(site.name)
-        if group != "region" and site is world.primary:
-            for former in map(world.in_region, world.superseded):
-                if not world.are_linked(site, former):
-                    former.stop()
-            world.rotations.hand_over(site.name, time.time())
-        is_owner = LOGIN in world.observe(site).owned
-        result, named = run_confirmed(world, site, name, arguments, interrupt)
-        if "pass --use-own-functions" in result.stdout:
-            world.say("  the command asks for --use-own-functions")
-            result = site.operate(*arguments, "--use-own-functions")
-        if result.status or group == "rotation":
-            return result.summary
-        if name == "rejoin":
-            source = world.in_region(arguments[2])
-            circumstance = "rolled-back-primary" if source.region in world.rolled_back else ""
-            world.history.recoveries.append(
-                Recovery("rejoin", source.name, site.name, time.time(), named, circumstance)
-            )
-            if site is not world.copy:
-                world.superseded.discard(site.region)
-        else:
-            source = site
-            command = "copy-resume" if site is world.copy else "resume" if is_owner else "standby-resume"
-            targets = [world.in_region(arguments[2])] if group == "region" else world.production
-            world.history.recoveries += [
-                Recovery(command, site.name, target.name, time.time(), named) for target in targets
-            ]
-            world.rolled_back.update(target.region for target in targets if is_owner)
-        world.await_deliveries(source)
-        world.observe_all()
-        return ""
+        name, rest = " ".join(arguments[:2]), arguments[2:]
+        if name == "region switch-over":
+            return switch_over_to(world, site, world.in_region(rest[1]))
+        recovering: dict[str, Callable[[], Result]] = {
+            "operator resume": lambda: recoveries.resume_cluster(world, site, rest, interrupt),
+            "rotation resume": lambda: recoveries.resume_rotations(world, site, rest, interrupt),
+            "region resume": lambda: recoveries.resume_region(world, site, world.in_region(rest[0]), interrupt),
+            "region rejoin": lambda: recoveries.rejoin(world, site, world.in_region(rest[0]), interrupt),
+            "region compare": lambda: recoveries.repair(world, site, world.in_region(rest[0])),
+            "region promote": lambda: recoveries.promote_orphans(world, site, world.in_region(rest[1])),
+        }
+        if "--every" in arguments:
+            return recoveries.schedule_backups(site, rest[1:]).summary
+        return (recovering[name]() if name in recovering else site.operate(*arguments)).summary
 
     def _remove(self, path: Path) -> None:
         if not path.resolve().is_relative_to(self._world.shared.folder.resolve()):
@@ -269,9 +249,9 @@ class Operator:
             return check_notified(site.name, finding.code, [(e["type"], e["finding"]["code"]) for e in events])
 
         def is_due() -> bool:
-            codes = {other.code for other in site.findings()}
+            codes = site.finding_codes()
             # A restored cluster notifies nobody until it is resumed (regions.md R12).
-            return finding.code in codes and "rotation-paused" not in codes
+            return finding.code in codes and not codes & {"cluster-is-copy", "rotation-paused"}
 
         if not holds_within(NOTIFICATION_SECONDS, lambda: not violations() or not is_due(), every=1.5):
             self._world.report(violations())

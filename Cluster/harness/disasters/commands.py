@@ -118,7 +118,7 @@ def undo(world: World, step: Step) -> str:
         warns_of_clocks="clock" in result.stdout + result.stderr,
     )
     violations = list(check_undo(world.history, record))
-    world.report(violations)
+    world.report(violations, site)
     effects = dict(after.items() - before.state.items())
     if any(violation.check == Check.UNDO_REVERTED_PASSWORD for violation in violations):
         world.rotations.risks.add("undo")

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import Counter
 from dataclasses import dataclass, field
 
-COMMANDS = ("switch-over", "promote", "rejoin", "restore", "practice", "resume", "undo", "rotate-keys")
+COMMANDS = ("switch-over", "promote", "rejoin", "restore", "practice", "resume", "compare", "undo", "rotate-keys")
 FAULTS = ("kill", "pause", "stall", "cut", "skew", "damage", "lose", "truncate", "destroy", "interrupt")
 
 

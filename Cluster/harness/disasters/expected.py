@@ -1,4 +1,4 @@
-"""The known faults of the product. Each has a script of its name in Tests/Chaos/disasters, which must still fail."""
+"""The faults of the last release. Each has a script of its name in Tests/Chaos/disasters, which fails only there."""
 
 from __future__ import annotations
 
@@ -26,8 +26,9 @@ def _lost_revocations(cause: str) -> list[Symptom]:
     return [Symptom(check, cause) for check in (Check.KEY_REVIVED, Check.DENY_REVERTED, Check.DELETION_REVERTED)]
 
 
+FAULTY_RELEASE = "0.10.0"
 # A fault's script must show its first symptom. Any others are variants or consequences.
-OPEN_FAULTS = {
+KNOWN_FAULTS = {
     "undo-reverts-password-rotated-elsewhere": [
         Symptom(Check.UNDO_REVERTED_PASSWORD, "delivery"),
         Symptom(Check.LOGIN_REFUSED, "undo"),
@@ -58,31 +59,27 @@ OPEN_FAULTS = {
         Symptom(Check.FINDING_STAYS, None, r"^backup-unproved .* has (\d+) secrets with \d+ values, and a restore \1 ")
     ],
     "copy-rotates-production-password": [Symptom(Check.TWO_ROTATORS, "copy-resume")],
+    "verified-node-does-not-restart": [
+        Symptom(Check.VERIFIED_NODE_DOWN, None, "^(log|identity|keyring|incarnation|region):")
+    ],
+    "stalled-node-applies-abandoned-write": [Symptom(Check.LATE_EFFECT, "stall")],
 }
-
-# By release, the faults that have been fixed since. Their scripts must pass with any other executable.
-FIXED_FAULTS = {
-    "0.10.0": {
-        "verified-node-does-not-restart": [
-            Symptom(Check.VERIFIED_NODE_DOWN, None, "^(log|identity|keyring|incarnation|region):")
-        ],
-        "stalled-node-applies-abandoned-write": [Symptom(Check.LATE_EFFECT, "stall")],
-    }
-}
-
-
-KNOWN_FAULTS = set(OPEN_FAULTS).union(*FIXED_FAULTS.values())
 
 
 class Expectations:
-    def __init__(self, version: str) -> None:
-        self._faults = {**OPEN_FAULTS, **FIXED_FAULTS.get(version, {})}
+    def __init__(self, versions: dict[str, str]) -> None:
+        """Takes the version that each region runs."""
+        self._faulty_regions = tuple(region for region, version in versions.items() if version == FAULTY_RELEASE)
+        self._are_all_faulty = len(self._faulty_regions) == len(versions)
 
     def name_of(self, violation: Violation) -> str | None:
-        """Returns the known fault that explains the violation."""
-        names = (name for name, symptoms in self._faults.items() if any(s.matches(violation) for s in symptoms))
+        """Returns the known fault that explains the violation. A cluster's name begins with its region."""
+        if not self._faulty_regions or (violation.culprit and not violation.culprit.startswith(self._faulty_regions)):
+            return None
+        names = (name for name, symptoms in KNOWN_FAULTS.items() if any(s.matches(violation) for s in symptoms))
         return next(names, None)
 
     def is_missing(self, script: str, violations: Iterable[Violation]) -> bool:
-        """Whether the script has the name of a known fault, and has not shown it."""
-        return script in self._faults and not any(map(self._faults[script][0].matches, violations))
+        """Whether the script of a known fault has not shown it, although all regions run the faulty release."""
+        is_due = self._are_all_faulty and script in KNOWN_FAULTS
+        return is_due and not any(map(KNOWN_FAULTS[script][0].matches, violations))

@@ -49,6 +49,7 @@ class Generator:
         # The commands that a promotion or a restore has made necessary.
         self._due: set[str] = set()
         self._has_copy = False
+        self._has_moved = False
         self._calls_left = 3
         # A fault or command becomes less likely each time it is drawn.
         self._counts: Counter[str] = Counter()
@@ -89,8 +90,11 @@ class Generator:
             "promote": 20 if self._has("kill", "pause", "cut", "destroy", role="primary") else 0,
             "rejoin": (1 if is_disrupted else 8) if "rejoin" in self._due else 0,
             "restore": 35 if self._has("destroy") else 0,
-            "resume": 8 if "resume" in self._due else 0,
+            "resume": 16 if "resume" in self._due else 0,
+            "return": 15 if self._has_moved and not (is_disrupted or self._due or self._counts["return"]) else 0,
             "practice": 3,
+            "resume-copy": 5 if self._has_copy and not is_disrupted else 0,
+            "schedule-copy": 4 if self._has_copy else 0,
             "undo": 5,
             "follow": 4 if self._has_copy else int(bool(self._counts)),
             "settle": 5 if self._due else int(bool(self._faults)),
@@ -129,6 +133,8 @@ class Generator:
                 "seconds": ["20", "120", "240"],
                 "position": [str(percent) for percent in range(100)],
                 "prefix": ["", "", "", "app/p"],
+                "address": ["same", "new"],
+                "mode": ["advised", "advised", "separate", *(["keep-restored"] if name == "resume" else [])],
                 "interrupt": list("0000000123"),
             }[key]
         )
@@ -145,6 +151,7 @@ class Generator:
         elif step.name == "restore":
             self._faults = {fault for fault in self._faults if fault[0] != "destroy"}
             self._due.add("resume")
+            self._has_moved |= step["address"] == "new"
         elif step.name == "promote":
             swapped = {"primary": step.target, step.target: "primary"}
             self._faults = {(name, swapped.get(role, role)) for name, role in self._faults}

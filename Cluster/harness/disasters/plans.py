@@ -10,12 +10,20 @@ from .reader import item_named
 from .site import Interruption, Result, Site
 from .world import World
 
+# What each effect of a difference names. The other effects lose nothing that the ledger checks.
+ASPECTS = {
+    **dict.fromkeys(("value-lost", "password-rotated", "deletion-reverted"), VALUE),
+    **dict.fromkeys(("access-may-widen", "access-key-revived"), ACCESS),
+}
+
 
 def named_losses(plan: Any) -> Iterator[Fact]:
     """Searches a command's JSON. A row that merely lists an item names no loss."""
     if isinstance(plan, dict):
         item = item_named(f"{plan.get('name')} {plan.get('owner')}")
-        if item and (plan.get("lost_versions") or plan.get("change")):
+        if item and "effects" in plan:
+            yield from (Fact(item, ASPECTS[effect]) for effect in plan["effects"] if effect in ASPECTS)
+        elif item and (plan.get("lost_versions") or plan.get("change")):
             yield Fact(item, ACCESS if plan.get("type") in ("access-key", "resource-policy") else VALUE)
         plan = list(plan.values())
     if isinstance(plan, list):
@@ -38,7 +46,7 @@ def run_confirmed(
     interruption = near_end(interrupt, site.operate("region", "list").seconds) if interrupt else None
     result = site.operate(*arguments, interruption=None if name in ("promote", "rejoin") else interruption)
     named: frozenset[Fact] = frozenset()
-    if plan := result.json.get("plan"):
+    if name != "resume" and (plan := result.json.get("plan")):
         named = frozenset(named_losses(result.json))
         result = site.operate(*arguments, "--accept-data-loss", "--plan", plan, interruption=interruption)
     world.coverage.command_ran(name, result.status)

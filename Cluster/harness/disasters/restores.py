@@ -36,6 +36,9 @@ def restore(world: World, step: Step) -> str:
         raise NotApplicable("no region is destroyed")
     moment = world.moments.get(step.target)
     original = _original(world, lost, moment)
+    # Only one region moves, since two that have both moved must be paired again.
+    if step["address"] == "new" and not world.moved_region:
+        world.moved_region, world.abandoned = lost.region, lost
     site = world.add_site(lost.region, "successor")
     result = _restore_moment(world, site, original, step)
     _check(world, site, original, result, moment, world.last_shipped.get(original))
@@ -160,4 +163,4 @@ def _check(
         has_copy_timeline=bool(_copy_timelines(world) & site.timelines()),
         warns_of_clocks="clock" in result.stdout + result.stderr,
     )
-    world.report(check_restore(world.history, record))
+    world.report(check_restore(world.history, record), site)

@@ -13,9 +13,9 @@ from support.notifications import running_receiver
 
 from .. import clock
 from ..network import LoopbackNetwork
-from ..program import Program, executable
+from ..program import Program
 from ..system import HarnessError
-from . import commands, restores
+from . import commands, recoveries, restores, succession
 from .advice import Operator
 from .coverage import FAULTS
 from .damage import damage_backup, damage_node
@@ -25,16 +25,18 @@ from .ledger.records import Check, Violation
 from .script import CannotContinue, NotApplicable, Script, Step
 from .settling import settle
 from .setup import set_up
-from .site import Infrastructure
+from .site import Infrastructure, version_of
 from .workload import Workload
-from .world import World
+from .world import REGIONS, World
 
 
 class Run:
-    def __init__(self, script: Script, folder: Path, database: Any, expected: Expectations, stack: ExitStack) -> None:
-        """`stack` ends all processes of the run."""
+    def __init__(
+        self, script: Script, folder: Path, database: Any, programs: dict[str, Program], stack: ExitStack
+    ) -> None:
+        """`programs` has the executable of each region. `stack` ends all processes of the run."""
         self._script = script
-        self._expected = expected
+        self.expected = Expectations({name: version_of(programs[name].path) for name in REGIONS[: len(script.sizes)]})
         self._started = time.monotonic()
         self._transcript = stack.enter_context((folder / "transcript").open("w", buffering=1))
         self._reported_count = 0
@@ -47,8 +49,7 @@ class Run:
             raise HarnessError("libfaketime is missing: apt-get install faketime")
         network = LoopbackNetwork()
         stack.callback(network.remove)
-        program = Program(Path(executable()))
-        shared = Infrastructure(folder, program, network, {}, database.authority.file, has_skew, self._log)
+        shared = Infrastructure(folder, programs, network, {}, database.authority.file, has_skew, self._log)
         self.world = World(shared, database, stack.enter_context(running_receiver(folder / "receiver")), self._say)
         stack.callback(self.world.stop)
         self._workload = Workload(self.world)
@@ -56,7 +57,7 @@ class Run:
 
     @property
     def unexpected(self) -> list[Violation]:
-        return [violation for violation in self.world.violations if not self._expected.name_of(violation)]
+        return [violation for violation in self.world.violations if not self.expected.name_of(violation)]
 
     def run(self) -> None:
         set_up(self.world, self._workload, self._script.sizes)
@@ -78,7 +79,7 @@ class Run:
                 self._say(f"  {remark}")
             if step.name in FAULTS:
                 world.coverage.fault_took_effect(step.name)
-            if step.name in ("switch-over", "promote", "restore", "destroy", "follow", "heal"):
+            if step.name in ("switch-over", "promote", "restore", "destroy", "return", "follow", "heal"):
                 world.observe_all()
         except NotApplicable as reason:
             executed.pop()
@@ -87,7 +88,7 @@ class Run:
         finally:
             self._check_processes()
             for violation in world.violations[self._reported_count :]:
-                name = self._expected.name_of(violation)
+                name = self.expected.name_of(violation)
                 self._say(f"  expected failure {name}: {violation}" if name else f"  VIOLATION {violation}")
             self._reported_count = len(world.violations)
 
@@ -133,13 +134,16 @@ def _actions(world: World, workload: Workload) -> dict[str, Callable[[Step], str
         "lose": partial(damage_backup, world),
         "truncate": partial(damage_backup, world),
         "destroy": faults.destroy,
+        "return": partial(succession.return_original, world),
         "heal": faults.heal,
         "switch-over": partial(commands.switch_over, world),
         "promote": partial(commands.promote, world),
         "rejoin": operator.recover,
         "restore": partial(restores.restore, world),
         "practice": partial(restores.practice, world),
-        "resume": operator.recover,
+        "resume": operator.resume,
+        "resume-copy": partial(succession.resume_copy, world),
+        "schedule-copy": lambda _: recoveries.schedule_backups(world.serving("copy")).summary,
         "undo": partial(commands.undo, world),
         "rotate-keys": partial(commands.rotate_keys, world),
         "follow": operator.follow,

@@ -11,6 +11,7 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import ExitStack
 from dataclasses import dataclass
 from datetime import datetime
+from functools import cache
 from pathlib import Path
 from typing import Any
 
@@ -25,7 +26,7 @@ from ..network import Addresses, LoopbackNetwork
 from ..node import Node
 from ..program import Program
 from ..sessions import new_client
-from ..system import plain_environment, wait_for
+from ..system import plain_environment, run, wait_for
 from .script import NotApplicable
 
 TIMEOUT_SECONDS = 120
@@ -40,7 +41,8 @@ class Infrastructure:
     """What all sites of a run share."""
 
     folder: Path
-    program: Program
+    # The executable of each region.
+    programs: dict[str, Program]
     network: LoopbackNetwork
     # The id and the secret of each user's access key.
     keys: dict[str, tuple[str, str]]
@@ -88,7 +90,7 @@ class SiteNode(Node):
         folder.mkdir(parents=True)
         clock = Clock(folder / "clock", is_true=not shared.has_fake_clocks)
         options = ["--short-schedules", "true", "--event-loops", "1", "--snapshot-directory", str(site.backup)]
-        super().__init__(slot, folder, shared.program, shared.network, addresses, PlainDisk(folder), clock, options)
+        super().__init__(slot, folder, site.program, shared.network, addresses, PlainDisk(folder), clock, options)
         self.region = site.region
         self.endpoint = f"https://{addresses.api}"
         self.ca_file = str(self.data / "tls/ca.pem")
@@ -131,7 +133,7 @@ class Site(NodeGroup[SiteNode]):
     def __init__(self, name: str, region: str, addresses: dict[int, Addresses], shared: Infrastructure) -> None:
         self.name = name
         self.region = region
-        self.program = shared.program
+        self.program = shared.programs[region]
         self.folder = shared.folder / name
         # A restored cluster has the configuration of its original, and so the same place for backups.
         self.backup = shared.folder / f"{region}-backup"
@@ -165,6 +167,11 @@ class Site(NodeGroup[SiteNode]):
     def node(self) -> SiteNode:
         """The node on which the operator works."""
         return (self.live_nodes or self.nodes)[0]
+
+    @property
+    def has_succession(self) -> bool:
+        """Whether its release has `operator resume`, and tells a copy from a successor."""
+        return version_of(self.program.path) != "0.10.0"
 
     def select(self, which: str) -> list[SiteNode]:
         """Returns the live nodes that a step's option `node` names."""
@@ -229,6 +236,12 @@ class Site(NodeGroup[SiteNode]):
             return [Finding("unhealthy", "warning", self.name, "The cluster is not green, and has no finding.", "")]
         return [finding for finding in findings if finding.code != "disk-slow"]
 
+    def finding_codes(self) -> set[str]:
+        return {finding.code for finding in self.findings()}
+
+    def is_paused_by_restore(self) -> bool:
+        return bool(self.finding_codes() & {"cluster-is-copy", "region-paused", "rotation-paused"})
+
     def operate(self, *arguments: object, interruption: Interruption | None = None) -> Result:
         """Runs a command on a node's data directory, with JSON output."""
         return self.run(["conclave", *arguments, "--data-dir", self.node.data, "--format", "json"], interruption)
@@ -258,6 +271,11 @@ class Site(NodeGroup[SiteNode]):
         result = Result(process.returncode, stdout.read_text(), stderr.read_text(), time.monotonic() - started)
         self._shared.log(f"{self}$ {name} {' '.join(arguments)}\n{result.stdout}{result.stderr}status {result.status}")
         return result
+
+
+@cache
+def version_of(program: Path) -> str:
+    return run([str(program), "--version"]).strip()
 
 
 def parse_time(text: str) -> float:

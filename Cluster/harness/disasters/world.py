@@ -6,6 +6,7 @@ import json
 import time
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager, suppress
+from dataclasses import replace
 from typing import Any
 
 from ..network import Addresses
@@ -27,9 +28,9 @@ GRACE_SECONDS = 6
 
 
 def slots(region: str) -> range:
-    """Returns the network slots of a region: three for its nodes, and the last for a practice copy."""
+    """Returns the network slots of a region: three for its nodes, one for a new address, and one for a practice copy."""
     first = 10 * REGIONS.index(region) + 1
-    return range(first, first + 4)
+    return range(first, first + 5)
 
 
 def holds_within(seconds: float, condition: Callable[[], object], every: float = 0.5) -> bool:
@@ -49,6 +50,9 @@ class World:
         # The latest cluster of each region, in the order of `ROLES`.
         self.production: list[Site] = []
         self.copy: Site | None = None
+        # The one region whose successors have a new address, and its cluster at the old ones, until that returns.
+        self.moved_region = ""
+        self.abandoned: Site | None = None
         # The regions whose links are cut.
         self.cut_off: set[str] = set()
         # The regions that another has taken over from, until they rejoin.
@@ -70,8 +74,9 @@ class World:
         self._addresses: dict[int, Addresses] = {}
 
     def add_site(self, region: str, kind: str = "", size: int = 1) -> Site:
-        """A successor gets the addresses of its original's first node."""
-        chosen = slots(region)[-1:] if kind == "copy" else slots(region)[:size]
+        """A successor gets the addresses of its original's first node, unless its region has moved."""
+        first = 4 if kind == "copy" else 3 if region == self.moved_region else 0
+        chosen = slots(region)[first : first + size]
         for slot in set(chosen) - self._addresses.keys():
             self._addresses[slot] = self.shared.network.add(slot)
         name = f"{region}-{kind}-{len(self.sites)}" if kind else region
@@ -118,17 +123,21 @@ class World:
     def in_region(self, region: str) -> Site:
         return next(site for site in self.production if site.region == region)
 
+    def others(self, site: Site) -> list[Site]:
+        """Returns the clusters of all other regions."""
+        return [other for other in self.production if other.region != site.region]
+
     def are_linked(self, one: Site, other: Site) -> bool:
         return one.has_majority and other.has_majority and not self.cut_off & {one.region, other.region}
 
     def links_out(self, site: Site, inside: Iterable[int]) -> set[tuple[int, int]]:
         """Returns the links between these slots and the other regions, in both directions."""
-        outside = [slot for other in self.production if other.region != site.region for slot in slots(other.region)]
+        outside = [slot for other in self.others(site) for slot in slots(other.region)]
         return {link for near in inside for far in outside for link in ((near, far), (far, near))}
 
     @contextmanager
     def isolated(self, site: Site) -> Iterator[None]:
-        links = self.links_out(site, [site.node.slot])
+        links = self.links_out(site, [node.slot for node in site.nodes])
         for region in self.cut_off:
             links -= self.links_out(self.in_region(region), slots(region))
         self.shared.network.cut(links)
@@ -144,7 +153,9 @@ class World:
     def login(self, site: Site, stage: str = "AWSCURRENT") -> dict[str, Any]:
         return dict(json.loads(site.node.client().get_secret_value(SecretId=LOGIN, VersionStage=stage)["SecretString"]))
 
-    def report(self, violations: Iterable[Violation]) -> None:
+    def report(self, violations: Iterable[Violation], culprit: Site | None = None) -> None:
+        if culprit:
+            violations = [replace(violation, culprit=culprit.name) for violation in violations]
         self.violations += [violation for violation in violations if violation not in self.violations]
 
     def observe(self, site: Site, items: Iterable[str] = ITEMS) -> View:

@@ -1,4 +1,4 @@
-"""Checks what verification, findings and a green status promise (regions.md R1, R10, R22, R26 and R28)."""
+"""Checks what verification, findings and a green status promise (regions.md R1, R10, R15, R22, R26 and R28)."""
 
 from __future__ import annotations
 
@@ -6,13 +6,24 @@ import re
 from collections.abc import Collection, Iterable, Iterator
 
 from .history import History
-from .records import ITEMS, LOGIN, SECRETS, VALUE, Check, View, Violation
+from .records import ITEMS, LOGIN, SECRETS, VALUE, Check, State, View, Violation
 
 
 def check_damage(file: str, log: str, *, is_verified: bool, has_sound_copy: bool, serves: bool) -> Iterator[Violation]:
     """Judges a node that was damaged, verified and restarted."""
     if not serves and (is_verified or has_sound_copy):
         yield Violation(Check.VERIFIED_NODE_DOWN if is_verified else Check.DAMAGE_NOT_HEALED, file, f"{file}: {log}")
+
+
+def check_fence(
+    cluster: str, before: State, after: State, *, is_reported: bool, accepts_writes: bool
+) -> Iterator[Violation]:
+    """Judges a returning original, by what it served before and after it reached the other regions."""
+    if accepts_writes or not is_reported:
+        problem = "accepts writes" if accepts_writes else "has no finding"
+        yield Violation(Check.ORIGINAL_NOT_FENCED, cluster, f"{cluster} {problem}")
+    for fact, value in sorted(before.items() - after.items()):
+        yield Violation(Check.VALUE_DESTROYED, fact.item, f"the superseded {cluster} no longer has {value} as {fact}")
 
 
 def check_green_regions(history: History, views: dict[str, View], detached: Collection[str]) -> Iterator[Violation]:

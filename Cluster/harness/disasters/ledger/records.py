@@ -116,6 +116,8 @@ class Check(Enum):
     KEY_REVIVED = "R21", "a revoked access key works again"
     VALUE_NOT_WRITTEN = "R8", "a cluster serves what no call wrote"
     COPY_WRITE_SERVED = "R12", "production serves a write to a practice copy"
+    COPY_ACCEPTED = "R13", "a copy becomes the successor while its original answers"
+    ORIGINAL_NOT_FENCED = "R15", "a returning original is not superseded"
     REGION_REFUSED = "R26", "paired regions refuse each other"
     FINDING_STAYS = "R26", "a finding outlasts its fix"
     FIXES_CONTRADICT = "R26", "two fixes contradict each other"
@@ -138,6 +140,8 @@ class Violation:
     details: str
     # The commands and faults that the ledger can connect with the violation.
     causes: frozenset[str] = frozenset()
+    # The cluster whose own code is at fault; empty if another region's may be.
+    culprit: str = ""
 
     def __str__(self) -> str:
         rule, summary = self.check.value

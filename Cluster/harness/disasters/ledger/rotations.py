@@ -30,7 +30,8 @@ class Rotations:
                 handed_over_at = min(at for at, target in self._handovers if at > handed_over_at and target == cluster)
             else:
                 causes = frozenset(["copy-resume"] if cluster in self.resumed_copies else [])
-                yield Violation(Check.TWO_ROTATORS, cluster, f"{cluster} set the password of {rotator}", causes)
+                details = f"{cluster} set the password of {rotator}"
+                yield Violation(Check.TWO_ROTATORS, cluster, details, causes, culprit=cluster)
 
     def check_login(self, cluster: str, *, is_accepted: bool, has_finding: bool) -> list[Violation]:
         """A password may be lost with a region, but the refused login must then be a finding."""

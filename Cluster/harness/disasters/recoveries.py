@@ -1,0 +1,154 @@
+"""Runs the commands after which one region takes another's data, and tells the ledger what their plans have named."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
+
+from .ledger.records import LOGIN, Check, Recovery, Violation
+from .plans import named_losses, near_end, run_confirmed
+from .site import Result, Site
+from .world import World, holds_within
+
+SCHEDULE = ("operator", "snapshot", "schedule")
+SNAPSHOT_SECONDS = 60
+
+
+def resume_cluster(world: World, site: Site, options: Sequence[str] = (), interrupt: int = 0) -> Result:
+    """Reads the plan of `operator resume`, and confirms it."""
+    command = ["operator", "resume", *options]
+    with _learning_timeline(site):
+        results = [site.operate(*command, "--dry-run")]
+        _prepare_rotations(world, site)
+        if interrupt:
+            # The command compares three times as often as its dry run.
+            results.append(site.operate(*command, "--yes", interruption=near_end(interrupt, 3 * results[0].seconds)))
+        results.append(_with_functions(world, site, [*command, "--yes"]))
+    for result in results[1:]:
+        world.coverage.command_ran("resume", result.status)
+    for row in (row for result in results for row in result.json.get("regions", [])):
+        other = world.in_region(row["region"])
+        _record_resume(world, site, other, row["lost"])
+        if taken := frozenset(named_losses(row["taken"])):
+            world.history.recoveries.append(Recovery("take", other.name, site.name, time.time(), taken))
+    _await_effects(world, site)
+    return results[-1]
+
+
+def resume_separately(world: World, site: Site, interrupt: int = 0) -> str:
+    """Follows release 0.10.0's emergency page, which must work unattended if the other regions have nothing newer."""
+    view = world.observe(site)
+    others = [world.observe(other) for other in world.others(site) if other.has_majority]
+    is_lossless = all(
+        other.state == view.state
+        and all(other.recoverable[item] <= view.recoverable[item] for item in view.recoverable)
+        for other in others
+    )
+    results = [resume_rotations(world, site), schedule_backups(site)]
+    results += [resume_region(world, site, other, interrupt) for other in world.others(site)]
+    refusals = " ".join(result.summary for result in results if result.status)
+    if refusals and is_lossless:
+        world.report([Violation(Check.COMMAND_REFUSED, "resume", refusals)], site)
+    return refusals
+
+
+def resume_region(world: World, site: Site, other: Site, interrupt: int = 0) -> Result:
+    result, _ = run_confirmed(world, site, "resume", ["region", "resume", other.region], interrupt)
+    if result.status == 0:
+        _record_resume(world, site, other, [])
+        _await_effects(world, site)
+    return result
+
+
+def resume_rotations(world: World, site: Site, options: Sequence[str] = (), interrupt: int = 0) -> Result:
+    command = ["rotation", "resume", *options]
+    _prepare_rotations(world, site)
+    if interrupt:
+        interruption = near_end(interrupt, site.operate("region", "list").seconds)
+        world.coverage.command_ran("resume", site.operate(*command, interruption=interruption).status)
+    result = _with_functions(world, site, command)
+    world.coverage.command_ran("resume", result.status)
+    return result
+
+
+def schedule_backups(site: Site, options: Sequence[str] = ("--every", "6h", "--keep", "100")) -> Result:
+    with _learning_timeline(site):
+        return site.operate(*SCHEDULE, *options)
+
+
+def rejoin(world: World, site: Site, source: Site, interrupt: int = 0) -> Result:
+    result, named = run_confirmed(world, site, "rejoin", ["region", "rejoin", source.region], interrupt)
+    if result.status == 0:
+        circumstance = "rolled-back-primary" if source.region in world.rolled_back else ""
+        world.history.recoveries.append(Recovery("rejoin", source.name, site.name, time.time(), named, circumstance))
+        if site is not world.copy:
+            world.superseded.discard(site.region)
+        _await_effects(world, source)
+    return result
+
+
+def repair(world: World, site: Site, other: Site) -> Result:
+    """Overwrites what `region compare` lists."""
+    result, named = run_confirmed(world, site, "compare", ["region", "compare", other.region])
+    world.history.recoveries.append(Recovery("compare", site.name, other.name, time.time(), named))
+    _await_effects(world, site)
+    return result
+
+
+def promote_orphans(world: World, site: Site, former: Site) -> Result:
+    """Promotes a region whose primary is itself a replica. Unlike after an outage, no region may lose anything."""
+    result, named = run_confirmed(world, site, "promote", ["region", "promote", "--from", former.region])
+    world.history.recoveries += [
+        Recovery("promote-orphans", site.name, other.name, time.time(), named) for other in world.others(site)
+    ]
+    if LOGIN in world.observe(site).owned:
+        world.superseded.discard(site.region)
+    _await_effects(world, site)
+    return result
+
+
+def _prepare_rotations(world: World, site: Site) -> None:
+    """Starts a runner, and stops a former primary that cannot know of the takeover (regions.md R24)."""
+    site.start_runner()
+    if site is world.copy:
+        world.rotations.resumed_copies.add(site.name)
+    if site is world.primary:
+        for former in map(world.in_region, world.superseded):
+            if not world.are_linked(site, former):
+                former.stop()
+        world.rotations.hand_over(site.name, time.time())
+
+
+def _with_functions(world: World, site: Site, command: Sequence[str]) -> Result:
+    """Functions are copied asynchronously, so a region that takes over just after a switch-over may lack the copy."""
+    result = site.operate(*command)
+    if "pass --use-own-functions" not in result.stdout:
+        return result
+    world.say("  the command asks for --use-own-functions")
+    site.operate("rotation", "resume", "--use-own-functions")
+    return result
+
+
+@contextmanager
+def _learning_timeline(site: Site) -> Iterator[None]:
+    """Waits for the cluster's first snapshot, if the enclosed command has set its first schedule."""
+    known = site.timelines()
+    yield
+    if not site.timeline and site.operate(*SCHEDULE).json.get("interval_seconds"):
+        holds_within(SNAPSHOT_SECONDS, lambda: site.timelines() - known)
+        site.timeline = max(site.timelines() - known, default="")
+
+
+def _record_resume(world: World, site: Site, other: Site, lost: object) -> None:
+    is_owner = LOGIN in world.reader.read(site, [LOGIN]).owned
+    command = "copy-resume" if site is world.copy else "resume" if is_owner else "standby-resume"
+    named = frozenset(named_losses(lost))
+    world.history.recoveries.append(Recovery(command, site.name, other.name, time.time(), named))
+    if is_owner:
+        world.rolled_back.add(other.region)
+
+
+def _await_effects(world: World, source: Site) -> None:
+    world.await_deliveries(source)
+    world.observe_all()

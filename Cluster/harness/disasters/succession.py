@@ -1,0 +1,81 @@
+"""Steps in which two clusters of one region both run: an original returns, or a practice copy is resumed by mistake."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from functools import partial
+
+from botocore.exceptions import ClientError
+
+from .ledger.health import check_fence
+from .ledger.records import LOGIN, Check, Violation
+from .script import NotApplicable, Step
+from .site import Site
+from .world import World, holds_within
+
+FENCE_SECONDS = 60
+# The ledger does not record this value, so it is a violation wherever else it appears.
+STRAY_VALUE = "stray"
+
+
+def return_original(world: World, _: Step) -> None:
+    """Starts a cluster that was taken for lost, lets it accept writes while cut off, connects it, and stops it."""
+    original = world.abandoned
+    if original is None:
+        raise NotApplicable("no successor has left its original's addresses free")
+    _require_witnesses(world, world.in_region(original.region))
+    world.abandoned = None
+    client = original.node.client()
+    overwrite = partial(client.put_secret_value, SecretId="app/plain", SecretString=STRAY_VALUE)
+    create = partial(client.create_secret, SecretString=STRAY_VALUE)
+    rotate = partial(client.rotate_secret, SecretId=LOGIN)
+    with world.isolated(original):
+        for node in original.nodes:
+            node.restart()
+        original.wait_until_serving()
+        original.start_runner()
+        _is_accepted(overwrite)
+        _is_accepted(rotate)
+        before = world.reader.read(original).state
+    is_reported = holds_within(FENCE_SECONDS, lambda: "cluster-superseded" in original.finding_codes(), every=1)
+    accepts_writes = any(map(_is_accepted, (overwrite, partial(create, Name="stray"))))
+    after = world.reader.read(original).state
+    world.report(check_fence(original.name, before, after, is_reported=is_reported, accepts_writes=accepts_writes))
+    original.stop()
+
+
+def resume_copy(world: World, step: Step) -> str:
+    """Claims that the practice copy's original is gone, although the other regions reach it."""
+    copy = world.serving("copy")
+    _require_witnesses(world, world.in_region(copy.region))
+    if world.moved_region not in ("", copy.region):
+        raise NotApplicable("the copy may not know the other regions' addresses")
+    copy.start_runner()
+    commands = [("operator", "resume", "--yes")]
+    if step["mode"] == "separate":
+        commands = [("rotation", "resume", "--no-wait"), *(("region", "resume", s.region) for s in world.others(copy))]
+    for command in commands:
+        result = copy.operate(*command)
+        world.coverage.command_ran("resume", result.status)
+        if result.status == 0 or "cluster-is-copy" not in copy.finding_codes():
+            world.report([Violation(Check.COPY_ACCEPTED, copy.name, f"{copy}$ {' '.join(command)}")])
+    world.observe_all()
+    return result.summary
+
+
+def _require_witnesses(world: World, site: Site) -> None:
+    """Skips the step unless all other regions reach the site, and have accepted it as its region's cluster."""
+    if not all(other.has_succession for other in world.production):
+        raise NotApplicable("a region's release has no succession")
+    if not all(world.are_linked(site, other) for other in world.others(site)):
+        raise NotApplicable("a region is down or cut off")
+    if any(other.is_paused_by_restore() for other in world.production):
+        raise NotApplicable("a restored region has not been resumed")
+
+
+def _is_accepted(call: Callable[[], object]) -> bool:
+    try:
+        call()
+    except ClientError:
+        return False
+    return True
