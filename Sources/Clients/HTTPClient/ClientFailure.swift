@@ -14,6 +14,8 @@ package struct ClientFailure: Error, CustomStringConvertible {
     package private(set) var code: String?
     /// Whether retrying the same request may succeed.
     package var isRetryable = false
+    /// Whether the server has answered with status 429 or 503, which ask the client to wait.
+    package private(set) var isThrottling = false
     /// Whether the caller's own credentials were permanently rejected, such as the agent's.
     package private(set) var isCallerRejected = false
     /// The reason that the server's certificate is untrusted, if that caused the failure.
@@ -35,6 +37,7 @@ package struct ClientFailure: Error, CustomStringConvertible {
         description = "\(server) refuses: \(code ?? "status \(status)")" + (message.map { ": \($0)" } ?? "")
         self.code = code
         isRetryable = status >= 500 || status == 429
+        isThrottling = status == 503 || status == 429
         isCallerRejected = !isRetryable && code.map(Self.permanentErrorCodes.contains) ?? false
     }
 

@@ -21,7 +21,9 @@ final class S3Client: Sendable {
         var headers: [(name: String, value: String)] = []
         var body: [UInt8] = []
         var createsObject = false
-        /// Maximum attempts while the failure is retryable.
+        /// Whether the request makes an object visible, so that a bucket's policy may require `If-None-Match`.
+        var completesObject = false
+        /// Maximum attempts while the failure is retryable. Unless it is 1, a read also waits out throttling.
         var attemptsMax = 3
     }
 
@@ -31,6 +33,8 @@ final class S3Client: Sendable {
     private static let renewalLeadSeconds: Int64 = 300
 
     private static let idleConnectionsMax = 8
+    /// How long a throttled read is retried. Writers have retry loops of their own.
+    private static let throttlingTimeout = Duration.seconds(120)
 
     private let settings: S3Settings
     private let endpoint: APIEndpoint
@@ -38,6 +42,8 @@ final class S3Client: Sendable {
     private let idleConnections = Mutex<[HTTPSConnection]>([])
     /// Cached role credentials. A user's key is reread for each request instead, so that its file can be replaced.
     private let roleCredentials = Mutex<AccessCredentials?>(nil)
+    /// Whether the bucket has accepted a write only with `If-None-Match`. Some stores refuse that header.
+    private let requiresConditionalWrites = Atomic(false)
 
     init(bucket: String, _ settings: S3Settings) {
         self.settings = settings
@@ -46,6 +52,23 @@ final class S3Client: Sendable {
 
     /// - Returns: A successful response; error responses are thrown.
     func send(_ request: Request) async throws -> ClientResponse {
+        guard request.completesObject else { return try await sendWithRetries(request) }
+        var conditional = request
+        conditional.headers.append(("if-none-match", "*"))
+        if requiresConditionalWrites.load(ordering: .relaxed) { return try await sendWithRetries(conditional) }
+        do { return try await sendWithRetries(request) } catch let denial as ClientFailure
+            where denial.code == "AccessDenied"
+        {
+            conditional.attemptsMax = 1
+            guard let answer = try? await sendWithRetries(conditional) else { throw denial }
+            requiresConditionalWrites.store(true, ordering: .relaxed)
+            return answer
+        }
+    }
+
+    private func sendWithRetries(_ request: Request) async throws -> ClientResponse {
+        let waitsOutThrottling = request.method == .GET && request.attemptsMax > 1
+        let deadline = ContinuousClock.now + Self.throttlingTimeout
         var attempt = 1
         while true {
             do {
@@ -56,11 +79,13 @@ final class S3Client: Sendable {
                 throw refusal
             } catch let failure as ClientFailure {
                 try Task.checkCancellation()
-                guard failure.isRetryable, failure.certificateError == nil, attempt < request.attemptsMax else {
+                let mayRetry =
+                    attempt < request.attemptsMax || waitsOutThrottling && failure.isThrottling && .now < deadline
+                guard failure.isRetryable, failure.certificateError == nil, mayRetry else {
                     throw failure
                 }
             }
-            try await Task.sleep(for: .milliseconds(250 << attempt))
+            try await Task.sleep(for: .milliseconds(250 << min(attempt, 4)))
             attempt += 1
         }
     }
@@ -176,7 +201,7 @@ final class S3Client: Sendable {
             status: answer.status, code: code, message: detail.isEmpty ? nil : detail, from: "the store")
         let retryableCodes = [
             "InternalError", "ServiceUnavailable", "SlowDown", "RequestTimeout", "BadDigest",
-            "XAmzContentSHA256Mismatch",
+            "XAmzContentSHA256Mismatch", "ConditionalRequestConflict",
         ]
         if let code, retryableCodes.contains(code) { failure.isRetryable = true }
         return failure

@@ -137,7 +137,7 @@ package struct S3Folder: Sendable {
         let answer = try await client.send(
             .init(
                 method: .PUT, key: address.key(of: name), headers: [("content-type", type)], body: content,
-                createsObject: true))
+                createsObject: true, completesObject: true))
         guard answer.entityTag != nil else { throw client.notS3Failure }
     }
 
@@ -176,9 +176,9 @@ package struct S3Folder: Sendable {
         let request = S3Client.Request(
             method: .POST, key: address.key(of: name), query: [("uploadId", uploadID)],
             headers: [("content-type", "application/xml")],
-            body: Array(bodyXML.utf8))
+            body: Array(bodyXML.utf8), completesObject: true)
         do { _ = try await client.send(request) } catch let failure as ClientFailure
-            where failure.code == "NoSuchUpload"
+            where ["NoSuchUpload", "PreconditionFailed"].contains(failure.code)
         {
             // An earlier attempt may have completed the upload, with its response lost.
             guard try await contains(name) else { throw failure }
@@ -209,6 +209,9 @@ package struct S3Folder: Sendable {
 
     /// Deletes an object. Succeeds if the object does not exist.
     package func delete(_ name: String) async throws {
-        _ = try await client.send(.init(method: .DELETE, key: address.key(of: name)))
+        do { _ = try await client.send(.init(method: .DELETE, key: address.key(of: name))) } catch {
+            // Unlike S3, Google Cloud Storage reports a missing object.
+            guard (error as? ClientFailure)?.code == "NoSuchKey" else { throw error }
+        }
     }
 }
