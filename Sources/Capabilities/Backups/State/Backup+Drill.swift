@@ -1,6 +1,8 @@
 import ByteCodec
 import Crypto
 import LMDB
+internal import Replicas
+internal import Secrets
 internal import State
 
 /// The counts from a drill (a test restore).
@@ -51,10 +53,11 @@ extension Backup {
         let counts = ["secrets", "values"].map { name in
             savedSummary.tables.first { $0.name == name }.map { Int($0.rowCount) } ?? 0
         }
-        guard counts == [result.secretCount, result.valueCount + result.lostValueCount] else {
+        let valueCount = try result.valueCount + result.lostValueCount + store.openReplacedValues()
+        guard counts == [result.secretCount, valueCount] else {
             throw DrillFailure(
                 description:
-                    "'\(path)' has \(counts[0]) secrets with \(counts[1]) values, and a restore \(result.secretCount) with \(result.valueCount)"
+                    "'\(path)' has \(counts[0]) secrets with \(counts[1]) values, and a restore \(result.secretCount) with \(valueCount)"
             )
         }
         return (result, store)
@@ -62,6 +65,17 @@ extension Backup {
 }
 
 extension StateStore {
+    /// Decrypts the values of the secrets that another region has replaced, and that are kept for recovery.
+    ///
+    /// - Returns: Their number, including those whose KMS key is deleted.
+    fileprivate func openReplacedValues() throws -> Int {
+        try replacedSecrets().reduce(0) { count, replaced in
+            let secret = try environment.read { txn in try loadWholeSecret(replaced.record, in: txn) }
+            try secret.forEachPlaintext(with: keyring) { _, _ in }
+            return count + secret.record.versions.count
+        }
+    }
+
     fileprivate func rowsHash(of names: [String]) throws -> Digest {
         var hasher = RowsHasher()
         try environment.read { txn in
