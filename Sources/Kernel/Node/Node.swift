@@ -184,7 +184,7 @@ package final class Node: ReplicatedLog {
             return nil
         }
         guard store.isTrusted else { return refuse(.stateUntrusted) }
-        let needsReserve = isDiskLow || clusterDiskLow.load(ordering: .relaxed)
+        let needsReserve = isAnyDiskLow
         if needsReserve, mutation.command.lowDiskExemption == nil { return refuse(.diskFull) }
         var mutation = mutation
         mutation.basis = max(applier.appliedIndex, 1)
@@ -358,6 +358,8 @@ package final class Node: ReplicatedLog {
 
     /// Whether less than the reserve is free here.
     package var isDiskLow: Bool { space.isLow || applier.isStalled }
+    /// Whether writes are refused because this node or another has too little space.
+    package var isAnyDiskLow: Bool { isDiskLow || clusterDiskLow.load(ordering: .relaxed) }
 
     /// Some member has too little space: no node takes writes until it has, so that none of them fails to apply one. Only a ``Revocation`` may
     /// use the reserve. Called once a second.

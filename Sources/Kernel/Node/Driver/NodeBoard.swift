@@ -16,6 +16,8 @@ package final class NodeBoard: Sendable {
         package var lastIndex = LogIndex.zero
     }
 
+    package let commitTimes = CommitTimeRecorder()
+
     private let state = Mutex(Facts())
     private let shipping = Mutex<BackupProgress?>(nil)
     private let readable = Atomic<Bool>(false)

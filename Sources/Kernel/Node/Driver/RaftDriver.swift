@@ -125,6 +125,11 @@ final class RaftDriver {
     private func perform() {
         // Before others hear anything: a new member may answer what is not applied here.
         board.isReadableNow = core.isReadable
+        // Commits are dated before any message is sent, so that the time precedes every acknowledgement.
+        if let range = effects.apply {
+            let isOwnCommit = core.role == .leader && core.term(at: range.lowerBound) == core.term
+            board.commitTimes.recordCommit(range.lowerBound.raw...range.upperBound.raw, isExact: isOwnCommit)
+        }
         if let write = effects.write, !log.submit(write) {
             // The thread refuses only once its log is dead, which it has reported.
             logger.debug("a write comes after the end of the log thread")

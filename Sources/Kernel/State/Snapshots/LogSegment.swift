@@ -5,7 +5,7 @@ package import Keyring
 /// Consecutive committed log entries, as a continuous backup stores them in one file:
 ///
 ///     magic | format (1) | cluster | name | key term (4) | salt (16) | ciphertext | tag
-///     plaintext: last index (8) | entries | state hash, if known
+///     plaintext: last index (8) | entries | state hash, if known | commit times, in format 2
 ///     entry:     term (8) | kind (1) | content
 ///
 /// The file is sealed like one frame of a snapshot. The header is authenticated and includes the file's name, so the
@@ -45,6 +45,7 @@ package struct LogSegment: Sendable {
     package static let byteCountMax = 8 << 20
     private static let magic = [UInt8]("conclave-log-segment\n".utf8)
     private static let format: UInt8 = 1
+    private static let timedFormat: UInt8 = 2
 
     /// The index of the last entry. A segment without entries only states the hash at this index.
     package let lastIndex: UInt64
@@ -52,11 +53,14 @@ package struct LogSegment: Sendable {
     package let entries: [Applier.Entry]
     /// The state's hash after ``lastIndex``; nil if the writer did not know it.
     package let stateHash: Digest?
+    /// Nil in files from below level `v0_11`.
+    package var commitTimes: CommitTimes?
 
-    package init(lastIndex: UInt64, entries: [Applier.Entry], stateHash: Digest?) {
+    package init(lastIndex: UInt64, entries: [Applier.Entry], stateHash: Digest?, commitTimes: CommitTimes? = nil) {
         self.lastIndex = lastIndex
         self.entries = entries
         self.stateHash = stateHash
+        self.commitTimes = commitTimes
     }
 
     /// The size of the entries.
@@ -65,7 +69,7 @@ package struct LogSegment: Sendable {
     /// Returns the content of the file `name`, encrypted under the current keys.
     package func sealed(as name: String, with keyring: Keyring) -> [UInt8] {
         var sealer = keyring.sealSnapshot { term, salt in
-            var header = Self.magic + [Self.format]
+            var header = Self.magic + [commitTimes == nil ? Self.format : Self.timedFormat]
             header.write(keyring.clusterID)
             header.write(name)
             header.write(term)
@@ -80,9 +84,10 @@ package struct LogSegment: Sendable {
     /// Authenticates and decodes the file `name`. Never traps.
     package init(opening file: [UInt8], named name: String, with keyring: Keyring) throws(Failure) {
         guard file.starts(with: Self.magic), file.count > Self.magic.count else { throw .notASegment }
-        guard file[Self.magic.count] == Self.format else { throw .unknownFormat(file[Self.magic.count]) }
+        let format = file[Self.magic.count]
+        guard format == Self.format || format == Self.timedFormat else { throw .unknownFormat(format) }
         let fields = try? ByteReader.decode(file.span.bytes) { reader throws(DecodingFailure) in
-            try reader.expect(Self.magic + [Self.format])
+            try reader.expect(Self.magic + [format])
             return (
                 try reader.text(max: 128), try reader.text(max: 256), try reader.number(UInt32.self),
                 try reader.bytes(Keyring.snapshotSaltByteCount), try reader.rest()
@@ -108,7 +113,8 @@ package struct LogSegment: Sendable {
             guard let mutation = entries[position].mutation(with: keyring, schema: schema) else { continue }
             decryptedEntries[position].content = .mutation(mutation)
         }
-        return LogSegment(lastIndex: lastIndex, entries: decryptedEntries, stateHash: stateHash)
+        return LogSegment(
+            lastIndex: lastIndex, entries: decryptedEntries, stateHash: stateHash, commitTimes: commitTimes)
     }
 
     func encode() -> [UInt8] {
@@ -129,6 +135,7 @@ package struct LogSegment: Sendable {
             }
         }
         bytes.write(optional: stateHash) { $0.write($1) }
+        commitTimes?.encode(to: &bytes)
         return bytes
     }
 
@@ -145,7 +152,8 @@ package struct LogSegment: Sendable {
                         index: lastIndex - UInt64(remainingCount), term: term, content: content, byteCount: byteCount))
             }
             let stateHash = try reader.optional { reader throws(DecodingFailure) in try reader.digest() }
-            return LogSegment(lastIndex: lastIndex, entries: entries, stateHash: stateHash)
+            let commitTimes = reader.isAtEnd ? nil : try CommitTimes(from: &reader)
+            return LogSegment(lastIndex: lastIndex, entries: entries, stateHash: stateHash, commitTimes: commitTimes)
         }
     }
 

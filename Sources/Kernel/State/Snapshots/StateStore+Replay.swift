@@ -15,10 +15,16 @@ package protocol ReplayObserver: Sendable {
 
 /// Where a replay ends.
 package enum ReplayLimit: Equatable, Sendable {
-    /// Before the first mutation that was proposed later.
-    case time(Timestamp)
+    /// Before the first mutation that is later by its segment's ``CommitTimes``, or else after `lastIndex`.
+    case time(Timestamp, lastIndex: UInt64 = .max)
     /// After this log entry.
     case index(UInt64)
+
+    fileprivate var lastIndex: UInt64 {
+        switch self {
+        case .time(_, let index), .index(let index): index
+        }
+    }
 }
 
 /// Why an authentic segment cannot be replayed.
@@ -61,7 +67,7 @@ extension StateStore {
                 return next
             }
         }
-        return try cursor.hasReachedLimit || limit == .index(committedIndex())
+        return try cursor.hasReachedLimit || limit.lastIndex == committedIndex()
     }
 
     private func replayNextEntry(
@@ -79,7 +85,7 @@ extension StateStore {
             cursor.segmentNumber += 1
             return
         }
-        if case .index(let lastIndex) = limit, position.appliedIndex >= lastIndex {
+        if position.appliedIndex >= limit.lastIndex {
             cursor.hasReachedLimit = true
             return
         }
@@ -93,7 +99,9 @@ extension StateStore {
         guard case .mutation(let mutation) = entry.content else {
             return _ = try apply(entry, in: &txn, deferring: deferred)
         }
-        if case .time(let time) = limit, mutation.timeToConfirm ?? time > time {
+        let times = segment.commitTimes ?? CommitTimes(marks: [])
+        if case .time(let time, _) = limit, times.isEntry(entry.index, proposedAt: mutation.timeToConfirm, after: time)
+        {
             cursor.hasReachedLimit = true
             return
         }
