@@ -91,7 +91,8 @@ def test_a_restore_warns_of_the_lost_schedule_and_the_copy_gets_its_own_timeline
 
     assert all(file.read_bytes() == content for file, content in original_files.items())
     assert len({span["timeline"] for span in backup.listing()["ranges"]}) == 2
-    assert backup.restored_contents("latest") == {"before": "before", "after": "after"}
+    source = f"{backup.place}/{snapshot_names(backup)[0]}"
+    assert backup.restored_contents("latest", source=source) == {"before": "before", "after": "after"}
 
 
 @LONG

@@ -34,6 +34,7 @@ package struct BackupsCapability<Main: Program>: Capability, SnapshotStoreOwner 
     private let node: NodeContext
     private let snapshots: SharedSnapshots
     private let storeMonitor: SnapshotStoreMonitor
+    private let verifier: BackupVerifier
     private let tasks: [Task<Void, Never>]
     private var handler: BackupHandler { BackupHandler(clusterMember: node.member, snapshots: snapshots) }
 
@@ -51,6 +52,7 @@ package struct BackupsCapability<Main: Program>: Capability, SnapshotStoreOwner 
         self.node = node
         snapshots = SharedSnapshots(member: node.member, store: node.store, settings: settings, logger: node.logger)
         storeMonitor = SnapshotStoreMonitor(snapshots, on: node.member.node.id, dataDirectory: node.directory.path)
+        verifier = BackupVerifier(snapshots: snapshots, logger: node.logger)
         tasks = [Task { await RootSealTask(node: node).run() }, Task { [storeMonitor] in await storeMonitor.run() }]
     }
 
@@ -63,6 +65,7 @@ package struct BackupsCapability<Main: Program>: Capability, SnapshotStoreOwner 
             LogShipper(snapshots: snapshots, logger: node.logger),
             LagMonitor(snapshots: snapshots),
             ChangePruner(snapshots: snapshots, logger: node.logger),
+            BackupVerifier.Loop(verifier: verifier, interval: .seconds(services.allowsShortSchedules ? 10 : 60)),
         ]
     }
 
@@ -101,7 +104,7 @@ package struct BackupsCapability<Main: Program>: Capability, SnapshotStoreOwner 
         return backups.findings(
             at: WallClock.now, hasSnapshotStore: snapshots.settings.store != nil,
             lostSchedule: try node.store.scheduleBeforeRestore()) + (lag?.findings ?? [])
-            + storeMonitor.findings
+            + storeMonitor.findings + verifier.findings
             + snapshots.pruningFindings(backups)
     }
 

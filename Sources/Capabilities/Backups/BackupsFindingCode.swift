@@ -9,6 +9,8 @@ enum BackupsFindingCode: String, FindingCode {
     case backupMissing = "backup-missing"
     case backupNotPruned = "backup-not-pruned"
     case backupUnproved = "backup-unproved"
+    case backupIncomplete = "backup-incomplete"
+    case backupDatedAhead = "backup-dated-ahead"
 
     static let topic = "Backups"
 
@@ -58,7 +60,7 @@ enum BackupsFindingCode: String, FindingCode {
                     """,
                 fix: """
                     Mount the same directory on every node, or fix what the text says about S3. If the file is lost, \
-                    switch the schedule off and on to save a new one.
+                    the leader saves a new one within five minutes.
                     """)
         case .backupNotPruned:
             FindingEntry(
@@ -72,6 +74,25 @@ enum BackupsFindingCode: String, FindingCode {
                     A trial restore has failed, the first one is late, or the last one is more than 36 hours old.
                     """,
                 fix: "Fix the cause, then run `conclave operator snapshot drill`.")
+        case .backupIncomplete:
+            FindingEntry(
+                .advice,
+                meaning: """
+                    Files of the backup are missing or cut, so `conclave operator snapshot list` leaves out the moments \
+                    that need them. The leader makes the present restorable again by itself.
+                    """,
+                fix: """
+                    Find what deletes or changes files in the store, and put them back if you have a copy. Otherwise the \
+                    finding ends when that part of the backup is pruned.
+                    """)
+        case .backupDatedAhead:
+            FindingEntry(
+                .advice,
+                meaning: "A snapshot's name has a time in the future, so a leader's clock was wrong, or is now.",
+                fix: """
+                    Check the clocks. The snapshot is pruned in its turn, unless the schedule has `--no-continuous`. \
+                    Then delete it yourself, since a restore would take it for the newest.
+                    """)
         }
     }
 }

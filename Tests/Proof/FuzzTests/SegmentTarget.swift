@@ -11,7 +11,10 @@ extension FuzzTarget {
         let contents: [Applier.Entry.Content] = [.noop, .sealed([1, 2, 3]), .membership([4], .newest)]
         return LogSegment(
             lastIndex: 7, entries: contents.map { Applier.Entry(index: 0, term: 1, content: $0, byteCount: 0) },
-            stateHash: MachinePosition.initial.stateHash)
+            stateHash: MachinePosition.initial.stateHash,
+            commitTimes: CommitTimes(marks: [
+                .init(lastIndex: 7, time: Timestamp(millisecondsSince1970: 9), isExact: true)
+            ]))
     }
 
     static let logSegments = FuzzTarget(
@@ -19,6 +22,7 @@ extension FuzzTarget {
         seeds: [
             segment.encode(), segment.sealed(as: "name", with: segmentKeyring),
             Array("conclave-0123abcd-1-log-9-5-1000\nconclave-0123abcd-1-base-4-1-1-1-1-ab".utf8),
+            Array("conclave-0123abcd-1-log-9-5-1000.80\nconclave-0123abcd-1-jump-6-9000-1".utf8),
         ]
     ) { input in
         let names = String(decoding: input, as: UTF8.self).split(separator: "\n").map(String.init)

@@ -9,42 +9,84 @@ struct BackupCatalog: Sendable {
         let timeline: String
         let from: String
         let to: String
+        /// The members of the ``TimelineLabel``; nil for an original.
+        var role: String?
+        var id: String?
+        var parent: String?
+        var forkIndex: UInt64?
     }
 
-    /// A schedule's last segment may be cut this long after the next schedule has started, in milliseconds.
-    private static let handoverMilliseconds: Int64 = 10_000
-
     let reader: any BackupReader
-    /// Newest first.
+    /// Newest first: by the log within a timeline, and otherwise by name.
     let snapshots: [String]
-    let timelines: [Timeline]
+    /// The snapshots that have the size with which they were saved, as far as that is known.
+    let intactSnapshots: Set<String>
+    /// One for each schedule that has any file, by their start.
+    private(set) var timelines: [Timeline]
 
     /// - Parameter cluster: A cluster ID, or nil to include all clusters.
     init(_ reader: any BackupReader, cluster: String?) async throws {
-        let snapshots = try await ListSnapshots.allSnapshots(in: reader, of: cluster).map(\.file)
-        let names = try await reader.listChangeFiles(SnapshotName.commonPrefix(cluster: cluster), after: "")
-        self.init(reader, snapshots: snapshots, changeFiles: names)
+        try await self.init(reader, prefix: SnapshotName.commonPrefix(cluster: cluster))
     }
 
+    init(_ reader: any BackupReader, prefix: String) async throws {
+        self.init(
+            reader, listing: try await reader.list(prefix), files: try await reader.listChangeFiles(prefix, after: ""))
+    }
+
+    /// Lists only what the choice of the newest snapshot depends on.
+    init(snapshotsIn reader: any BackupReader, cluster: String?) async throws {
+        let listing = try await reader.list(SnapshotName.commonPrefix(cluster: cluster))
+        let schedules = Set(listing.compactMap { SnapshotName(of: $0.name) })
+        var files: [ChangeFile] = []
+        do {
+            for prefix in schedules.flatMap({ [BaseName.kind, TimelineLabel.kind].map($0.changeFilePrefix) }) {
+                files += try await reader.listChangeFiles(prefix, after: "")
+            }
+        } catch  where schedules.count == 1 {
+            // With no timeline to choose, a snapshot does not need the folder of changes.
+        }
+        self.init(reader, listing: listing, files: files)
+    }
+
+    /// Takes names that state no sizes.
     init(_ reader: any BackupReader, snapshots: [String], changeFiles: [String]) {
+        self.init(reader, listing: snapshots.map { ($0, 0) }, files: changeFiles.map { ChangeFile(name: $0) })
+    }
+
+    init(_ reader: any BackupReader, listing: [(name: String, byteCount: Int)], files: [ChangeFile]) {
         self.reader = reader
+        var snapshots = ListSnapshots.snapshots(in: listing).map(\.file)
+        let filesBySchedule = Dictionary(grouping: files) { SnapshotName(of: $0.name) }
+        let timelines = Set(snapshots.map(SnapshotName.init)).union(filesBySchedule.keys).compactMap(\.self)
+            .sorted { ($0.start, $0.prefix) < ($1.start, $1.prefix) }
+            .map { Timeline($0, files: filesBySchedule[$0] ?? []) }
+        for timeline in timelines { timeline.sortByLog(&snapshots) }
         self.snapshots = snapshots
-        timelines = Dictionary(grouping: changeFiles) { SnapshotName(of: $0) }
-            .compactMap { schedule, names in schedule.map { Timeline($0, names: names) } }
-            .sorted { ($0.schedule.start, $0.schedule.prefix) < ($1.schedule.start, $1.schedule.prefix) }
+        self.timelines = timelines
+        intactSnapshots = Set(snapshots).subtracting(timelines.flatMap { $0.damagedSnapshots(in: listing) })
     }
 
     /// Oldest first.
     var restorableRanges: [RestorableRange] {
-        ranges.map {
-            RestorableRange(
-                timeline: String($0.schedule.prefix.dropLast()), from: $0.range.start.rfc3339, to: $0.range.end.rfc3339)
+        ranges.map { schedule, range in
+            let timeline = timeline(of: schedule)
+            let label = timeline.label == .original ? nil : timeline.label
+            return RestorableRange(
+                timeline: timeline.name, from: range.start.rfc3339, to: range.end.rfc3339, role: label?.role.labelText,
+                id: label?.id.description, parent: label?.parent?.timeline.description, forkIndex: label?.parent?.index)
         }
     }
 
     var ranges: [(schedule: SnapshotName, range: Timeline.Range)] {
-        let snapshots = Set(snapshots)
-        return timelines.flatMap { timeline in timeline.ranges(snapshots: snapshots).map { (timeline.schedule, $0) } }
+        timelines.flatMap { timeline in timeline.ranges(snapshots: intactSnapshots).map { (timeline.schedule, $0) } }
+    }
+
+    /// Sets ``Timeline/preferredIndex``.
+    mutating func preferPeriod(of index: UInt64?, in schedule: SnapshotName) {
+        if let place = timelines.firstIndex(where: { $0.schedule == schedule }) {
+            timelines[place].preferredIndex = index
+        }
     }
 
     func timeline(of schedule: SnapshotName) -> Timeline {
@@ -57,28 +99,42 @@ struct BackupCatalog: Sendable {
     /// lies just before the range that starts with the snapshot.
     ///
     /// - Parameter requiredSnapshot: The snapshot that the operator has named, if any.
-    func snapshot(for point: RestorePoint, named requiredSnapshot: String? = nil) throws(CommandFailure) -> String {
+    /// - Parameter chosenSchedule: The timeline to use, if the caller has chosen one.
+    func snapshot(
+        for point: RestorePoint, named requiredSnapshot: String? = nil, in chosenSchedule: SnapshotName? = nil
+    ) throws(CommandFailure) -> String {
+        let chosenSchedule = chosenSchedule ?? requiredSnapshot.flatMap(SnapshotName.init)
         guard let newest = snapshots.first else {
             throw CommandFailure(description: "'\(reader.address)' has no scheduled snapshot; check the address")
         }
-        if requiredSnapshot == nil, Set(snapshots.map { SnapshotName(of: $0)?.cluster }).count > 1 { throw ambiguity }
+        if chosenSchedule == nil, Set(snapshots.map { SnapshotName(of: $0)?.cluster }).count > 1 { throw ambiguity() }
         guard case .time(let time) = point else {
-            guard requiredSnapshot != nil || isLatestHistory(newest) else { throw ambiguity }
-            return requiredSnapshot ?? newest
+            if let requiredSnapshot { return requiredSnapshot }
+            guard let schedule = chosenSchedule ?? latestTimeline?.schedule else { throw ambiguity() }
+            // From a snapshot before a damaged one, the changes lead to the same state.
+            let names = snapshots.filter(schedule.isInSchedule)
+            return names.first(where: intactSnapshots.contains) ?? names.first ?? newest
         }
-        let ranges = ranges.filter {
-            requiredSnapshot == nil || $0.schedule == requiredSnapshot.flatMap(SnapshotName.init)
+        let ranges = ranges.filter { chosenSchedule == nil || $0.schedule == chosenSchedule }
+        let matches = ranges.filter {
+            $0.range.start <= time && time <= $0.range.end
+                && $0.range.period == timeline(of: $0.schedule).period(at: time)
         }
-        let matches = ranges.filter { $0.range.start <= time && time <= $0.range.end }
-        let savedThen = snapshots.filter { SnapshotName.savedAt($0) == time }
+        let savedThen = snapshots.filter {
+            SnapshotName.savedAt($0) == time && chosenSchedule?.isInSchedule($0) != false
+        }
         if let requiredSnapshot, savedThen.contains(requiredSnapshot) { return requiredSnapshot }
         if requiredSnapshot == nil, matches.isEmpty, let name = savedThen.first {
-            guard savedThen.count == 1 else { throw ambiguity }
+            guard savedThen.count == 1 else { throw ambiguity() }
             return name
         }
         guard let (schedule, range) = matches.last else { throw outOfRange(time, ranges) }
-        guard matches.allSatisfy({ $0.schedule == schedule }) else { throw ambiguity }
-        let candidates = range.bases.filter { $0.time <= time }.map { schedule.fileName(at: $0.savedAt) }
+        guard matches.allSatisfy({ $0.schedule == schedule }),
+            chosenSchedule != nil || !needsChoice(timeline(of: schedule), at: time)
+        else { throw ambiguity() }
+        let candidates = range.bases.filter { range.period.firstTime(from: $0) <= time }.map {
+            schedule.fileName(at: $0.savedAt)
+        }
         guard let name = candidates.last(where: { requiredSnapshot == nil || $0 == requiredSnapshot }) else {
             throw CommandFailure(
                 description:
@@ -111,28 +167,6 @@ struct BackupCatalog: Sendable {
                 + "'conclave operator snapshot restore-secret NAME --at \(min(time, earlier.range.end).rfc3339)'")
     }
 
-    /// False if another timeline may have newer changes: that of the original beside a restored copy, or one that has
-    /// no snapshot yet.
-    private func isLatestHistory(_ newest: String) -> Bool {
-        guard let schedule = SnapshotName(of: newest), let savedAt = SnapshotName.savedAt(newest),
-            SnapshotName.isSuccessor(newest, of: snapshots)
-        else { return false }
-        let end = timeline(of: schedule).segments.map(\.time).reduce(savedAt, max)
-        return timelines.allSatisfy { other in
-            guard other.schedule != schedule, other.schedule.cluster == schedule.cluster,
-                let otherEnd = other.segments.last?.time
-            else { return true }
-            return other.schedule.start < schedule.start
-                ? otherEnd <= schedule.start.adding(milliseconds: Self.handoverMilliseconds) : otherEnd <= end
-        }
-    }
-
-    private var ambiguity: CommandFailure {
-        CommandFailure(
-            description: "'\(reader.address)' has backups of several clusters, or of a cluster and its restored copy; "
-                + "name the snapshot to start from, which 'conclave operator snapshot list' shows for this address")
-    }
-
     private func outOfRange(_ time: Timestamp, _ ranges: [(schedule: SnapshotName, range: Timeline.Range)])
         -> CommandFailure
     {
@@ -143,6 +177,9 @@ struct BackupCatalog: Sendable {
         }
         let spans = ranges.map { "from \($0.range.start.rfc3339) to \($0.range.end.rfc3339)" }
         var remedy = "give a time in there" + (time > end ? ", or 'latest'" : "")
+        if ranges.contains(where: { $0.range.start <= time && time <= $0.range.end }) {
+            remedy = "the leader's clock jumped over that time, so give another, or 'latest'"
+        }
         if let before = ranges.last(where: { $0.range.end < time }),
             let after = ranges.first(where: { $0.range.start > time }), before.schedule != after.schedule,
             before.schedule.cluster == after.schedule.cluster

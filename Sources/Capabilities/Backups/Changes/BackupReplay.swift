@@ -31,7 +31,7 @@ struct BackupReplay: Sendable {
     /// Segments that are listed later can be put here.
     var timeline: Timeline
     private let reader: any BackupReader
-    private let base: BaseName?
+    let base: BaseName?
     private let savedAt: Timestamp
     /// The snapshot's keyring first, then the shipped ones in order.
     private let keyrings: [Keyring]
@@ -41,7 +41,7 @@ struct BackupReplay: Sendable {
     /// Downloads the snapshot and the keyrings, and opens them.
     ///
     /// - Parameter clusterKeys: Used if the seal does not open the snapshot.
-    /// - Parameter unseal: Returns a key for the given keyrings, which come newest first.
+    /// - Parameter unseal: Returns a key for the given keyrings, which have the snapshot's keys and come newest first.
     /// - Throws: `KeyringError.wrongSeal` if nothing opens the snapshot.
     init(
         snapshot name: String, of timeline: Timeline, in reader: any BackupReader, clusterKeys: Keyring? = nil,
@@ -49,19 +49,23 @@ struct BackupReplay: Sendable {
     ) async throws {
         let snapshot = try await reader.fetch(name)
         let ownKeyrings = try await SharedDirectory.runSerially { try Backup.keyrings(path: snapshot.path) }
+        let base = timeline.base(of: name)
         var shippedKeyrings: [SealedKeyring] = []
+        var snapshotKeyrings = ownKeyrings
         var unreadableKeyrings: [String] = []
         for keyring in timeline.keyrings {
+            let fileName = keyring.text(in: timeline.schedule)
             // An unusable keyring is reported when a segment needs its keys.
-            guard let bytes = try? await reader.readChangeFile(keyring.text(in: timeline.schedule)),
-                let file = try? SealedKeyring(bytes, from: name), file.clusterID == ownKeyrings.first?.clusterID
+            guard let file = try await Self.readKeyring(fileName, in: reader),
+                file.clusterID == ownKeyrings.first?.clusterID
             else {
-                unreadableKeyrings.append(reader.address(ofChangeFile: keyring.text(in: timeline.schedule)))
+                unreadableKeyrings.append(reader.address(ofChangeFile: fileName))
                 continue
             }
             shippedKeyrings.append(file)
+            if base?.keys.terms.overlaps(keyring.keys.terms) != false { snapshotKeyrings.insert(file, at: 0) }
         }
-        let sealKey = try await unseal(shippedKeyrings.reversed() + ownKeyrings)
+        let sealKey = try await unseal(snapshotKeyrings)
         let open = { (file: SealedKeyring) in sealKey.flatMap { try? file.open(with: $0) } }
         let opened = ownKeyrings.compactMap(open).prefix(1) + shippedKeyrings.compactMap(open)
         (backup, keyrings) = try await SharedDirectory.runSerially {
@@ -74,9 +78,17 @@ struct BackupReplay: Sendable {
         self.reader = reader
         savedAt = SnapshotName.savedAt(name) ?? timeline.schedule.start
         self.unreadableKeyrings = unreadableKeyrings
-        base = timeline.bases.last { timeline.schedule.fileName(at: $0.savedAt) == name }
+        self.base = base
         if let base, base.index != position.appliedIndex {
             throw CommandFailure(description: "'\(snapshot.address)' has the content of another snapshot")
+        }
+    }
+
+    /// - Returns: Nil if the file is unusable for a lasting reason.
+    private static func readKeyring(_ name: String, in reader: any BackupReader) async throws -> SealedKeyring? {
+        do { return try SealedKeyring(try await reader.readChangeFile(name), from: name) } catch {
+            if let failure = error as? StoreAccessFailure, failure.isRetryable { throw CommandFailure(failure) }
+            return nil
         }
     }
 
@@ -100,32 +112,51 @@ struct BackupReplay: Sendable {
     /// - Parameter point: ``BackupCatalog`` must have found a time to be within a range.
     /// - Parameter progress: Gets the numbers of applied entries and of all entries.
     /// - Returns: The time that the state has reached.
-    /// - Throws: ``Interruption``, or an error of the disk or the observer.
+    /// - Throws: ``Interruption``, or an error of the store, the disk or the observer.
     @discardableResult
     func advance(
         _ store: StateStore, to point: RestorePoint, observer: (any ReplayObserver)? = nil,
         keepingFree reserve: (directory: String, byteCount: Int)? = nil, progress: (Int, Int) -> Void = { _, _ in }
     ) async throws -> Timestamp {
         let startIndex = try store.committedIndex()
-        let chain = timeline.chain(after: startIndex)
         if case .time(let time) = point {
             try await authenticateBase()
-            // Later segments are not read, so their damage does not matter.
-            let count = base?.time == time ? 0 : chain.firstIndex { $0.time >= time }.map { $0 + 1 } ?? chain.count
-            try await apply(chain.prefix(count), to: store, until: .time(time), observer, reserve, progress)
+            guard base?.time != time else { return time }
+            let period = timeline.period(at: time)
+            let earlierSegments = timeline.chain(after: startIndex).prefix { $0.firstIndex <= period.startIndex }
+            try await apply(earlierSegments, to: store, until: .index(period.startIndex), observer, reserve, progress)
+            try await apply(
+                segments(after: try store.committedIndex(), upTo: time), to: store,
+                until: .time(time, lastIndex: period.lastIndex), observer, reserve, progress)
             return time
         }
+        let chain = chainIncludingDamage(after: startIndex)
         let lastIndex = chain.last?.lastIndex ?? startIndex
         try await apply(chain[...], to: store, until: .index(lastIndex), observer, reserve, progress)
         try requireNoGap(after: lastIndex)
-        return max(restorableUntil(lastIndex) ?? savedAt, savedAt)
+        let end = timeline.lastTime(upTo: lastIndex) ?? savedAt
+        return base == nil ? max(end, savedAt) : end
+    }
+
+    /// Returns the segments that are needed for a time. Later ones are not read, so their damage does not matter.
+    func segments(after index: UInt64, upTo time: Timestamp) -> ArraySlice<SegmentName> {
+        let period = timeline.period(at: time)
+        let chain = timeline.chain(after: max(index, period.startIndex))
+        return chain.firstIndex { $0.time >= time || $0.lastIndex >= period.lastIndex }.map { chain[...$0] }
+            ?? chain[...]
+    }
+
+    /// Appends a damaged segment that would continue the chain, so that the replay fails there and names it.
+    private func chainIncludingDamage(after index: UInt64) -> [SegmentName] {
+        let chain = timeline.chain(after: index)
+        return chain + timeline.damagedSegments.filter { $0.lastIndex > chain.last?.lastIndex ?? index }.prefix(1)
     }
 
     /// Like ``advance(_:to:observer:keepingFree:progress:)``, up to a log entry.
     func advance(_ store: StateStore, toIndex index: UInt64, keepingFree reserve: (directory: String, byteCount: Int))
         async throws
     {
-        let chain = timeline.chain(after: try store.committedIndex())
+        let chain = chainIncludingDamage(after: try store.committedIndex())
         try await apply(chain.prefix { $0.firstIndex <= index }, to: store, until: .index(index), nil, reserve) {
             _, _ in
         }
@@ -134,7 +165,7 @@ struct BackupReplay: Sendable {
         try requireNoGap(after: lastIndex)
         throw Interruption(
             cause: "the changes after log entry \(lastIndex) are not in '\(reader.address)'",
-            restorableUntil: restorableUntil(lastIndex))
+            restorableUntil: timeline.lastTime(upTo: lastIndex))
     }
 
     private func requireNoGap(after lastIndex: UInt64) throws(Interruption) {
@@ -144,7 +175,7 @@ struct BackupReplay: Sendable {
             throw Interruption(
                 cause:
                     "log entries \(lastIndex + 1) to \(later.index) are missing, before '\(reader.address(of: name))'",
-                restorableUntil: restorableUntil(lastIndex))
+                restorableUntil: timeline.lastTime(upTo: lastIndex))
         }
         guard
             let next = timeline.segments.filter({ $0.lastIndex > lastIndex }).min(by: { $0.firstIndex < $1.firstIndex })
@@ -152,7 +183,7 @@ struct BackupReplay: Sendable {
         throw Interruption(
             cause:
                 "log entries \(lastIndex + 1) to \(next.firstIndex - 1) are missing, before '\(address(of: next))'",
-            restorableUntil: restorableUntil(lastIndex))
+            restorableUntil: timeline.lastTime(upTo: lastIndex))
     }
 
     /// The base's name decides which moments the snapshot precedes, so it must come from the cluster.
@@ -186,11 +217,12 @@ struct BackupReplay: Sendable {
                 let name = remaining[remaining.startIndex + failure.segmentNumber]
                 throw Interruption(
                     cause: "'\(address(of: name))' \(failure.reason)" + keyringNote,
-                    restorableUntil: restorableUntil(name.firstIndex - 1))
+                    restorableUntil: timeline.lastTime(upTo: max(name.firstIndex - 1, base?.index ?? 0)))
             }
             let appliedIndex = try store.committedIndex()
             if let downloadFailure {
-                throw Interruption(cause: downloadFailure.description, restorableUntil: restorableUntil(appliedIndex))
+                throw Interruption(
+                    cause: downloadFailure.description, restorableUntil: timeline.lastTime(upTo: appliedIndex))
             }
             progress(Int(clamping: appliedIndex - startIndex), total)
             remaining = laterNames
@@ -209,10 +241,10 @@ struct BackupReplay: Sendable {
             // Segments with many entries are large, and are fetched two at a time to bound the memory.
             let next = names.dropFirst(segments.count).prefix(Self.concurrentDownloadsMax)
             let group = next.contains { $0.lastIndex - $0.firstIndex > 500 } ? next.prefix(2) : next
-            let downloads = group.map { name in Task { await download(name.text(in: timeline.schedule)) } }
+            let downloads = group.map { name in Task { try await download(name) } }
             defer { for download in downloads { download.cancel() } }
             for download in downloads {
-                switch await download.value {
+                switch try await download.value {
                 case .failure(let failure): return (segments, failure)
                 case .success(let segment):
                     segments.append(try await runBlocking { segment.decrypted(with: backup.keyring, schema: schema) })
@@ -223,10 +255,25 @@ struct BackupReplay: Sendable {
         return (segments, nil)
     }
 
-    private func download(_ name: String) async -> Result<LogSegment, CommandFailure> {
+    /// Gives a segment without commit times the time in its name, as an upper bound.
+    func download(_ name: SegmentName) async throws -> Result<LogSegment, CommandFailure> {
+        try await download(name.text(in: timeline.schedule)).map { stored in
+            var segment = stored
+            let bound = CommitTimes.Mark(lastIndex: name.lastIndex, time: name.time, isExact: false)
+            segment.commitTimes = stored.commitTimes ?? CommitTimes(marks: [bound])
+            return segment
+        }
+    }
+
+    /// - Returns: A failure if the file is missing or damaged.
+    /// - Throws: If the store cannot be read.
+    private func download(_ name: String) async throws -> Result<LogSegment, CommandFailure> {
         do {
             let file = try await reader.readChangeFile(name)
-            return .success(try await runBlocking { try LogSegment(opening: file, named: name, with: backup.keyring) })
+            return .success(
+                try await runBlocking { try LogSegment(opening: file, ofChangeFile: name, with: backup.keyring) })
+        } catch let failure as StoreAccessFailure {
+            throw CommandFailure(failure)
         } catch let failure as LogSegment.Failure {
             return .failure(
                 CommandFailure(description: "'\(reader.address(ofChangeFile: name))' \(failure)" + keyringNote))
@@ -238,11 +285,6 @@ struct BackupReplay: Sendable {
     /// Added to a segment's failure, which a missing keyring may have caused.
     private var keyringNote: String {
         unreadableKeyrings.last.map { " (and the keyring '\($0)' cannot be read)" } ?? ""
-    }
-
-    /// Returns the latest time that needs no entry after `index`.
-    private func restorableUntil(_ index: UInt64) -> Timestamp? {
-        (timeline.segments.filter { $0.lastIndex <= index }.map(\.time) + [base?.time].compactMap { $0 }).max()
     }
 
     private func address(of segment: SegmentName) -> String {
@@ -262,5 +304,11 @@ struct BackupReplay: Sendable {
         if let seal = earliest.seals.first(where: { $0.label.isShared && $0.recipient == sealKey?.recipient }) {
             try store.keepSharedSeal(afterRestore: seal)
         }
+    }
+}
+
+extension CommandFailure {
+    fileprivate init(_ failure: StoreAccessFailure) {
+        self.init(description: "\(failure); run the command again when the file can be read")
     }
 }

@@ -31,7 +31,7 @@ struct ChangePruner: LeaderTask {
         guard let schedule = snapshots.namingScheme(backups) else { return }
         let snapshotStore = try snapshots.requireSnapshotStore()
         // Snapshots are listed last: each is stored before its base, so a listed base never seems to lack it.
-        let names = try await snapshotStore.listChangeFiles(schedule.prefix, after: "")
+        let names = try await snapshotStore.listChangeFiles(schedule.prefix, after: "").map(\.name)
         let snapshotNames = Set(try await snapshotStore.list(schedule.prefix).map(\.name))
         let isShipping = try snapshots.store.isShipping(backups)
         // A crash may leave a temporary file, which is deleted once a later file is obsolete.
@@ -41,9 +41,6 @@ struct ChangePruner: LeaderTask {
         if let lastObsolete = obsoleteNames.max() {
             obsoleteNames += temporaryFiles.filter { $0 < lastObsolete }
         }
-        for name in obsoleteNames {
-            try Task.checkCancellation()
-            try await snapshotStore.deleteChangeFile(name)
-        }
+        try await obsoleteNames.attemptEach(snapshotStore.deleteChangeFile)
     }
 }

@@ -5,6 +5,7 @@ internal import Synchronization
 internal import Telemetry
 
 /// Tells the other nodes how far a restore would reach. It runs apart from the ``LogShipper``, which a store may block.
+/// For the same reason, it is this task that looks for jumps of the clock.
 struct LagMonitor: LeaderTask {
     private static let pollInterval = Duration.milliseconds(250)
 
@@ -17,6 +18,7 @@ struct LagMonitor: LeaderTask {
         var progress = snapshots.shippingStatus.lastReportedProgress.withLock { $0.take() } ?? BackupProgress()
         var schedule: SnapshotName?
         while !Task.isCancelled {
+            node.board.commitTimes.checkClock()
             let status = snapshots.shippingStatus.current
             if schedule != nil, schedule != status.schedule { progress = BackupProgress() }
             schedule = status.schedule
@@ -57,7 +59,7 @@ struct LagMonitor: LeaderTask {
         progress.coveredIndex = bookkeeping.last?.index ?? covered
         guard entries.isEmpty || bookkeeping.count < entries.count else { return }
         let firstChange = entries.dropFirst(bookkeeping.count).first?.mutation(with: keyring, schema: schema)
-        progress.pendingSince = (firstChange?.timeToConfirm ?? WallClock.now).millisecondsSince1970
+        progress.pendingSince = min(firstChange?.timeToConfirm ?? WallClock.now, WallClock.now).millisecondsSince1970
     }
 }
 
@@ -67,7 +69,14 @@ extension Applier.Entry {
     func isBookkeeping(with keyring: Keyring, schema: Schema) -> Bool {
         guard case .sealed = content else { return true }
         guard let command = mutation(with: keyring, schema: schema)?.command.value else { return false }
-        return command is BackupCommand || command is AnchorTrailCommand
-            || command.effects(in: schema).commit == .accessDates
+        return command is BackupCommand || Self.isCausedByReads(command, schema: schema)
+    }
+
+    func isCausedByReads(with keyring: Keyring, schema: Schema) -> Bool {
+        mutation(with: keyring, schema: schema).map { Self.isCausedByReads($0.command.value, schema: schema) } ?? false
+    }
+
+    private static func isCausedByReads(_ command: any StateCommand, schema: Schema) -> Bool {
+        command is AnchorTrailCommand || command.effects(in: schema).commit == .accessDates
     }
 }

@@ -11,9 +11,14 @@ internal import State
 /// dropped entries meanwhile, it continues after the gap, and ``ShippingStatus`` asks for a snapshot.
 struct LogShipper: LeaderTask {
     private static let pollInterval = Duration.milliseconds(250)
-    private static let retryDelay = Duration.seconds(3)
+    /// The delay doubles with each failure in a row.
+    private static let retryDelays = Duration.seconds(3)...Duration.seconds(12)
+    /// How long the shipper tries to read an old file before it does without it.
+    private static let readTimeout = Duration.seconds(15)
     /// The time between two segments, which bounds the number of requests to the store.
     private static let segmentInterval = Duration.seconds(3)
+    /// The time between two segments if only reads have caused the entries.
+    private static let readOnlyInterval = Duration.seconds(60)
     /// A segment is shipped early once this many entries wait, since the log keeps only so many.
     private static let pendingEntriesMax: UInt64 = 4_000
     /// The log's thread reads this much at a time, between the writes of clients.
@@ -28,6 +33,8 @@ struct LogShipper: LeaderTask {
     /// How far a timeline is stored.
     private struct Cursor {
         let schedule: SnapshotName
+        /// The last entry that the store had when it was listed.
+        let openedAtIndex: UInt64
         var lastIndex: UInt64
         /// The segments continue every state from this log index on.
         var chainStart: UInt64
@@ -36,7 +43,10 @@ struct LogShipper: LeaderTask {
         var lastKeyring: KeyringVersion?
         /// The key terms of the stored keyrings.
         var storedTerms: [ClosedRange<UInt32>]
-        var nextSegmentAt = ContinuousClock.now
+        /// When this leader last began to ship; nil if the next segment is due at once.
+        var shippedAt: ContinuousClock.Instant?
+        /// Reads have caused all entries after ``lastIndex`` up to this one.
+        var readOnlyIndex: UInt64 = 0
     }
 
     let snapshots: SharedSnapshots
@@ -45,10 +55,12 @@ struct LogShipper: LeaderTask {
     private var member: ClusterMember { snapshots.member }
     private var store: StateStore { snapshots.store }
     private var status: ShippingStatus { snapshots.shippingStatus }
+    private var commitTimes: CommitTimeRecorder { member.node.board.commitTimes }
 
     func run(with state: StateHandle) async {
         defer { status.reset() }
         var cursor: Cursor?
+        var retryDelay = Self.retryDelays.lowerBound
         // A new timeline starts from here, which is before its first snapshot.
         var startIndex = member.node.applier.visibleIndex
         while !Task.isCancelled {
@@ -64,19 +76,26 @@ struct LogShipper: LeaderTask {
             do {
                 if cursor?.schedule != schedule || status.current.isStoreChanged {
                     status.update(schedule) { ($0.chain, $0.newestBase, $0.isStoreChanged) = (nil, nil, false) }
+                    cursor = nil
                     cursor = try await openTimeline(schedule, startingAt: startIndex, with: state)
                 }
-                if let current = cursor { cursor = try await ship(from: current, with: state) }
+                if var current = cursor {
+                    defer { cursor = current }
+                    try await ship(&current, with: state)
+                }
+                // After a failure the store may return with other content, for example after a mount.
+                if retryDelay > Self.retryDelays.lowerBound { status.storeDidChange() }
+                retryDelay = Self.retryDelays.lowerBound
                 await state.sleep(Self.pollInterval)
             } catch {
                 guard !Task.isCancelled else { return }
                 if status.current.failure == nil {
                     logger.error("changes are not shipped", metadata: ["error": "\(error)"])
                 }
-                status.update(schedule) { ($0.chain, $0.newestBase, $0.failure) = (nil, nil, "\(error)") }
-                // The store may return with other content, for example after a mount.
-                cursor = nil
-                await state.sleep(Self.retryDelay)
+                status.update(schedule) { ($0.chain, $0.failure) = (nil, "\(error)") }
+                cursor?.shippedAt = nil
+                await state.sleep(retryDelay)
+                retryDelay = min(retryDelay * 2, Self.retryDelays.upperBound)
             }
         }
     }
@@ -88,6 +107,8 @@ struct LogShipper: LeaderTask {
         async throws -> Cursor?
     {
         let snapshotStore = try snapshots.requireSnapshotStore()
+        try await snapshotStore.checkReachable()
+        snapshots.forgetStoredLabel()
         let timeline = try await Timeline(schedule, in: snapshotStore) { $0.dropLast().last?.index ?? 0 }
         // After the listing, so that this node has all that an earlier leader has shipped.
         try await state.catchUpUnlessStalled()
@@ -97,25 +118,39 @@ struct LogShipper: LeaderTask {
             _ = try await state.proposeAndWait(.backups(.startTimeline))
             return nil
         }
-        if let base = timeline.bases.last, try await snapshotStore.contains(schedule.fileName(at: base.savedAt)) {
+        let lastIndex = timeline.segments.last?.lastIndex ?? timeline.bases.last?.index ?? startIndex
+        let chainStart = comparison == .equal ? timeline.lastChainStart ?? lastIndex : lastIndex
+        if let base = timeline.bases.last, base.index >= chainStart,
+            try await isUsable(base, of: timeline, in: snapshotStore)
+        {
             status.update(schedule) { $0.recordBase(base) }
         }
-        let lastIndex = timeline.segments.last?.lastIndex ?? timeline.bases.last?.index ?? startIndex
         return Cursor(
-            schedule: schedule, lastIndex: lastIndex,
-            chainStart: comparison == .equal ? timeline.lastChainStart ?? lastIndex : lastIndex,
+            schedule: schedule, openedAtIndex: lastIndex, lastIndex: lastIndex,
+            chainStart: chainStart,
             time: timeline.segments.last?.time ?? schedule.start, lastKeyring: timeline.keyrings.last?.keys,
             storedTerms: timeline.keyrings.map(\.keys.terms) + timeline.bases.map(\.keys.terms))
+    }
+
+    /// Whether the base's snapshot is in the store, whole and readable.
+    private func isUsable(_ base: BaseName, of timeline: Timeline, in snapshotStore: any SnapshotStore) async throws
+        -> Bool
+    {
+        let name = timeline.schedule.fileName(at: base.savedAt)
+        guard timeline.damagedSnapshots(in: try await snapshotStore.list(name)).isEmpty else { return false }
+        return (try? await snapshotStore.retryingAfterThrottling { try await snapshotStore.contains(name) }) == true
     }
 
     /// Compares the timeline's last segment with the log. They differ if the nodes were started from older copies of
     /// their disks.
     private func compareWithLog(_ timeline: Timeline, in reader: any BackupReader) async throws -> Comparison {
-        let storedIndex = max(timeline.bases.last?.index ?? 0, timeline.segments.last?.lastIndex ?? 0)
-        guard storedIndex <= (try store.committedIndex()) else { return .different }
+        guard timeline.lastIndex ?? 0 <= (try store.committedIndex()) else { return .different }
         guard let name = timeline.segments.last?.text(in: timeline.schedule) else { return .equal }
-        let file = try await reader.readChangeFile(name)
-        guard let stored = (try? LogSegment(opening: file, named: name, with: store.keyring))?.entries.last,
+        let file = try? await withDeadline(.now + Self.readTimeout, orThrow: CancellationError()) {
+            try await reader.readChangeFile(name)
+        }
+        guard let file,
+            let stored = (try? LogSegment(opening: file, ofChangeFile: name, with: store.keyring))?.entries.last,
             let own = await member.node.committedEntries(stored.index...stored.index, byteCountMax: 1).first
         else { return .unknown }
         func mutationBytes(_ entry: Applier.Entry) -> [UInt8] {
@@ -125,8 +160,8 @@ struct LogShipper: LeaderTask {
     }
 
     /// Ships all that is committed, if a segment is due.
-    private func ship(from start: Cursor, with state: StateHandle) async throws -> Cursor {
-        var cursor = start
+    private func ship(_ cursor: inout Cursor, with state: StateHandle) async throws {
+        try await shipClockJumps(&cursor)
         if let (base, content) = status.current.pendingBase {
             try await snapshots.requireSnapshotStore().putChangeFile(base.text(in: cursor.schedule), content)
             status.update(cursor.schedule) { $0.recordBase(base) }
@@ -134,15 +169,17 @@ struct LogShipper: LeaderTask {
         let appliedIndex = member.node.applier.appliedIndex
         status.update(cursor.schedule) {
             $0.chain = cursor.chainStart...cursor.lastIndex
+            $0.lastKeyring = cursor.lastKeyring
             if appliedIndex <= cursor.lastIndex { $0.failure = nil }
         }
-        guard appliedIndex > cursor.lastIndex, try isSegmentDue(cursor, appliedIndex: appliedIndex) else {
-            return cursor
+        guard appliedIndex > cursor.lastIndex, try await isSegmentDue(&cursor, appliedIndex: appliedIndex) else {
+            return
         }
-        cursor.nextSegmentAt = .now + Self.segmentInterval
+        cursor.shippedAt = .now
         let time = member.node.clock.trustedNow
         try await state.catchUpUnlessStalled()
         let position = try store.committedPosition()
+        try await snapshots.storeLabel(in: cursor.schedule)
         try await shipKeyringIfChanged(&cursor, at: position.index)
         while cursor.lastIndex < position.index {
             let entries = await readSegment(after: cursor, through: position.index)
@@ -150,20 +187,44 @@ struct LogShipper: LeaderTask {
                 let isComplete = last.index == position.index
                 let segment = LogSegment(
                     lastIndex: last.index, entries: entries, stateHash: isComplete ? position.stateHash : nil)
-                try await put(segment, at: (isComplete ? time : nil) ?? lastTime(in: entries), &cursor)
+                try await put(segment, at: isComplete ? time : nil, &cursor)
             } else {
                 skipGap(&cursor, upTo: position.index)
             }
             status.update(cursor.schedule) { ($0.chain, $0.failure) = (cursor.chainStart...cursor.lastIndex, nil) }
         }
-        return cursor
     }
 
-    private func isSegmentDue(_ cursor: Cursor, appliedIndex: UInt64) throws -> Bool {
+    private func isSegmentDue(_ cursor: inout Cursor, appliedIndex: UInt64) async throws -> Bool {
         // A key rotation may take less than the interval, and would then destroy keys that a new seal never got.
-        try .now >= cursor.nextSegmentAt || appliedIndex - cursor.lastIndex >= Self.pendingEntriesMax
-            || status.current.newestBase?.index ?? 0 > cursor.lastIndex
-            || snapshots.keyringVersion() != cursor.lastKeyring
+        guard let shippedAt = cursor.shippedAt, appliedIndex - cursor.lastIndex < Self.pendingEntriesMax,
+            status.current.newestBase?.index ?? 0 <= cursor.lastIndex,
+            try snapshots.keyringVersion() == cursor.lastKeyring
+        else { return true }
+        guard .now >= shippedAt + Self.segmentInterval else { return false }
+        // Entries may wait only while a drill or an undo can ask for them with `BackupCommand.flush`.
+        guard .now < shippedAt + Self.readOnlyInterval, try store.level() >= .v0_11, !member.node.isAnyDiskLow else {
+            return true
+        }
+        while case let first = max(cursor.readOnlyIndex, cursor.lastIndex) + 1, first <= appliedIndex {
+            let entries = await member.node.committedEntries(first...appliedIndex, byteCountMax: 16 << 10)
+            guard let last = entries.last,
+                entries.allSatisfy({ $0.isCausedByReads(with: store.keyring, schema: store.schema) })
+            else { return true }
+            cursor.readOnlyIndex = last.index
+        }
+        return false
+    }
+
+    private func shipClockJumps(_ cursor: inout Cursor) async throws {
+        while let jump = commitTimes.firstJump {
+            // This node's clock has not dated what was stored before it took over.
+            if jump.index >= cursor.openedAtIndex, try store.level() >= .v0_11 {
+                try await snapshots.requireSnapshotStore().putChangeFile(jump.text(in: cursor.schedule), [])
+                cursor.shippedAt = nil
+            }
+            commitTimes.remove(jump)
+        }
     }
 
     private func shipKeyringIfChanged(_ cursor: inout Cursor, at index: UInt64) async throws {
@@ -173,8 +234,10 @@ struct LogShipper: LeaderTask {
         let seals = try store.backupSeals(on: member)
         let version = KeyringVersion(keyring, seals: seals)
         guard version != cursor.lastKeyring else { return }
-        try await snapshots.requireSnapshotStore().putChangeFile(
-            KeyringName(index: index, keys: version).text(in: cursor.schedule), keyring.encoded(sealedBy: seals))
+        let content = keyring.encoded(sealedBy: seals)
+        let name = KeyringName(
+            index: index, keys: version, byteCount: try store.level() >= .v0_11 ? content.count : nil)
+        try await snapshots.requireSnapshotStore().putChangeFile(name.text(in: cursor.schedule), content)
         cursor.lastKeyring = version
         cursor.storedTerms.append(version.terms)
     }
@@ -194,14 +257,34 @@ struct LogShipper: LeaderTask {
         return entries
     }
 
-    private func put(_ segment: LogSegment, at time: Timestamp?, _ cursor: inout Cursor) async throws {
-        let name = SegmentName(
-            firstIndex: cursor.lastIndex + 1, lastIndex: segment.lastIndex, time: max(time ?? cursor.time, cursor.time))
-        let fileName = name.text(in: cursor.schedule)
-        let content = try await runBlocking { [store] in segment.sealed(as: fileName, with: store.keyring) }
-        try await snapshots.requireSnapshotStore().putChangeFile(fileName, content)
+    /// - Parameter cutAt: The leader's time at which the segment had every committed entry, if there was one.
+    private func put(_ untimedSegment: LogSegment, at cutAt: Timestamp?, _ cursor: inout Cursor) async throws {
+        var segment = untimedSegment
+        let indexes = cursor.lastIndex + 1...segment.lastIndex
+        if try store.level() >= .v0_11 {
+            segment.commitTimes = CommitTimes(
+                marks: commitTimes.marks(of: indexes), skewMilliseconds: member.node.clock.skewMilliseconds)
+        }
+        var name = SegmentName(
+            firstIndex: indexes.lowerBound, lastIndex: indexes.upperBound,
+            time: nameTime(of: segment, cutAt: cutAt, after: cursor.time))
+        let stem = name.text(in: cursor.schedule)
+        let content = try await runBlocking { [store, segment] in segment.sealed(as: stem, with: store.keyring) }
+        name.byteCount = segment.commitTimes == nil ? nil : content.count
+        try await snapshots.requireSnapshotStore().putChangeFile(name.text(in: cursor.schedule), content)
         cursor.lastIndex = name.lastIndex
         cursor.time = name.time
+    }
+
+    /// Returns the time for a segment's name. It precedes the previous one only if the leader's time has jumped back.
+    private func nameTime(of segment: LogSegment, cutAt: Timestamp?, after previous: Timestamp) -> Timestamp {
+        let mark = segment.commitTimes?.marks.last
+        guard let leaderTime = cutAt ?? (mark?.isExact == true ? mark?.time : nil) else {
+            let proposedAt = lastTime(in: segment.entries) ?? previous
+            return max(min(proposedAt, mark?.time ?? proposedAt), previous)
+        }
+        let hasJumped = mark != nil && leaderTime.adding(milliseconds: ClockJump.tolerance) < previous
+        return hasJumped ? leaderTime : max(leaderTime, previous)
     }
 
     /// Continues at the newest snapshot if that is past the gap, and otherwise at the present.

@@ -19,9 +19,21 @@ final class ShippingStatus: Sendable {
         var chain: ClosedRange<UInt64>?
         /// The base of a saved snapshot, with its content, until the store has accepted it.
         var pendingBase: (name: BaseName, content: [UInt8])?
+        /// The newest keyring in the store.
+        var lastKeyring: KeyringVersion?
         var failure: String?
-        /// Set when the store lacks the newest snapshot, so that the shipper lists it again.
+        /// Set when the store may have lost a file, so that the shipper lists it again.
         var isStoreChanged = false
+
+        /// Whether a listing that is newer than this state lacks a file that a restore of the present needs.
+        func hasLostFiles(in timeline: Timeline, listing: [(name: String, byteCount: Int)]) -> Bool {
+            guard let chain, let base = newestBase, base.index >= chain.lowerBound else { return false }
+            let snapshot = listing.filter { $0.name == timeline.schedule.fileName(at: base.savedAt) }
+            return snapshot.isEmpty || !timeline.damagedSnapshots(in: snapshot).isEmpty
+                || !timeline.bases.contains(base)
+                || timeline.chain(after: base.index).last?.lastIndex ?? base.index < chain.upperBound
+                || lastKeyring != nil && !timeline.keyrings.contains { $0.keys == lastKeyring }
+        }
 
         mutating func recordBase(_ base: BaseName) {
             if newestBase.map({ ($0.index, $0.time) < (base.index, base.time) }) ?? true { newestBase = base }
@@ -48,11 +60,13 @@ final class ShippingStatus: Sendable {
     func reset() { state.withLock { $0 = State() } }
 
     /// Whether a snapshot is due ahead of the schedule.
-    func needsSnapshot(_ backups: BackupRecord, keys: KeyringVersion) -> Bool {
+    func needsSnapshot(_ backups: BackupRecord, keys: KeyringVersion, level: FeatureLevel) -> Bool {
         let state = current
         guard let chain = state.chain, state.pendingBase == nil, state.failure == nil else { return false }
         guard let base = state.newestBase, base.index >= chain.lowerBound else { return true }
         guard base.savedAt >= backups.saveProgress.lastSuccessAt ?? base.savedAt else { return true }
+        // Release 0.10.0 overlooks files whose names state a size, but refuses a snapshot of the level that has them.
+        if level >= .v0_11, base.snapshotByteCount == nil { return true }
         // A key rotation counts when it ends, so that the snapshot has none of the old keys.
         return base.keys.terms.lowerBound != keys.terms.lowerBound || base.keys.seals != keys.seals
             || backups.drillProgress.failure.map { $0.at > base.time } == true

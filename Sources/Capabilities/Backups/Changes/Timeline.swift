@@ -1,3 +1,5 @@
+internal import Node
+internal import Processes
 internal import State
 
 /// The files of changes that one schedule has stored, each list in log order.
@@ -5,51 +7,107 @@ internal import State
 /// A restore or a recovery starts a new schedule, so a timeline has one history. Its segments may overlap, since a
 /// former leader may ship the same committed entries as its successor.
 struct Timeline: Sendable {
-    /// A time span in which every moment can be restored.
-    struct Range: Equatable, Sendable {
-        /// The snapshots to start from; never empty.
+    /// Snapshots that the segments connect without a gap.
+    struct Chain: Sendable {
+        /// Never empty.
         var bases: [BaseName]
-        var end: Timestamp
         var lastIndex: UInt64
-
-        var start: Timestamp { bases[0].time }
     }
 
     let schedule: SnapshotName
+    /// These three lists leave out damaged files.
     private(set) var segments: [SegmentName] = []
     private(set) var bases: [BaseName] = []
     private(set) var keyrings: [KeyringName] = []
+    /// The files that do not have the size that their names state.
+    private(set) var damagedFiles: [String] = []
+    private(set) var damagedSegments: [SegmentName] = []
+    private(set) var storedJumps: [ClockJump] = []
+    /// The newest label.
+    private(set) var label = TimelineLabel.original
+    /// Of a time that the leader's clock showed twice, selects the occurrence in the ``Period`` of this log index.
+    var preferredIndex: UInt64?
 
-    /// - Parameter names: Names in the folder of changes. Those of other schedules or kinds are ignored.
-    init(_ schedule: SnapshotName, names: [String]) {
+    /// - Parameter files: Those of other schedules or kinds are ignored.
+    init(_ schedule: SnapshotName, files: [ChangeFile]) {
         self.schedule = schedule
-        for name in names.sorted() where name.hasPrefix(schedule.prefix) {
-            let parts = name.dropFirst(schedule.prefix.count).split(separator: "-")
-            let fields = Array(parts.dropFirst())
-            switch parts.first.map(String.init) {
-            case SegmentName.kind: if let segment = SegmentName(fields: fields) { segments.append(segment) }
-            case BaseName.kind: if let base = BaseName(fields: fields) { bases.append(base) }
-            case KeyringName.kind: if let keyring = KeyringName(fields: fields) { keyrings.append(keyring) }
-            default: break
-            }
-        }
+        for file in files.sorted(by: { $0.name < $1.name }) where file.name.hasPrefix(schedule.prefix) { add(file) }
     }
 
-    /// Lists a timeline without its older segments, of which there may be hundreds of thousands.
+    init(_ schedule: SnapshotName, names: [String]) { self.init(schedule, files: names.map { ChangeFile(name: $0) }) }
+
+    /// Lists a whole timeline.
+    init(_ schedule: SnapshotName, in reader: any BackupReader) async throws {
+        let files = try await reader.listChangeFiles(schedule.prefix, after: "")
+        self = try await runBlocking { Timeline(schedule, files: files) }
+    }
+
+    /// Lists a timeline's bases, keyrings and newer segments. There may be hundreds of thousands of older ones.
     ///
     /// - Parameter startIndex: Given the bases, returns the log index before which no segment is needed.
     init(_ schedule: SnapshotName, in reader: any BackupReader, segmentsFrom startIndex: ([BaseName]) -> UInt64)
         async throws
     {
-        var names: [String] = []
+        var files: [ChangeFile] = []
         for kind in [BaseName.kind, KeyringName.kind] {
-            names += try await reader.listChangeFiles(schedule.changeFilePrefix(kind), after: "")
+            files += try await reader.listChangeFiles(schedule.changeFilePrefix(kind), after: "")
         }
         let start = schedule.changeFilePrefix(
-            SegmentName.kind, index: startIndex(Timeline(schedule, names: names).bases))
-        names += try await reader.listChangeFiles(schedule.changeFilePrefix(SegmentName.kind), after: start)
-        self.init(schedule, names: names)
+            SegmentName.kind, index: startIndex(Timeline(schedule, files: files).bases))
+        files += try await reader.listChangeFiles(schedule.changeFilePrefix(SegmentName.kind), after: start)
+        self.init(schedule, files: files)
     }
+
+    private mutating func add(_ file: ChangeFile) {
+        guard let (stem, size) = ChangeFile.split(file.name) else { return }
+        let parts = stem.dropFirst(schedule.prefix.count).split(separator: "-")
+        let fields = Array(parts.dropFirst())
+        let isDamaged = file.isDamaged
+        if isDamaged { damagedFiles.append(file.name) }
+        switch parts.first.map(String.init) {
+        case SegmentName.kind:
+            guard let segment = SegmentName(fields: fields, byteCount: size) else { return }
+            if isDamaged { damagedSegments.append(segment) } else { segments.append(segment) }
+        case BaseName.kind: if !isDamaged, let base = BaseName(fields: fields, byteCount: size) { bases.append(base) }
+        case KeyringName.kind:
+            if !isDamaged, let keyring = KeyringName(fields: fields, byteCount: size) { keyrings.append(keyring) }
+        case ClockJump.kind: if let jump = ClockJump(fields: fields) { storedJumps.append(jump) }
+        case TimelineLabel.kind: label = TimelineLabel(fields: fields) ?? label
+        default: break
+        }
+    }
+
+    /// The name that commands show.
+    var name: String { String(schedule.prefix.dropLast()) }
+
+    /// The last log entry in any file; nil if no changes were shipped.
+    var lastIndex: UInt64? { [segments.last?.lastIndex, bases.last?.index].compactMap(\.self).max() }
+
+    // MARK: Snapshots
+
+    func base(of snapshot: String) -> BaseName? { bases.last { schedule.fileName(at: $0.savedAt) == snapshot } }
+
+    private var basesBySnapshot: [String: BaseName] {
+        Dictionary(bases.map { (schedule.fileName(at: $0.savedAt), $0) }) { $1 }
+    }
+
+    /// Returns the listed snapshots that do not have the size that their bases state.
+    func damagedSnapshots(in listing: [(name: String, byteCount: Int)]) -> [String] {
+        let bases = basesBySnapshot
+        return listing.filter { bases[$0.name]?.snapshotByteCount ?? $0.byteCount != $0.byteCount }.map(\.name)
+    }
+
+    /// Reorders this timeline's snapshots by their log positions, since a wrong clock may have named one.
+    ///
+    /// - Parameter snapshots: Newest first. Those without a base keep their places.
+    func sortByLog(_ snapshots: inout [String]) {
+        let indexes = basesBySnapshot.mapValues(\.index)
+        let places = snapshots.indices.filter { indexes[snapshots[$0]] != nil }
+        let sorted = places.map { snapshots[$0] }.sorted { indexes[$0] ?? 0 > indexes[$1] ?? 0 }
+        for (place, name) in zip(places, sorted) { snapshots[place] = name }
+    }
+
+    // MARK: Segments
 
     /// Returns the segments that continue the state at `index` without a gap.
     func chain(after index: UInt64) -> [SegmentName] {
@@ -70,24 +128,19 @@ struct Timeline: Sendable {
         return start
     }
 
-    /// Returns the restorable ranges, oldest first.
+    /// Returns the connected parts of the timeline, oldest first.
     ///
-    /// - Parameter snapshots: The names of the snapshots that are in the store.
-    func ranges(snapshots: Set<String>) -> [Range] {
-        var ranges: [Range] = []
+    /// - Parameter snapshots: The names of the intact snapshots in the store.
+    func chains(snapshots: Set<String>) -> [Chain] {
+        var chains: [Chain] = []
         for base in bases where snapshots.contains(schedule.fileName(at: base.savedAt)) {
-            if let last = ranges.indices.last, base.index <= ranges[last].lastIndex {
-                ranges[last].bases.append(base)
-                ranges[last].end = max(ranges[last].end, base.time)
+            if let last = chains.indices.last, base.index <= chains[last].lastIndex {
+                chains[last].bases.append(base)
             } else {
-                let chain = chain(after: base.index)
-                ranges.append(
-                    Range(
-                        bases: [base], end: chain.map(\.time).reduce(base.time, max),
-                        lastIndex: chain.last?.lastIndex ?? base.index))
+                chains.append(Chain(bases: [base], lastIndex: chain(after: base.index).last?.lastIndex ?? base.index))
             }
         }
-        return ranges
+        return chains
     }
 
     /// Returns the files that no restore needs any more, oldest first: those before the oldest verified snapshot.
@@ -97,9 +150,10 @@ struct Timeline: Sendable {
         let isKept = { (base: BaseName) in snapshots.contains(schedule.fileName(at: base.savedAt)) }
         guard let oldestIndex = bases.first(where: isKept)?.index ?? (isShipping ? nil : .max) else { return [] }
         let keyringsBefore = keyrings.filter { $0.index < oldestIndex }
+        var names = bases.filter { !isKept($0) }.map { $0.text(in: schedule) }
+        names += segments.filter { $0.lastIndex < oldestIndex }.map { $0.text(in: schedule) }
         // The last keyring from before that snapshot was still in use at its time.
-        return bases.filter { !isKept($0) }.map { $0.text(in: schedule) }
-            + segments.filter { $0.lastIndex < oldestIndex }.map { $0.text(in: schedule) }
-            + keyringsBefore.dropLast(oldestIndex == .max ? 0 : 1).map { $0.text(in: schedule) }
+        names += keyringsBefore.dropLast(oldestIndex == .max ? 0 : 1).map { $0.text(in: schedule) }
+        return names + storedJumps.filter { $0.index < oldestIndex }.map { $0.text(in: schedule) }
     }
 }

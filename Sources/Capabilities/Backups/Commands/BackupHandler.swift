@@ -21,6 +21,7 @@ struct BackupHandler: Sendable {
             try await clusterMember.catchUp()
             let record = try snapshots.store.backups()
             var status = BackupStatus(record, lag: try await clusterMember.refreshView().backupLag)
+            status.scheduleBeforeRestore = try snapshots.store.scheduleBeforeRestore()
             if record.schedule != nil {
                 do { try await snapshots.check(record) } catch { status.nodeProblem = "\(error)" }
             }

@@ -59,9 +59,11 @@ enum BackupReadRequest: AdminRequest {
                 throw CommandFailure(description: "the cluster has no snapshot schedule")
             }
             let schedule = SnapshotName(cluster: state.keyring.clusterID, scheduledAt: start)
+            let index = try state.committedIndex()
+            await handler.snapshots.flush(through: index)
             return .init(
                 json: Location(
-                    address: store.address, timeline: schedule.prefix, committedIndex: try state.committedIndex()))
+                    address: store.address, timeline: schedule.prefix, committedIndex: index))
         case .listSnapshots(let prefix):
             return .init(
                 json: try await store.list(try validatedFileName(prefix)).map {
@@ -76,10 +78,14 @@ enum BackupReadRequest: AdminRequest {
                 while !stream.isEnded, case let chunk = try input.read(256 << 10), !chunk.isEmpty { stream.send(chunk) }
             })
         case .listChangeFiles(let prefix, let start):
-            return .init(json: try await store.listChangeFiles(try validatedFileName(prefix), after: start))
+            return .init(json: try await store.listChangeFiles(try validatedFileName(prefix), after: start).map(\.name))
         case .readChangeFile(let name):
-            let content = try await store.readChangeFile(try validatedFileName(name))
-            return .init(body: SecretBytes(copying: content.span.bytes))
+            do {
+                let content = try await store.readChangeFile(try validatedFileName(name))
+                return .init(body: SecretBytes(copying: content.span.bytes))
+            } catch let failure as StoreAccessFailure {
+                throw CommandFailure(description: failure.description)
+            }
         }
     }
 }

@@ -71,6 +71,8 @@ struct BackupStatus: Codable, Sendable {
     var proofFailedAt: Int64?
     /// Why the answering node could not save a snapshot if it were the leader.
     var nodeProblem: String?
+    /// The schedule that a restore has dropped, until one is set or disabled.
+    var scheduleBeforeRestore: BackupSchedule?
 
     init(_ record: BackupRecord, lag: BackupLag?) {
         func seconds(_ time: Timestamp?) -> Int64? { time.map { $0.millisecondsSince1970 / 1_000 } }

@@ -45,19 +45,17 @@ struct NodeBackupReader: BackupReader {
         }
         if !mustReachPresent, case .time(let time) = point {
             let catalog = try await BackupCatalog(self, cluster: schedule.cluster)
-            if time < schedule.start
-                || catalog.ranges.contains(where: { $0.schedule == schedule && time <= $0.range.end })
-            {
-                let name = try catalog.snapshot(for: point)
+            let ownRanges = catalog.ranges.filter { $0.schedule == schedule }.map(\.range)
+            if time < schedule.start || ownRanges.last.map({ time <= $0.end }) == true {
+                let isOwn = ownRanges.contains { $0.start <= time }
+                let name = try catalog.snapshot(for: point, in: isOwn ? schedule : nil)
                 return (catalog, name, catalog.timeline(of: SnapshotName(of: name) ?? schedule))
             }
         }
         try await waitUntilShipped(needsEveryChange: mustReachPresent)
-        let catalog = BackupCatalog(
-            self,
-            snapshots: try await list(schedule.prefix).map(\.name).filter { SnapshotName.time(in: $0) != nil }.sorted(
-                by: >),
-            changeFiles: try await listChangeFiles(schedule.prefix, after: ""))
+        var catalog = try await BackupCatalog(self, prefix: schedule.prefix)
+        // The last period lasts until now, however old its last file is.
+        catalog.preferPeriod(of: .max, in: schedule)
         var reachablePoint = point
         if case .time(let givenTime) = point, let end = catalog.ranges.last?.range.end {
             let time = mustReachPresent ? catalog.roundedUpToRange(givenTime) : givenTime
@@ -69,7 +67,7 @@ struct NodeBackupReader: BackupReader {
                     .requireHistory(since: min(time, end), in: schedule)
             }
         }
-        return (catalog, try catalog.snapshot(for: reachablePoint), catalog.timeline(of: schedule))
+        return (catalog, try catalog.snapshot(for: reachablePoint, in: schedule), catalog.timeline(of: schedule))
     }
 
     /// - Parameter needsEveryChange: Whether to wait for changes that a newer snapshot has overtaken.
@@ -115,12 +113,16 @@ struct NodeBackupReader: BackupReader {
         }
     }
 
-    func listChangeFiles(_ prefix: String, after start: String) async throws -> [String] {
-        try JSONText.value([String].self, from: try await send(.listChangeFiles(prefix: prefix, after: start)))
+    func listChangeFiles(_ prefix: String, after start: String) async throws -> [ChangeFile] {
+        try JSONText.value([String].self, from: try await send(.listChangeFiles(prefix: prefix, after: start))).map {
+            ChangeFile(name: $0)
+        }
     }
 
     func readChangeFile(_ name: String) async throws -> [UInt8] {
-        try await send(.readChangeFile(name: name)).withUnsafeBytes { [UInt8]($0) }
+        do { return try await send(.readChangeFile(name: name)).withUnsafeBytes { [UInt8]($0) } } catch {
+            throw StoreAccessFailure(description: "\(error)")
+        }
     }
 
     private func send(_ request: BackupReadRequest) async throws -> SecretBytes {

@@ -26,6 +26,8 @@ struct RestoreSource {
     /// What follows the restored time; nil unless a time was given.
     private(set) var laterChanges: ChangesAfterRestorePoint?
     private let sourceData: SourceData
+    /// The catalog and the snapshot that it has chosen; nil if the operator has named the source.
+    private var choice: (catalog: BackupCatalog, snapshot: String)?
 
     /// - Parameter target: The new data directory.
     init(
@@ -69,6 +71,7 @@ struct RestoreSource {
         }
         keyring = backup.keyring
         sourceData = .snapshot(backup, snapshot)
+        choice = snapshot.chosenFrom.map { ($0, String(snapshot.address.split(separator: "/").last ?? "")) }
     }
 
     /// Opens the snapshot from which the shipped changes lead to `point`.
@@ -80,9 +83,7 @@ struct RestoreSource {
             for: point, into: Self.downloadDirectory(beside: target))
         var point = point
         // The time in a snapshot's name lies just before the state that the snapshot holds.
-        if case .time(let time) = point,
-            let base = timeline.bases.last(where: { timeline.schedule.fileName(at: $0.savedAt) == name })
-        {
+        if case .time(let time) = point, time == SnapshotName.savedAt(name), let base = timeline.base(of: name) {
             point = .time(max(time, base.time))
         }
         if timeline.segments.isEmpty, timeline.bases.isEmpty {
@@ -114,6 +115,7 @@ struct RestoreSource {
         region = report.region
         self.report = report
         sourceData = .replay(replay, point)
+        if !arguments.file.hasSuffix(name) { choice = (catalog, name) }
         if case .time(let time) = point {
             laterChanges = ChangesAfterRestorePoint(
                 catalog: catalog, timeline: timeline, restoredSnapshot: name, restoredTime: time, sealKey: givenKey)
@@ -163,6 +165,15 @@ struct RestoreSource {
     ///
     /// - Returns: The time that the state has reached; nil if the restore is of a snapshot alone.
     func replayChanges(in store: StateStore, progress: ProgressLine) async throws -> Timestamp? {
+        let time = try await replay(in: store, progress: progress)
+        if let choice {
+            try choice.catalog.authenticateChoice(
+                of: choice.snapshot, restored: try store.timeline(), isLatest: time != nil && laterChanges == nil)
+        }
+        return time
+    }
+
+    private func replay(in store: StateStore, progress: ProgressLine) async throws -> Timestamp? {
         guard case .replay(let replay, let point) = sourceData else { return nil }
         progress.update("Replaying changes")
         var nextLineAt = ContinuousClock.now + .seconds(10)
@@ -185,7 +196,9 @@ struct RestoreSource {
         }
     }
 
+    /// Warns if the restore may leave out changes that the operator expects.
     func warnOfLaterChanges(in source: SnapshotSource, schema: Schema) async {
+        if case .replay(let replay, let point) = sourceData { await replay.warnOfClocks(at: point, schema: schema) }
         guard report != nil, case .snapshot(let backup, let snapshot) = sourceData else { return }
         await source.warnOfChanges(after: snapshot, backup, schema: schema)
     }

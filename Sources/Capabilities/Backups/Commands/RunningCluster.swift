@@ -70,6 +70,8 @@ struct RunningCluster {
         try await replay.advance(store, to: point, keepingFree: reserve) {
             progress.update("Replaying changes", done: $0, of: $1)
         }
+        progress.end()
+        await replay.warnOfClocks(at: point, schema: schema)
         return (replay, store)
     }
 

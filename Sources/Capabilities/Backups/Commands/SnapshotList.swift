@@ -58,7 +58,12 @@ struct ListSnapshots: AdminQuery {
     ///
     /// - Parameter cluster: A cluster ID, or nil to include all clusters.
     static func allSnapshots(in store: any BackupReader, of cluster: String?) async throws -> [Snapshot] {
-        try await store.list(SnapshotName.commonPrefix(cluster: cluster))
+        snapshots(in: try await store.list(SnapshotName.commonPrefix(cluster: cluster)))
+    }
+
+    /// Returns the snapshots among the listed files, newest first.
+    static func snapshots(in listing: [(name: String, byteCount: Int)]) -> [Snapshot] {
+        listing
             .compactMap { name, byteCount in
                 SnapshotName.time(in: name).map { Snapshot(file: name, savedAt: $0, bytes: byteCount) }
             }
@@ -115,7 +120,9 @@ extension SnapshotCommands {
                 return "'\(directory)' has no scheduled snapshot\(address == nil ? " of this cluster" : "").\n"
             }
             let rows = listing.snapshots.map { [$0.savedAt, "\($0.bytes)", "\(directory)/\($0.file)".asOneLine] }
-            let ranges = (listing.ranges ?? []).reversed().map { [$0.from, $0.to, $0.timeline.asOneLine] }
+            let ranges = (listing.ranges ?? []).reversed().map { range in
+                [range.from, range.to, (range.timeline + (range.role.map { " (\($0))" } ?? "")).asOneLine]
+            }
             return TextTable.text(["SAVED", "BYTES", "FILE"], rows)
                 + (ranges.isEmpty ? "" : "\n" + TextTable.text(["RESTORABLE FROM", "TO", "TIMELINE"], ranges))
         }

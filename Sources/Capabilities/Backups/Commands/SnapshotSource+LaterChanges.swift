@@ -26,12 +26,12 @@ extension SnapshotSource {
         for segment in timeline.segments {
             let fileName = segment.text(in: schedule)
             let content = try? LogSegment(
-                opening: try await store.readChangeFile(fileName), named: fileName, with: backup.keyring)
+                opening: try await store.readChangeFile(fileName), ofChangeFile: fileName, with: backup.keyring)
             let isBookkeeping = content?.entries.allSatisfy {
                 $0.index <= snapshotIndex || $0.isBookkeeping(with: backup.keyring, schema: schema)
             }
             if isBookkeeping != true { return timeline.segments.last?.time }
         }
-        return nil
+        return timeline.damagedSegments.last?.time
     }
 }

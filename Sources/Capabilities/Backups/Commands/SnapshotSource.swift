@@ -1,6 +1,9 @@
 internal import CommandLine
 internal import Glibc
+internal import Node
 internal import S3
+internal import State
+internal import Telemetry
 
 /// The snapshot that an operator gives a command to read: a file or an S3 object, or else a directory or an S3 prefix,
 /// which selects its newest snapshot.
@@ -24,8 +27,8 @@ struct SnapshotSource {
         let (store, name) = try locate(scratchDirectory: directory, keepingFree: reserveByteCount)
         let progress = ProgressLine("Downloading the snapshot")
         defer { progress.end() }
-        guard let name else { return try await store.fetch(try await newestSnapshotName(in: store, of: cluster)) }
-        guard try await store.contains(name) else {
+        guard let name else { return try await fetchNewest(in: store, of: cluster) }
+        guard try await store.retryingAfterThrottling({ try await store.contains(name) }) else {
             throw CommandFailure(
                 description: "there is no '\(text)'; for the newest snapshot under a prefix, end the address with '/'")
         }
@@ -50,7 +53,10 @@ struct SnapshotSource {
         }
         let progress = ProgressLine("Listing the backup")
         defer { progress.end() }
-        let catalog = try await BackupCatalog(store, cluster: cluster)
+        var catalog = try await BackupCatalog(store, cluster: cluster)
+        if let name, let schedule = SnapshotName(of: name) {
+            catalog.preferPeriod(of: catalog.timeline(of: schedule).base(of: name)?.index, in: schedule)
+        }
         let snapshot = try catalog.snapshot(for: point, named: name)
         guard catalog.snapshots.contains(snapshot), let schedule = SnapshotName(of: snapshot) else {
             throw CommandFailure(
@@ -99,19 +105,32 @@ struct SnapshotSource {
         return stat(text, &status) == 0 && status.st_mode & S_IFMT == S_IFDIR
     }
 
-    private func newestSnapshotName(in store: any SnapshotStore, of cluster: String?) async throws -> String {
-        let snapshots = try await ListSnapshots.allSnapshots(in: store, of: cluster)
-        guard let newest = snapshots.first else {
+    private func fetchNewest(in store: any SnapshotStore, of cluster: String?) async throws -> LocalSnapshot {
+        let catalog = try await BackupCatalog(snapshotsIn: store, cluster: cluster)
+        guard let first = catalog.snapshots.first else {
             throw CommandFailure(
                 description:
                     "'\(text)' has no scheduled snapshot\(cluster == nil ? "" : " of this cluster"); check the address")
         }
-        guard SnapshotName.isSuccessor(newest.file, of: snapshots.map(\.file)) else {
-            throw CommandFailure(
-                description: "'\(text)' has snapshots of several clusters, or of a cluster and its restored copy; "
-                    + "name one that 'conclave operator snapshot list' shows for this address")
+        if catalog.timelines.isEmpty, catalog.snapshots == [first] { return try await store.fetch(first) }
+        guard let name = catalog.latestTimeline.flatMap(catalog.newestSnapshot) else {
+            throw catalog.ambiguity(of: "snapshots")
         }
-        return newest.file
+        let address = store.address(of: name)
+        if !catalog.intactSnapshots.contains(name) {
+            FileHandles.printToStandardError(
+                "Warning: '\(address)' does not have the size with which it was saved. With --at latest, a restore starts from an older snapshot."
+            )
+        }
+        if let savedAt = SnapshotName.savedAt(name),
+            savedAt > WallClock.now.adding(milliseconds: CommitTimes.skewTolerance)
+        {
+            FileHandles.printToStandardError(
+                "Warning: '\(address)' is dated ahead of this machine's clock, so it may not be the newest snapshot.")
+        }
+        var snapshot = try await store.fetch(name)
+        snapshot.chosenFrom = catalog
+        return snapshot
     }
 
     /// Resolves symbolic links, and checks that the path is a regular file.

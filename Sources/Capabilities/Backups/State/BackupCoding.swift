@@ -50,6 +50,7 @@ private enum BackupCommandTag: UInt8 {
     case registerSeal = 4
     case setSnapshotsOnlySchedule = 5
     case startTimeline = 6
+    case flush = 7
 }
 
 extension ByteWriter {
@@ -59,6 +60,7 @@ extension ByteWriter {
             write(BackupCommandTag.setSnapshotsOnlySchedule.rawValue)
             write(schedule)
         case .startTimeline: write(BackupCommandTag.startTimeline.rawValue)
+        case .flush: write(BackupCommandTag.flush.rawValue)
         case .setSchedule(let schedule):
             write(BackupCommandTag.setSchedule.rawValue)
             write(optional: schedule) { $0.write($1) }
@@ -106,6 +108,7 @@ extension ByteReader {
             schedule.isContinuous = false
             return .setSchedule(schedule)
         case .startTimeline: return .startTimeline
+        case .flush: return .flush
         case .succeeded: return .succeeded(try backupWork())
         case .failed: return .failed(try backupWork(), try text(max: StateLimits.backupFailureBytesMax))
         case .registerSeal: return .registerSeal(NodeID(try number()), try rootSeal())

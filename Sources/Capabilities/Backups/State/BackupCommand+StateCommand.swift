@@ -25,6 +25,7 @@ extension BackupCommand: StateCommand {
         switch self {
         case .setSchedule(let schedule): schedule?.isContinuous == false ? .v0_10 : .v0_5
         case .startTimeline: .v0_10
+        case .flush: .v0_11
         case .succeeded, .failed, .registerSeal: .v0_5
         }
     }
@@ -43,7 +44,7 @@ extension BackupCommand: StateCommand {
 
     package func recordSystemEvents(of outcome: Outcome, in transition: inout Transition) {
         switch self {
-        case .setSchedule: break
+        case .setSchedule, .flush: break
         case .startTimeline: transition.recordSystemEvent(BackupsAuditAction.backupTimelineStarted)
         case .succeeded(let work): transition.recordSystemEvent(work.action)
         case .failed(let work, let reason): transition.recordSystemEvent(work.action, error: reason)

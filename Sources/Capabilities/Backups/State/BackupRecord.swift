@@ -3,7 +3,7 @@ package import Raft
 package import State
 
 /// How often the cluster saves a snapshot of itself, and how many it keeps.
-package struct BackupSchedule: Equatable, Sendable {
+package struct BackupSchedule: Codable, Equatable, Sendable {
     package var intervalSeconds: UInt32
     package var keptCount: UInt32
     /// Whether the leader also ships every committed change.
@@ -36,6 +36,8 @@ package enum BackupCommand: Equatable, Sendable {
     case registerSeal(NodeID, RootSeal)
     /// Continues the schedule under new file names, because the store has changes that this cluster lacks.
     case startTimeline
+    /// Changes nothing. Makes the leader ship the entries that only reads have caused, which it otherwise holds back.
+    case flush
 
     static func failed(_ job: BackupJob, on node: NodeID, _ error: any Error) -> Self {
         .failed(
@@ -93,6 +95,7 @@ package struct BackupRecord: Equatable, Sendable {
         case .startTimeline:
             // File names have the start in seconds.
             startTimeline(at: max(time, scheduledAt?.adding(milliseconds: 1_000) ?? time))
+        case .flush: break
         case .succeeded(let work): self[work] = Progress(lastSuccessAt: time)
         case .failed(let work, let reason): self[work].failure = .init(at: time, reason: reason)
         case .registerSeal(let node, let seal):

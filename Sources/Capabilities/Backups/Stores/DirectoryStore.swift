@@ -66,15 +66,18 @@ struct DirectoryStore: SnapshotStore {
         try await SharedDirectory.runSerially { try DurableFile.remove(address(of: name)) }
     }
 
-    func listChangeFiles(_ prefix: String, after start: String) async throws -> [String] {
+    func listChangeFiles(_ prefix: String, after start: String) async throws -> [ChangeFile] {
         let folder = address(of: Self.changesFolder)
-        return try await SharedDirectory.runForChanges {
+        return try await SharedDirectory.runListing {
             guard access(folder, F_OK) == 0 || errno != ENOENT || access(address, F_OK) != 0 else { return [] }
             guard let names = try? FileManager.default.contentsOfDirectory(atPath: folder) else {
                 throw CommandFailure(
                     description: "cannot read '\(folder)'; mount its file system, and let this user read it")
             }
-            return names.filter { $0.hasPrefix(prefix) && $0 > start }
+            return names.filter { $0.hasPrefix(prefix) && $0 > start }.map { name in
+                var status = stat()
+                return ChangeFile(name: name, byteCount: stat("\(folder)/\(name)", &status) == 0 ? status.st_size : nil)
+            }
         }
     }
 
@@ -85,7 +88,10 @@ struct DirectoryStore: SnapshotStore {
             let descriptor = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOFOLLOW)
             guard descriptor >= 0 else {
                 guard errno == ELOOP else {
-                    throw SnapshotError.file(FileFailure(operation: .open, path: path, errno: errno))
+                    let code = errno
+                    let failure = FileFailure(operation: .open, path: path, errno: code)
+                    guard code == ENOENT else { throw StoreAccessFailure(description: failure.description) }
+                    throw SnapshotError.file(failure)
                 }
                 throw CommandFailure(description: "'\(path)' is a symbolic link; replace it with the file itself")
             }

@@ -44,7 +44,7 @@ final class S3Store: SnapshotStore {
     func contains(_ name: String) async throws -> Bool { try await probe { try await self.folder.contains(name) } }
 
     func list(_ prefix: String) async throws -> [(name: String, byteCount: Int)] {
-        try await checkReachable()
+        try await requireAnswer()
         return try await withErrorContext("list '\(address)'") { try await folder.list(prefix) }
     }
 
@@ -123,23 +123,28 @@ final class S3Store: SnapshotStore {
         try await withErrorContext("delete '\(address(of: name))'") { try await folder.delete(name) }
     }
 
-    func listChangeFiles(_ prefix: String, after start: String) async throws -> [String] {
-        try await checkReachable()
+    func listChangeFiles(_ prefix: String, after start: String) async throws -> [ChangeFile] {
+        try await requireAnswer()
         let folderPrefix = Self.changesFolder + "/"
         return try await withErrorContext("list '\(address(of: Self.changesFolder))'") {
             try await folder.list(folderPrefix + prefix, after: start.isEmpty ? nil : folderPrefix + start).map {
-                String($0.name.dropFirst(folderPrefix.count))
+                ChangeFile(name: String($0.name.dropFirst(folderPrefix.count)), byteCount: $0.byteCount)
             }
         }
     }
 
     func readChangeFile(_ name: String) async throws -> [UInt8] {
         var content: [UInt8] = []
-        try await withErrorContext("download '\(address(ofChangeFile: name))'") {
+        do {
             try await folder.download("\(Self.changesFolder)/\(name)") { part, byteCount in
                 guard byteCount <= LogSegment.byteCountMax else { throw oversizeFailure(name) }
                 part.withUnsafeBytes { content.append(contentsOf: $0) }
             }
+        } catch let failure as ClientFailure {
+            let text = failure.withContext("cannot download '\(address(ofChangeFile: name))'").description
+            // An empty object has no range to download.
+            if ["NoSuchKey", "InvalidRange"].contains(failure.code) { throw CommandFailure(description: text) }
+            throw StoreAccessFailure(description: text, isRetryable: failure.isRetryable)
         }
         return content
     }
@@ -149,7 +154,12 @@ final class S3Store: SnapshotStore {
         let timeout = Self.probeTimeout + .seconds(content.count / Self.bytesPerSecondMin)
         try await withErrorContext("upload to '\(address(of: Self.changesFolder))'") {
             try await withDeadline(.now + timeout, orThrow: Self.timeoutFailure) {
-                try await self.folder.put("\(Self.changesFolder)/\(name)", content, type: "application/octet-stream")
+                do {
+                    try await self.folder.put(
+                        "\(Self.changesFolder)/\(name)", content, type: "application/octet-stream")
+                } catch let failure as ClientFailure where failure.code == "PreconditionFailed" {
+                    // An earlier attempt has stored the file, and its response was lost.
+                }
             }
         }
     }
@@ -163,6 +173,14 @@ final class S3Store: SnapshotStore {
         }
     }
 
+    /// Fails early on a store that hangs. Ignores throttling, which the request that follows waits out.
+    private func requireAnswer() async throws {
+        try await probe {
+            do { try await self.folder.checkConnection() } catch let failure as ClientFailure where failure.isThrottling
+            {}
+        }
+    }
+
     private func probe<Result: Sendable>(_ body: @escaping @Sendable () async throws -> Result) async throws -> Result {
         try await withErrorContext("use '\(address)'") {
             try await withDeadline(.now + Self.probeTimeout, orThrow: Self.timeoutFailure, body)
@@ -172,7 +190,8 @@ final class S3Store: SnapshotStore {
     /// - Parameter action: Completes the error message "cannot ...".
     private func withErrorContext<Result>(_ action: String, _ body: () async throws -> Result) async throws -> Result {
         do { return try await body() } catch let failure as ClientFailure {
-            throw CommandFailure(description: failure.withContext("cannot \(action)").description)
+            let advice = failure.isThrottling ? "; try again later" : ""
+            throw CommandFailure(description: failure.withContext("cannot \(action)").description + advice)
         }
     }
 }

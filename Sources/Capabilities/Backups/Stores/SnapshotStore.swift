@@ -27,6 +27,23 @@ protocol SnapshotStore: BackupReader {
     func discardUnfinished(_ prefix: String, where isAbandoned: (_ name: String) -> Bool) async throws
 }
 
+extension SnapshotStore {
+    /// Runs a probe. If that fails and a listing succeeds, which waits out throttling, runs it once more.
+    func retryingAfterThrottling<Result>(_ probe: () async throws -> Result) async throws -> Result {
+        do { return try await probe() } catch {
+            guard (try? await list(SnapshotName.commonPrefix(cluster: nil))) != nil else { throw error }
+            return try await probe()
+        }
+    }
+}
+
+/// A failure to read a file that may well be intact, so that no command advises doing without the file.
+struct StoreAccessFailure: Error, CustomStringConvertible {
+    let description: String
+    /// Whether the failure may pass by itself.
+    var isRetryable = false
+}
+
 /// The part of a ``SnapshotStore`` that a restore needs.
 protocol BackupReader: Sendable {
     /// The address as configured, without a trailing slash.
@@ -39,9 +56,11 @@ protocol BackupReader: Sendable {
     func fetch(_ name: String) async throws -> LocalSnapshot
 
     /// Lists the files in the folder of changes whose names have this prefix and sort after `start`, in any order.
-    func listChangeFiles(_ prefix: String, after start: String) async throws -> [String]
+    func listChangeFiles(_ prefix: String, after start: String) async throws -> [ChangeFile]
 
     /// Reads a file in the folder of changes. Refuses one that is larger than ``LogSegment/byteCountMax``.
+    ///
+    /// - Throws: ``StoreAccessFailure`` unless the file itself is missing or damaged.
     func readChangeFile(_ name: String) async throws -> [UInt8]
 }
 
@@ -66,4 +85,6 @@ struct LocalSnapshot: Sendable {
     let path: String
     /// Keeps a downloaded file alive.
     var file: UnlinkedFile?
+    /// The catalog that chose this snapshot as the newest; nil if the operator has named it.
+    var chosenFrom: BackupCatalog?
 }

@@ -9,6 +9,7 @@ enum SharedDirectory {
     private static let shortOperationThread = makeThread()
     private static let longOperationThread = makeThread()
     private static let changesThread = makeThread()
+    private static let listingThread = makeThread()
 
     private static func makeThread() -> NIOThreadPool {
         let pool = NIOThreadPool(numberOfThreads: 1)
@@ -40,6 +41,11 @@ enum SharedDirectory {
     static func runForChanges<Result: Sendable>(_ body: @escaping @Sendable () throws -> Result) async throws -> Result
     {
         try await run(on: changesThread, MultiThreadedEventLoopGroup.singleton.next().makePromise(), body)
+    }
+
+    /// Like ``runSerially(_:)``, for listings of the files of changes, which must not delay new files.
+    static func runListing<Result: Sendable>(_ body: @escaping @Sendable () throws -> Result) async throws -> Result {
+        try await run(on: listingThread, MultiThreadedEventLoopGroup.singleton.next().makePromise(), body)
     }
 
     private static func run<Result: Sendable>(

@@ -22,7 +22,7 @@ extension SharedSnapshots {
     /// Restores the newest snapshot into scratch space in this node's data directory, and checks that it is complete.
     /// Then replays the shipped changes, and compares the result with this node's state.
     func testRestore(_ backups: BackupRecord) async throws -> TestRestoreResult {
-        try await check(backups)
+        try await requireSnapshotStore().retryingAfterThrottling { try await check(backups) }
         guard let name = newestSnapshotName(backups), let schedule = namingScheme(backups) else {
             let cause =
                 switch (backups.schedule, backups.saveProgress.failure) {
@@ -64,6 +64,7 @@ extension SharedSnapshots {
 
     /// Returns after a timeout too, since the replay names what is missing.
     private func waitUntilShipped(_ index: UInt64) async throws {
+        await flush(through: index)
         let deadline = ContinuousClock.now + Self.shippingTimeout
         while .now < deadline, try await member.refreshView().leader?.backup?.restorableIndex ?? 0 < index {
             try await Task.sleep(for: .milliseconds(200))

@@ -24,6 +24,12 @@ final class SharedSnapshots: Sendable {
     private let logger: Logger
     /// Why cleanup failed during this node's last save, and the time of that snapshot.
     private let pruningFailure = Mutex<(at: Timestamp, reason: String)?>(nil)
+    /// The label that this node knows to be in the store.
+    private let storedLabel = Mutex<(schedule: SnapshotName, label: TimelineLabel)?>(nil)
+    /// The last snapshot that this node has saved or verified.
+    let verifiedSnapshot = Mutex<(name: String, byteCount: Int)?>(nil)
+    /// While this snapshot is the newest, another is due ahead of the schedule.
+    let lostSnapshot = Mutex<String?>(nil)
 
     init(member: ClusterMember, store: StateStore, settings: BackupSettings, logger: Logger) {
         self.member = member
@@ -97,6 +103,9 @@ final class SharedSnapshots: Sendable {
             }
         }
         try Task.checkCancellation()
+        forgetStoredLabel()
+        try await storeLabel(in: names)
+        let statesSizes = try store.level() >= .v0_11
         let keys = try keyringVersion()
         let beganAt = Mutex(time)
         let summary = try await snapshotStore.save(name) { [store, settings] path in
@@ -104,13 +113,17 @@ final class SharedSnapshots: Sendable {
                 to: path, scratchDirectory: DataDirectory(path: settings.dataDirectory).snapshotDirectory,
                 seal: store.keyring.seals.map(\.label) == [.initial] ? try SealKey(keyFile: settings.sealKeyFile) : nil,
                 keepingFree: settings.reserveFreeByteCount
-            ) { beganAt.withLock { $0 = max($0, WallClock.now) } }
+            ) { beganAt.withLock { $0 = WallClock.now } }
         }
+        verifiedSnapshot.withLock { $0 = (name, Int(summary.fileByteCount)) }
         if try store.isShipping(backups) {
             let position = summary.head.header.position
-            let base = BaseName(index: position.appliedIndex, time: beganAt.withLock { $0 }, savedAt: time, keys: keys)
+            var base = BaseName(
+                index: position.appliedIndex, time: beganAt.withLock { $0 }, savedAt: time, keys: keys,
+                snapshotByteCount: statesSizes ? Int(summary.fileByteCount) : nil)
             let content = LogSegment(lastIndex: base.index, entries: [], stateHash: position.stateHash)
                 .sealed(as: base.text(in: names), with: store.keyring)
+            if statesSizes { base.byteCount = content.count }
             // The snapshot counts as saved even if its base is refused. The shipper retries that, and reports the failure.
             let isStored = (try? await snapshotStore.putChangeFile(base.text(in: names), content)) != nil
             try Task.checkCancellation()
@@ -123,6 +136,30 @@ final class SharedSnapshots: Sendable {
         }
         pruningFailure.withLock { $0 = (pruneFailure ?? discardFailure).map { (time, $0) } }
         return SnapshotReport(summary, file: snapshotStore.address(of: name))
+    }
+
+    /// Stores the cluster's ``TimelineLabel`` unless the store has it. Call it before storing any of the cluster's data.
+    func storeLabel(in schedule: SnapshotName) async throws {
+        // The index is read first, so that an outdated label never sorts after the one that replaces it.
+        let index = try store.committedIndex()
+        let label = TimelineLabel(try store.timeline())
+        guard label != .original, storedLabel.withLock({ $0?.schedule != schedule || $0?.label != label }) else {
+            return
+        }
+        let snapshotStore = try requireSnapshotStore()
+        let files = try await snapshotStore.listChangeFiles(schedule.changeFilePrefix(TimelineLabel.kind), after: "")
+        if Timeline(schedule, files: files).label != label {
+            try await snapshotStore.putChangeFile(label.text(in: schedule, at: index), [])
+        }
+        storedLabel.withLock { $0 = (schedule, label) }
+    }
+
+    func forgetStoredLabel() { storedLabel.withLock { $0 = nil } }
+
+    /// Makes the leader ship the entries up to `index` without delay. A failure shows when the caller waits for them.
+    func flush(through index: UInt64) async {
+        guard member.lastView?.leader?.backup?.restorableIndex ?? 0 < index else { return }
+        _ = try? await member.stateHandle.propose(.backups(.flush))
     }
 
     func keyringVersion() throws -> KeyringVersion {
@@ -163,18 +200,29 @@ final class SharedSnapshots: Sendable {
     private func obsoleteSnapshots(
         _ scheme: SnapshotName, in reader: any BackupReader, by schedule: BackupSchedule, upTo newest: String
     ) async throws -> [String] {
-        let names = try await reader.list(scheme.prefix).map(\.name)
+        let listing = try await reader.list(scheme.prefix)
+        let names = listing.map(\.name)
         let count = Int(schedule.keptCount)
         let oldest = scheme.obsoleteFiles(of: names, keeping: count, upTo: newest)
         let seconds = schedule.intervalSeconds
-        guard scheme.obsoleteFiles(of: names, keeping: count, upTo: newest, intervalSeconds: seconds) != oldest,
-            let timeline = try? await Timeline(scheme, in: reader, segmentsFrom: { _ in 0 })
-        else { return oldest }
+        let datedAhead = names.filter { scheme.isInSchedule($0) && $0 > newest }
+        let hasEarlyOnes =
+            scheme.obsoleteFiles(of: names, keeping: count, upTo: newest, intervalSeconds: seconds) != oldest
+        guard hasEarlyOnes || !datedAhead.isEmpty, let timeline = try? await Timeline(scheme, in: reader) else {
+            return oldest
+        }
         // Only a snapshot that the changes reach from an earlier one is redundant.
-        let reachable = timeline.ranges(snapshots: Set(names)).flatMap { $0.bases.dropFirst() }
+        let intactNames = Set(names).subtracting(timeline.damagedSnapshots(in: listing))
+        let reachable = timeline.chains(snapshots: intactNames).flatMap { $0.bases.dropFirst() }
         let reachableNames = Set(reachable.map { scheme.fileName(at: $0.savedAt) })
-        return scheme.obsoleteFiles(
+        let obsolete = scheme.obsoleteFiles(
             of: names, keeping: count, upTo: newest, intervalSeconds: seconds, isRedundant: reachableNames.contains)
+        // A snapshot that a wrong clock has named goes once enough others follow it in the log.
+        let keptIndexes = intactNames.subtracting(obsolete).compactMap { timeline.base(of: $0)?.index }
+        return obsolete
+            + datedAhead.filter { name in
+                timeline.base(of: name).map { base in keptIndexes.count { $0 > base.index } >= count } ?? false
+            }
     }
 
     /// - Returns: The error text if the cleanup failed. Such a failure does not prevent saving.

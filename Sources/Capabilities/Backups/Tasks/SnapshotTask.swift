@@ -1,6 +1,7 @@
 internal import Logging
 internal import Node
 internal import State
+internal import Synchronization
 internal import Telemetry
 
 internal import struct Raft.NodeID
@@ -48,7 +49,11 @@ struct SnapshotTask: LeaderTask {
     }
 
     private func needsSnapshot(_ backups: BackupRecord) -> Bool {
-        (try? snapshots.keyringVersion()).map { snapshots.shippingStatus.needsSnapshot(backups, keys: $0) } ?? false
+        if let lost = snapshots.lostSnapshot.withLock({ $0 }), lost == snapshots.newestSnapshotName(backups) {
+            return true
+        }
+        guard let keys = try? snapshots.keyringVersion(), let level = try? snapshots.store.level() else { return false }
+        return snapshots.shippingStatus.needsSnapshot(backups, keys: keys, level: level)
     }
 
     /// - Returns: The command that records the result.

@@ -13,5 +13,6 @@ extension LogGenerator {
         try propose(50, .succeeded(pick([.save, .drill])))
         try propose(50, .failed(pick([.save, .drill]), uniqueName()))
         try propose(50, .startTimeline)
+        try propose(50, .flush)
     }
 }

@@ -1,0 +1,44 @@
+internal import CommandLine
+internal import Node
+internal import State
+internal import Telemetry
+
+extension BackupReplay {
+    /// How many of the last segments before a moment are examined for clocks that disagreed.
+    private static let examinedSegmentCount = 4
+
+    /// Prints a warning if clocks disagreed or jumped around a restored time.
+    func warnOfClocks(at point: RestorePoint, schema: Schema) async {
+        guard case .time(let time) = point else { return }
+        // Either side of a jump may be the wrong one, for an unknown time.
+        let jumps = timeline.jumps.filter {
+            (min($0.from, $0.to).adding(days: -1)...max($0.from, $0.to).adding(days: 1)).contains(time)
+        }
+        var causes = jumps.suffix(4).map { "the leader's clock jumped from \($0.from.rfc3339) to \($0.to.rfc3339)" }
+        let skew = await skewMilliseconds(before: time, schema: schema)
+        if skew > CommitTimes.skewTolerance { causes.append("the nodes' clocks differed by \((skew + 500) / 1_000) s") }
+        if let end = timeline.lastTime(), end > WallClock.now.adding(milliseconds: CommitTimes.skewTolerance) {
+            causes.append("the backup ends at \(end.rfc3339), which is ahead of this machine's clock")
+        }
+        guard !causes.isEmpty else { return }
+        FileHandles.printToStandardError(
+            "Warning: \(causes.joined(separator: ", and ")). \(time.rfc3339) is taken by the leader's clock, so check "
+                + "that the result is the state that you mean.")
+    }
+
+    /// Returns the largest difference of clocks that the leader measured, or that a write's date shows.
+    private func skewMilliseconds(before time: Timestamp, schema: Schema) async -> Int64 {
+        var skew: Int64 = 0
+        for name in segments(after: base?.index ?? 0, upTo: time).suffix(Self.examinedSegmentCount) {
+            guard let segment = try? await download(name).get(), let times = segment.commitTimes else { continue }
+            skew = max(skew, Int64(times.skewMilliseconds))
+            for entry in segment.entries {
+                guard let committedAt = times.mark(of: entry.index)?.time,
+                    let proposedAt = entry.mutation(with: backup.keyring, schema: schema)?.timeToConfirm
+                else { continue }
+                skew = max(skew, proposedAt.millisecondsSince1970 - committedAt.millisecondsSince1970)
+            }
+        }
+        return skew
+    }
+}

@@ -1,0 +1,134 @@
+internal import CommandLine
+internal import Logging
+internal import Node
+internal import Operator
+internal import State
+internal import Synchronization
+internal import Telemetry
+
+/// Compares the names and sizes in the store with what the cluster has stored, while this node is the leader.
+///
+/// If the present can no longer be restored, it has the ``LogShipper`` list the store again, which then ships the
+/// entries once more or asks for a snapshot. Losses in the past are findings. Thread-safe.
+final class BackupVerifier: Sendable {
+    /// Runs the verifier for one leadership.
+    struct Loop: LeaderTask {
+        let verifier: BackupVerifier
+        let interval: Duration
+
+        func run(with state: StateHandle) async { await verifier.run(every: interval, with: state) }
+    }
+
+    /// A large backup is listed less often, since each thousand names cost a request.
+    private static let intervalPerSegment = Duration.milliseconds(10)
+    /// Leaves a minute for the listing, so that a loss is noticed within five.
+    private static let intervalMax = Duration.seconds(240)
+    /// Nodes tolerate clocks that differ by this many milliseconds.
+    private static let toleratedSkew: Int64 = 300_000
+
+    private let snapshots: SharedSnapshots
+    private let logger: Logger
+    private let lastFindings = Mutex<[Finding]>([])
+
+    init(snapshots: SharedSnapshots, logger: Logger) {
+        self.snapshots = snapshots
+        self.logger = logger
+    }
+
+    var findings: [Finding] { lastFindings.withLock { $0 } }
+
+    private func run(every interval: Duration, with state: StateHandle) async {
+        defer { lastFindings.withLock { $0 = [] } }
+        await state.sleep(interval)
+        await PeriodicTask("verify the files of the backup", state, logger).run {
+            let backups = try snapshots.store.backups()
+            // `backup-missing` reports a store that does not answer.
+            guard backups.schedule != nil, let schedule = snapshots.namingScheme(backups),
+                let store = snapshots.settings.store, (try? await store.checkReachable()) != nil
+            else {
+                lastFindings.withLock { $0 = [] }
+                return interval
+            }
+            let timeline = try await verify(backups, schedule, in: store)
+            return max(interval, min(Self.intervalPerSegment * timeline.segments.count, Self.intervalMax))
+        }
+    }
+
+    private func verify(_ backups: BackupRecord, _ schedule: SnapshotName, in store: any SnapshotStore) async throws
+        -> Timeline
+    {
+        // The status is read first, so that all files that it counts are in the listing.
+        let status = snapshots.shippingStatus.current
+        let timeline = try await Timeline(schedule, in: store)
+        let listing = try await store.list(schedule.prefix).filter { schedule.isInSchedule($0.name) }
+        if status.schedule == schedule, status.newestBase == snapshots.shippingStatus.current.newestBase,
+            status.hasLostFiles(in: timeline, listing: listing)
+        {
+            logger.warning("a file of the backup is missing or cut; the backup is being repaired")
+            snapshots.shippingStatus.storeDidChange()
+        }
+        let findings = Self.findings(of: timeline, listing: listing, in: store, at: WallClock.now)
+        lastFindings.withLock { $0 = findings }
+        snapshots.forgetStoredLabel()
+        try await snapshots.storeLabel(in: schedule)
+        if let name = snapshots.newestSnapshotName(backups),
+            timeline.base(of: name)?.snapshotByteCount == nil || status.schedule == nil,
+            await isLost(name, listedByteCount: listing.first { $0.name == name }?.byteCount, in: store)
+        {
+            snapshots.lostSnapshot.withLock { $0 = name }
+        }
+        return timeline
+    }
+
+    /// Checks a snapshot whose size no base states. A leader that has not saved it reads it once.
+    private func isLost(_ name: String, listedByteCount: Int?, in store: any SnapshotStore) async -> Bool {
+        guard let listedByteCount else { return true }
+        if let verified = snapshots.verifiedSnapshot.withLock({ $0 }), verified.name == name {
+            return verified.byteCount != listedByteCount
+        }
+        // The probes and the drill report a snapshot that cannot be downloaded.
+        guard let file = try? await store.fetch(name) else { return false }
+        let summary = try? await SharedDirectory.runSerially { [state = snapshots.store] in
+            try withExtendedLifetime(file) {
+                try Backup(path: file.path, keyring: state.keyring).verify(schema: state.schema, decryptsRows: false)
+            }
+        }
+        if summary != nil { snapshots.verifiedSnapshot.withLock { $0 = (name, listedByteCount) } }
+        return summary == nil && !Task.isCancelled
+    }
+
+    static func findings(
+        of timeline: Timeline, listing: [(name: String, byteCount: Int)], in reader: any BackupReader, at now: Timestamp
+    ) -> [Finding] {
+        let damagedSnapshots = timeline.damagedSnapshots(in: listing)
+        let damagedFiles =
+            damagedSnapshots.map(reader.address(of:)) + timeline.damagedFiles.map(reader.address(ofChangeFile:))
+        var losses = damagedFiles.map { "'\($0)' has the wrong size" }
+        // A chain that has the last segment is not broken: the next snapshot has only overtaken the shipper.
+        for chain in timeline.chains(snapshots: Set(listing.map(\.name)).subtracting(damagedSnapshots))
+        where chain.lastIndex < timeline.segments.last?.lastIndex ?? 0 {
+            let end = timeline.lastTime(upTo: chain.lastIndex) ?? chain.bases[0].time
+            losses.append("changes after \(end.rfc3339) are missing")
+        }
+        var findings: [Finding] = []
+        if !losses.isEmpty {
+            findings.append(
+                Finding(
+                    BackupsFindingCode.backupIncomplete,
+                    text: "Some past moments may not be restorable: \(losses.prefix(3).joined(separator: ", and ")).",
+                    advice: "Unless the store had a long outage, find what deletes or changes its files."))
+        }
+        if let name = listing.map(\.name).max(),
+            SnapshotName.savedAt(name) ?? now > now.adding(milliseconds: toleratedSkew)
+        {
+            findings.append(
+                Finding(
+                    BackupsFindingCode.backupDatedAhead,
+                    text:
+                        "'\(reader.address(of: name))' is dated in the future, so a leader's clock was wrong, or is now.",
+                    advice: "Check the clocks. If they are right and a later snapshot exists, you can delete that file."
+                ))
+        }
+        return findings
+    }
+}

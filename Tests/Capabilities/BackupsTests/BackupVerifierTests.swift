@@ -1,0 +1,65 @@
+import Operator
+import Testing
+
+@testable import Backups
+
+struct BackupVerifierTests {
+    private var stored = StoredTimeline(from: 0, to: 50)
+
+    init() {
+        stored.ship(21...30, at: 60)
+        stored.ship(31...40, at: 70)
+        let keyring = KeyringName(index: 20, keys: StoredTimeline.keys, byteCount: 90)
+        stored.files.append(ChangeFile(name: keyring.text(in: stored.schedule), byteCount: 90))
+    }
+
+    private func findings(_ stored: StoredTimeline) -> [String] {
+        BackupVerifier.findings(
+            of: stored.timeline, listing: stored.snapshots, in: DirectoryStore(address: "/backups"),
+            at: StoredTimeline.time(100)
+        ).map(\.code)
+    }
+
+    @Test func everyMissingOrCutFileIsNoticed() {
+        let status = ShippingStatus.State(
+            schedule: stored.schedule, newestBase: stored.timeline.bases.last, chain: 10...40,
+            lastKeyring: StoredTimeline.keys)
+        func isNoticed(_ damage: (inout StoredTimeline) -> Void) -> Bool {
+            var damaged = stored
+            damage(&damaged)
+            return status.hasLostFiles(in: damaged.timeline, listing: damaged.snapshots)
+        }
+        #expect(!isNoticed { _ in })
+        #expect(isNoticed { $0.snapshots = [] })
+        #expect(isNoticed { $0.snapshots[0].byteCount -= 1 })
+        for place in stored.files.indices {
+            #expect(isNoticed { $0.files.remove(at: place) })
+            #expect(isNoticed { $0.files[place].byteCount = 89 })
+        }
+    }
+
+    @Test(arguments: [false, true])
+    func aPastLossIsAFindingAndLeavesTheRanges(isCut: Bool) {
+        var stored = stored
+        stored.save(40, at: 80)
+        #expect(findings(stored).isEmpty)
+        if isCut { stored.files[2].byteCount = 0 } else { stored.files.remove(at: 2) }
+        #expect(findings(stored) == ["backup-incomplete"])
+        #expect(BackupCatalog(of: stored).ranges.map(\.range.end) == [50, 80].map(StoredTimeline.time))
+    }
+
+    @Test func aRestoreAvoidsACutSnapshot() {
+        var stored = stored
+        stored.save(30, at: 61)
+        stored.snapshots[1].byteCount = 5
+        for seconds: Int64? in [65, nil] {
+            #expect(BackupCatalog(of: stored).snapshot(at: seconds) == stored.snapshots[0].name)
+        }
+    }
+
+    @Test func aSnapshotFromTheFutureIsAFinding() {
+        var stored = stored
+        stored.save(30, at: 172_800)
+        #expect(findings(stored) == ["backup-dated-ahead"])
+    }
+}
