@@ -6,6 +6,7 @@ import json
 import shutil
 import subprocess
 import tempfile
+from collections.abc import Iterator
 from dataclasses import dataclass
 from datetime import datetime, timezone
 from pathlib import Path
@@ -21,6 +22,7 @@ from support.functions import STEPS, Invocation, register, wait_for_event
 from support.identities import document
 from support.marks import LONG
 from support.node import Node, new_value
+from support.notifications import Receiver, running_receiver
 from support.operator import conclave
 from support.runner import running_runner
 from support.s3 import SeaweedFS
@@ -98,6 +100,12 @@ def backup(make_node, tmp_path: Path) -> Backup:
     schedule(node, "--every", "1d")
     wait_until_shipped(node)
     return Backup(node, tmp_path)
+
+
+@pytest.fixture
+def receiver(tmp_path: Path) -> Iterator[Receiver]:
+    with running_receiver(tmp_path) as running:
+        yield running
 
 
 @LONG
@@ -191,6 +199,41 @@ def test_each_kind_of_later_change_is_listed(backup: Backup) -> None:
     assert all(item["name"] in done.stdout for name in LISTS for item in undone[name])
     assert f"  access key {deleted} of {ann}: deleted\n" in done.stdout
     assert value not in done.stdout + json.dumps(undone) and not done.stderr
+
+
+@LONG
+def test_tags_keys_deletions_values_and_settings_are_listed(backup: Backup, receiver: Receiver) -> None:
+    node = backup.node
+    secrets, ssm = node.client(), node.client(service="ssm")
+    key = node.client(service="kms").create_key()["KeyMetadata"]["Arn"]
+    tags = [{"Key": "team", "Value": "shop"}]
+    secret, parameter = {}, {}
+    for name in ("untagged", "rekeyed", "deleted", "written"):
+        secret[name] = secrets.create_secret(Name=name, SecretString="old", Tags=tags)["ARN"]
+        ssm.put_parameter(Name=name, Value="old", Type="SecureString", Tags=tags)
+        parameter[name] = ssm.get_parameter(Name=name)["Parameter"]["ARN"]
+    receiver.add_to(node, "chat")
+    moment = shipped_moment(node)
+
+    secrets.untag_resource(SecretId="untagged", TagKeys=["team"])
+    ssm.remove_tags_from_resource(ResourceType="Parameter", ResourceId="untagged", TagKeys=["team"])
+    secrets.update_secret(SecretId="rekeyed", KmsKeyId=key)
+    ssm.put_parameter(Name="rekeyed", Value="old", Type="SecureString", KeyId=key, Overwrite=True)
+    secrets.delete_secret(SecretId="deleted")
+    ssm.delete_parameter(Name="deleted")
+    secrets.put_secret_value(SecretId="written", SecretString="new")
+    ssm.put_parameter(Name="written", Value="new", Overwrite=True)
+    command_output(node, "notify", "remove", "chat")
+    wait_until_shipped(node)
+
+    undone = backup.undone(moment)
+    for arns in (secret, parameter):
+        assert (arns["untagged"], "changed", "tags") in changes(undone, "rights")
+        assert (arns["rekeyed"], "changed", "KMS key") in changes(undone, "rights")
+        assert (arns["deleted"], "deleted") in changes(undone, "deletions")
+        assert (arns["written"], "changed") in changes(undone, "values")
+    assert changes(undone, "settings") == {("chat", "deleted")}
+    assert "  notification receiver chat: deleted\n" in backup.restore(moment).stdout
 
 
 def test_long_list_is_cut_in_text_and_whole_in_json(backup: Backup) -> None:

@@ -19,7 +19,10 @@ package struct AccessRequestsCapability: SimpleCapability {
         StateDescription(
             commands: [AccessRequestCommand.self], refusals: [AccessRequestFailure.self], tables: [.accessRequests],
             observers: [RefoundingObserver()],
-            salvage: { $0.reportLostRows(of: $0.store.tables[.accessRequests], content: "access requests") })
+            salvage: { $0.reportLostRows(of: $0.store.tables[.accessRequests], content: "access requests") },
+            comparisonRules: [
+                .exempt("accessRequests", because: "a restore ends all requests")
+            ])
     }
 
     package static var services: [Service] {

@@ -1,5 +1,6 @@
 package import API
 package import ArgumentParser
+internal import ByteCodec
 package import Operator
 internal import Processes
 package import State
@@ -12,7 +13,13 @@ package struct ExposureCapability: SimpleCapability {
             salvage: {
                 $0.reportLostRows(
                     of: $0.store.tables[.unrotatedValues], content: "findings of values that were not rotated")
-            })
+            },
+            comparisonRules: [
+                .decoding("unrotatedValues") { _, row, _ in
+                    let value = try ByteReader.decode(row.span.bytes, UnrotatedValue.init(from:))
+                    return RowSummary(type: "exposed-value", name: value.arn, uniqueID: value.requestID)
+                }
+            ])
     }
     package static var services: [Service] { [.adminQueries(DescribePerson.self, ListExposedValues.self)] }
     package static var auditActions: [any DocumentedAuditAction] { ExposureAuditAction.allCases }

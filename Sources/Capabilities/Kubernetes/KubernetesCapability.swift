@@ -17,7 +17,11 @@ package struct KubernetesCapability: Capability, IssuerUser {
     }
 
     package static var stateDescription: StateDescription {
-        StateDescription(commands: [PodsCommand.self], observers: [PodTrustObserver()])
+        StateDescription(
+            commands: [PodsCommand.self], observers: [PodTrustObserver()],
+            comparisonRules: [
+                .exempt("cluster", prefix: "pods".utf8, because: "a restore ends the trust in pods")
+            ])
     }
     package static var services: [Service] { [] }
     package static var auditActions: [any DocumentedAuditAction] { KubernetesAuditAction.allCases }

@@ -9,7 +9,17 @@ internal import Synchronization
 
 /// The identity providers that nodes may call, and the keys that are fetched from them.
 package struct ProvidersCapability: SimpleCapability {
-    package static var stateDescription: StateDescription { StateDescription(commands: [ProviderCommand.self]) }
+    package static var stateDescription: StateDescription {
+        StateDescription(
+            commands: [ProviderCommand.self],
+            comparisonRules: [
+                .decoding("cluster", prefix: ProviderRow.rule.key("")) { key, row, _ in
+                    let name = String(decoding: key.dropFirst(ProviderRow.rule.key("").count), as: UTF8.self)
+                    return RowSummary(type: "allowed-provider", name: name, attributes: ["settings": row])
+                },
+                .exempt("cluster", prefix: ProviderRow.record.key(""), because: "the leader fetches the keys again"),
+            ])
+    }
     package static var services: [Service] { [] }
     package static var auditActions: [any DocumentedAuditAction] { ProvidersAuditAction.allCases }
     package static var findingCodes: [any FindingCode] { ProvidersFindingCode.allCases }

@@ -14,7 +14,13 @@ package protocol WatchKindProvider: Sendable {
 /// Provides the long-poll call that waits for changes. The data that `apply` keeps for it belongs to the capabilities
 /// whose resources change.
 package struct WatchCapability<Main: WatchKindProvider>: SimpleCapability {
-    package static var stateDescription: StateDescription { StateDescription(observers: [LogHistory()]) }
+    package static var stateDescription: StateDescription {
+        StateDescription(
+            observers: [LogHistory()],
+            comparisonRules: [
+                .exempt("cluster", prefix: "history".utf8, because: "a restore starts a new history")
+            ])
+    }
     package static var services: [Service] { [service] }
     package static var auditActions: [any DocumentedAuditAction] { [] }
     package static var findingCodes: [any FindingCode] { [] }

@@ -6,7 +6,9 @@ internal import State
 
 /// Declares the backups' part of the replicated state: two rows in the table `cluster`.
 enum BackupsState {
-    static let description = StateDescription(commands: [BackupCommand.self], observers: [BackupsObserver()])
+    static let description = StateDescription(
+        commands: [BackupCommand.self], observers: [BackupsObserver()],
+        comparisonRules: [.exempt("cluster", prefix: "backups".utf8, because: "a restore ends the schedule")])
 }
 
 extension StateKeys {

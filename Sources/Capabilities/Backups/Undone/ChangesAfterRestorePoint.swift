@@ -1,6 +1,7 @@
 internal import CommandLine
 internal import Keyring
 internal import Operator
+internal import Replicas
 internal import State
 
 /// The part of a backup that follows a restored time.
@@ -36,7 +37,7 @@ struct ChangesAfterRestorePoint {
             var changes = UndoneChanges(listedUntil: max(later.time, restoredTime).rfc3339, itemsMax: itemsMax)
             progress.update("Comparing with the later state")
             if try later.store.committedIndex() > restoredIndex {
-                try changes.add(StateComparison(restored: restored, later: later.store))
+                try changes.add(StateComparison(kept: restored, discarded: later.store))
             }
             changes.incompleteReason = later.failure.map(describe) ?? otherTimelineNotice(after: later.time)
             return changes
@@ -79,11 +80,8 @@ struct ChangesAfterRestorePoint {
             failure = error
         }
         let index = try store.committedIndex()
-        let times =
-            timeline.segments.filter { $0.lastIndex <= index }.map(\.time)
-            + timeline.bases.filter { $0.index <= index }.map(\.time)
-        return LoadedState(
-            store: store, time: times.reduce(SnapshotName.savedAt(snapshot) ?? restoredTime, max), failure: failure)
+        let time = timeline.lastTime(upTo: index) ?? SnapshotName.savedAt(snapshot) ?? restoredTime
+        return LoadedState(store: store, time: time, failure: failure)
     }
 
     /// A recovery or an earlier restore continues the cluster in another timeline, which is not compared.

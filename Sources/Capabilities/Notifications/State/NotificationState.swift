@@ -11,7 +11,14 @@ enum NotificationState {
         commands: [NotificationCommand.self], tables: [.notifications],
         salvage: {
             $0.reportLostRows(of: $0.store.tables.notifications, content: "receivers of notifications")
-        })
+        },
+        comparisonRules: [
+            .decoding("notifications", prefix: NotificationRow.receiver.key("")) { _, row, _ in
+                let receiver = try ByteReader.decode(row.span.bytes, Receiver.init(from:))
+                return RowSummary(type: "notification-receiver", name: receiver.name, uniqueID: receiver.id)
+            },
+            .exempt("notifications", prefix: NotificationRow.deliveryState.key(""), because: "it is a queue"),
+        ])
 }
 
 /// The two rows that each receiver has. The raw value is the first byte of the key, and the name follows.

@@ -24,11 +24,6 @@ extension StateStore {
         return try decode(table) { try ParameterRecord(decoding: row.span.bytes) }
     }
 
-    /// Returns the log index of the last change, from a decrypted row of ``TableDescription/parameters``.
-    package func parameterChangeIndex(inRow row: [UInt8]) throws -> UInt64 {
-        try decode(tables.parameters) { try ParameterRecord(decoding: row.span.bytes) }.changeIndex
-    }
-
     /// - Returns: Nil for a number that is not among the record's ``ParameterRecord/retainedVersions``, and for a lost
     ///   version.
     func version(_ number: Int64, of record: ParameterRecord, in txn: borrowing some Transaction & ~Copyable) throws

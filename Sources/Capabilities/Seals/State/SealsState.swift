@@ -5,7 +5,16 @@ package import State
 
 /// The replicated state of seals: one row of the `cluster` table.
 enum SealsState {
-    static let description = StateDescription(commands: [SealCommand.self], refusals: [SealFailure.self])
+    static let description = StateDescription(
+        commands: [SealCommand.self], refusals: [SealFailure.self],
+        comparisonRules: [
+            // A node's own seals end with the node, which a restore removes.
+            ComparisonRule("cluster", prefix: "seals".utf8) { _, row, _, _ in
+                var record = SealRecord()
+                record.sharedSeals = try row.map { try SealRecord(decoding: $0.span.bytes).sharedSeals } ?? []
+                return RowSummary(type: "setting", name: "seals", attributes: ["shared seals": record.encode()])
+            }
+        ])
 }
 
 extension StateKeys {

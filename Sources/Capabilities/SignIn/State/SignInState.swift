@@ -8,7 +8,21 @@ internal import State
 /// The commands and tables that sign-in adds to the replicated state. None of it is replicated to other regions.
 enum SignInState {
     static let description = StateDescription(
-        commands: [SignInCommand.self], tables: [.signIn], observers: [SignInRestoreObserver()])
+        commands: [SignInCommand.self], tables: [.signIn], observers: [SignInRestoreObserver()],
+        comparisonRules: [
+            .decoding("signIn", prefix: SignInKey.settings) { _, row, store in
+                var stored = try ByteReader.decode(row.span.bytes, StoredSignInSettings.init(from:))
+                var summary = RowSummary(type: "setting", name: "sign-in")
+                // A key rotation wraps the same secret again.
+                summary.attributes["client secret"] = try stored.wrappedSecret.take().map { wrapped in
+                    let secret = try store.keyring.unwrapCredential(
+                        wrapped.span.bytes, accessKeyID: StoredSignInSettings.secretID, account: "")
+                    return SHA256.hash(secret.bytes).bytes
+                }
+                stored.write(to: &summary.attributes["settings", default: []])
+                return summary
+            }
+        ] + (2...5).map { ComparisonRule.exempt("signIn", prefix: [$0], because: "a restore ends all sessions") })
 }
 
 extension StateTables {

@@ -36,7 +36,7 @@ extension StateStore {
 
     // MARK: Within a transaction
 
-    func clusterRecord(in txn: borrowing some Transaction & ~Copyable) throws -> ClusterRecord? {
+    package func clusterRecord(in txn: borrowing some Transaction & ~Copyable) throws -> ClusterRecord? {
         guard let plaintext = try open(tables.cluster, key: StateKeys.cluster.span.bytes, in: txn) else { return nil }
         return try decode(tables.cluster) { try ClusterRecord(decoding: plaintext.span.bytes) }
     }

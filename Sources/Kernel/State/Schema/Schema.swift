@@ -8,6 +8,7 @@ package final class Schema: Sendable {
     /// The observers, in the order of their capabilities. This order affects the state hash.
     package let observers: [any StateObserver]
     package let refusals: [any StateRefusal.Type]
+    package let comparisonRules: [ComparisonRule]
     /// The tables that hold data under the cluster's keys, in sweep order.
     let sweeps: [(table: TableDescription, rule: SweepRule)]
     /// The table numbers that the sweep's position can have: those of ``sweeps``, and that of ``SweepCursor/start``.
@@ -38,6 +39,7 @@ package final class Schema: Sendable {
         observers = descriptions.flatMap(\.observers)
         pairedClusters = observers.lazy.compactMap { $0 as? any PairedClusterRegistry }.first
         contexts = descriptions.compactMap(\.context)
+        comparisonRules = descriptions.flatMap(\.comparisonRules)
         salvageSteps = descriptions.compactMap(\.salvage)
         overdueDeletionListers = descriptions.compactMap(\.listOverdueDeletions)
         refusals = descriptions.flatMap(\.refusals)

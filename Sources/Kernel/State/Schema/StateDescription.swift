@@ -9,17 +9,19 @@ package struct StateDescription: Sendable {
     let context: (any AnyObject & Sendable)?
     let salvage: Salvage.Step?
     let listOverdueDeletions: OverdueDeletion.Lister?
+    let comparisonRules: [ComparisonRule]
 
     /// - Parameter context: What the capability's rules need from the running program; see ``Schema/context(_:)``.
     /// - Parameter salvage: Makes the capability's rows consistent again when some are lost.
     /// - Parameter listOverdueDeletions: Needed by a capability that schedules deletions. The capability's leader task
     ///   must respect ``StateStore/postRestoreDeletionHold(at:)``.
+    /// - Parameter comparisonRules: How a restore lists the changes of the capability's rows that it reverts.
     package init(
         commands: [any StateCommand.Type] = [], answers: [any StateAnswer.Type] = [],
         refusals: [any StateRefusal.Type] = [],
         tables: [TableDescription] = [], migrations: [Migration] = [], observers: [any StateObserver] = [],
         context: (any AnyObject & Sendable)? = nil, salvage: Salvage.Step? = nil,
-        listOverdueDeletions: OverdueDeletion.Lister? = nil
+        listOverdueDeletions: OverdueDeletion.Lister? = nil, comparisonRules: [ComparisonRule] = []
     ) {
         self.commands = commands
         self.answers = answers
@@ -30,6 +32,7 @@ package struct StateDescription: Sendable {
         self.context = context
         self.salvage = salvage
         self.listOverdueDeletions = listOverdueDeletions
+        self.comparisonRules = comparisonRules
     }
 
     /// The description of a capability without state.

@@ -8,7 +8,7 @@ package final class TableDescription: Sendable {
     let snapshotOrder: UInt8
     let sweep: SweepRule?
     package let verify: Verify?
-    let isSealed: Bool
+    package let isSealed: Bool
     let hasRowChecksums: Bool
 
     /// - Parameter snapshotOrder: The table's position in snapshots. A new table takes the lowest free number, and must

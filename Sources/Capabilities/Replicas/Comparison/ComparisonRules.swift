@@ -1,0 +1,157 @@
+internal import ByteCodec
+internal import LMDB
+internal import ParameterStore
+internal import Rotation
+internal import Secrets
+internal import State
+
+/// The rules for the tables of this module and of those below it. Other capabilities have theirs in their
+/// ``StateDescription``.
+extension ComparisonRule {
+    static let builtIn: [Self] = kernel + items + keysAndFunctions + regions
+
+    private static let kernel: [Self] = [
+        .decoding("accounts") { key, _, store in
+            RowSummary(type: "account", name: store.rootARN(of: try store.account(inKey: key, of: "accounts")))
+        },
+        .decoding("accessKeys") { _, row, store in store.summary(of: try StoredAccessKey(decoding: row.span.bytes)) },
+        Self("identities") { key, row, store, _ in try store.summary(ofIdentity: row, at: key) },
+        Self("cluster", prefix: "cluster".utf8) { _, _, store, txn in
+            try store.clusterRecord(in: txn).map {
+                RowSummary(
+                    type: "setting", name: "certificate authority", attributes: ["trust": Array($0.trustedPEM.utf8)])
+            }
+        },
+        .setting("cluster account", in: "cluster", key: "account".utf8),
+        .setting("audit trail", in: "cluster", key: "audit".utf8),
+        .exempt("cluster", prefix: "rekeying".utf8, because: "it only tracks the progress of a key rotation"),
+        .exempt("cluster", prefix: "sessionKeys".utf8, because: "a restore makes a new session key"),
+        .exempt("cluster", prefix: "rotationsPaused".utf8, because: "a restore sets it"),
+        .exempt("cluster", prefix: "resumedAt".utf8, because: "resuming sets it"),
+        .exempt("cluster", prefix: "timeline".utf8, because: "a restore starts a new timeline"),
+        .exempt("nodes", because: "a restore removes all nodes"),
+        .exempt("joinTokens", because: "a restore revokes unused tokens"),
+        .exempt("audit", because: "it describes the trails of nodes that a restore removes"),
+        .exempt("proposals", because: "it only recognizes retries"),
+        .exempt("proposalOrder", because: "it is an index"),
+        .exempt("meta", because: "it holds the position in the log"),
+    ]
+
+    private static let items: [Self] =
+        [
+            Self("secrets") { key, _, store, txn in
+                guard let record = try store.record(row: key, in: txn) else { return nil }
+                var summary = try store.summary(of: record, withHistory: true, in: txn)
+                summary.attributes["KMS key"] = record.kmsKeyID.map { Array($0.utf8) }
+                summary.attributes["withheld values"] = record.areValuesWithheld ? [] : nil
+                guard let rotation = try store.rotation(of: record.number, in: txn), rotation.settings != nil else {
+                    return summary
+                }
+                if let time = rotation.lastRotatedAt { summary.attributes["last rotation", default: []].write(time) }
+                if rotation.run?.isTest != true, let pending = record.version(labelled: .pending) {
+                    summary.set("running rotation", to: [pending.id.rawValue])
+                }
+                return summary
+            },
+            Self("parameters") { key, _, store, txn in
+                guard var parameter = try store.parameterSummary(at: key, withHistory: true, in: txn) else {
+                    return nil
+                }
+                parameter.summary.uniqueID = "\(parameter.number)"
+                parameter.summary.attributes["KMS key"] = parameter.keyARN.map { Array($0.utf8) }
+                return parameter.summary
+            },
+        ]
+        + ["values", "versions", "policies", "rotations", "parameterVersions"].map {
+            Self.exempt($0, because: "the summary of the secret or parameter covers it")
+        }
+        + ["listing", "deletions", "dated", "removals", "parameterCounts", "parameterPolicies", "parameterRemovals"].map
+    {
+        Self.exempt($0, because: "it is an index")
+    }
+
+    private static let keysAndFunctions: [Self] = [
+        .decoding("keys") { key, row, store in try store.summary(ofKMSRow: row, at: key) },
+        .exempt("keyMaterial", because: "the summary of the key covers it"),
+        .decoding("functions") { key, row, store in
+            try store.functionPolicy(inRow: row, of: try store.account(inKey: key, of: "functions")).map {
+                RowSummary(type: "resource-policy", name: $0.arn, attributes: ["policy": $0.policy])
+            }
+        },
+        .decoding("functions") { key, row, store in
+            let name = String(decoding: key.dropFirst(MemoryLayout<UInt64>.size), as: UTF8.self)
+            var summary = RowSummary(type: "function", name: name, attributes: ["code or settings": row])
+            summary.owner = store.rootARN(of: try store.account(inKey: key, of: "functions"))
+            return summary
+        },
+        .exempt("code", because: "the summary of the function covers it"),
+        .exempt("invocations", because: "it is a queue"),
+        .exempt("alarms", because: "it is an index"),
+    ]
+
+    private static let regions: [Self] = [
+        .decoding("replication") { _, content, store in
+            let row = try ReplicationRow(decoding: content.span.bytes)
+            var summary = RowSummary(type: "replicas-of", name: row.resource.arn(in: store.scope))
+            summary.set("regions", to: row.replication.requestedReplicas.map { "\($0.region) \($0.kmsKeyID ?? "")" })
+            return summary.attributes.isEmpty ? nil : summary
+        },
+        .exempt("deliveries", because: "it is a queue"),
+        .decoding("regions", prefix: StateKeys.region("").array) { _, row, _ in
+            let record = try RegionRecord(decoding: row.span.bytes)
+            var summary = RowSummary(type: "region", name: record.region.name, uniqueID: record.region.clusterID)
+            summary.set("certificate authority", to: [record.region.caPEM])
+            summary.set("removed nodes", to: ["\(record.members.lastRemovalAt.millisecondsSince1970)"])
+            summary.set("takeover", to: ["\(record.lastPromotion?.epoch ?? 0)"])
+            return summary
+        },
+        .decoding("regions", prefix: StandbyRecord.Direction.outgoing.keyPrefix.array) { _, row, _ in
+            let record = try StandbyRecord(decoding: row.span.bytes)
+            var summary = RowSummary(type: "standby", name: record.region)
+            summary.attributes["rules", default: []].write(record.rules)
+            return summary
+        },
+        .decoding("regions", prefix: AccountLink.keyPrefix.array) { _, row, _ in
+            let link = try AccountLink(decoding: row.span.bytes)
+            let arn = link.linkedARN.description
+            var summary = RowSummary(type: "replication-with", name: arn, uniqueID: arn)
+            if case .primary(let association) = link { summary.set("role", to: [association.role ?? ""]) }
+            return summary
+        },
+        .decoding("regions", prefix: ReplacedSecret.unindexedKeyPrefix.array, summarizeReplacedSecret),
+        .decoding("regions", prefix: ReplacedSecret.indexedKeyPrefix.array, summarizeReplacedSecret),
+        .decoding("regions", prefix: ReplacedParameter.Key.prefix.array) { _, row, store in
+            let id = try ReplacedParameter(decoding: row.span.bytes).parameter.id
+            return RowSummary(type: "replaced-parameter", name: id.arn(in: store.scope))
+        },
+        .decoding("regions", prefix: StateKeys.accountSyncStates.array) { key, row, store in
+            let account = try store.account(inKey: Array(key.dropFirst()), of: "regions")
+            return RowSummary(type: "shared-account", name: "\(account)", attributes: ["state": row])
+        },
+        .setting("home of the accounts", in: "regions", key: StateKeys.accountsHome.array),
+        .setting("switch-over", in: "regions", key: SwitchOver.key.array),
+        .exempt("regions", prefix: StateKeys.regionTokens.array, because: "a restore deletes pairing tokens"),
+        .exempt("regions", prefix: StateKeys.stagedRows.array, because: "staged rows have no effect"),
+        .exempt("regions", prefix: PendingAccount.keyPrefix.array, because: "it is a queue"),
+        .exempt("regions", prefix: [18], because: "a region reports its level in each greeting"),
+        .exempt("regions", prefix: [20], because: "a primary announces its rules in each session"),
+        .exempt("regions", prefix: [21, 1], because: "it is the index of replaced secrets"),
+        .exempt("regions", prefix: [23], because: "regions compare their KMS keys in each session"),
+        .exempt("regions", prefix: [25], because: "a region announces its switch-over in each session"),
+        .exempt("regions", prefix: [26], because: "regions report their readiness every minute"),
+        .exempt("regions", prefix: [27], because: "a primary checks for a takeover at each start"),
+        .exempt("regions", prefix: [50], because: "a region reports its timeline in each greeting"),
+        .exempt("regions", prefix: [54], because: "it tracks the progress of a resume"),
+        .exempt("regions", prefix: [55], because: "it tracks the progress of a resume"),
+        .exempt("regions", prefix: [58], because: "the summaries of identities cover revoked keys"),
+        .exempt("regions", prefix: [59], because: "it tracks the sharing of accounts"),
+        .exempt("regions", prefix: [ComparisonRecord.rowType], because: "regions are compared in each session"),
+    ]
+
+    @Sendable private static func summarizeReplacedSecret(_: [UInt8], _ row: [UInt8], _ store: StateStore) throws
+        -> RowSummary?
+    {
+        let record = try ReplacedSecret(decoding: row.span.bytes).record
+        return RowSummary(type: "replaced-secret", name: store.arn(of: record).description)
+    }
+}
