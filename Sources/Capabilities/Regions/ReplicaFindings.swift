@@ -68,7 +68,7 @@ struct ReplicaFindings: Sendable {
                     advice: "conclave region resume \(name) --data-dir DIRECTORY")
             ]
         }
-        var findings: [Finding] = []
+        var findings = try store.comparisonFindings(of: name, listedMax: scope.listedMax)
         if let contact = contactTracker[name], .now - contact.lastSuccessAt > Self.unreachableAfter {
             let fault = contact.lastFailure?.description ?? "does not answer"
             let nextStep =

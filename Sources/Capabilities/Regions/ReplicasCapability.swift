@@ -21,7 +21,7 @@ package struct ReplicasCapability: Capability {
     package static var services: [Service] { [.adminQueries(ListRegions.self, CheckStandby.self)] }
     package static var auditActions: [any DocumentedAuditAction] { ReplicasAuditAction.allCases }
     package static var findingCodes: [any FindingCode] {
-        ReplicasFindingCode.allCases + StandbyFindingCode.allCases + StandbyGap.allCases
+        ReplicasFindingCode.allCases + StandbyFindingCode.allCases + StandbyGap.allCases + ComparisonFindingCode.allCases
     }
     package static var limits: [LimitSection] { ReplicasLimits.sections }
     package static var commands: [any ParsableCommand.Type] { [RegionCommands.self] }
@@ -29,7 +29,9 @@ package struct ReplicasCapability: Capability {
     package static var adminRoutes: [AdminRoute<Self>] {
         [
             AdminRoute(RegionRequest.self) { try await $1.answer(on: $0.node) },
+            AdminRoute(AcceptTimelineRequest.self) { try await $1.answer(by: $0.listener.handler) },
             .adminQuery(CheckStandby.self),
+            AdminRoute(CompareRegionRequest.self) { try await $1.answer(by: $0.listener.handler) },
             AdminRoute(StandbyRequest.self) { try await $1.answer(by: $0.listener.handler) },
             AdminRoute(ParameterReplicaRequest.self) { try await $1.answer(by: $0.listener.handler) },
             AdminRoute(SwitchOverRequest.self) { try await $1.answer(by: $0.listener.handler) },
@@ -60,6 +62,7 @@ package struct ReplicasCapability: Capability {
         ]) {
             [store = node.store, contactTracker] in
             try ReplicaFindings(store: store, contactTracker: contactTracker, scope: $0).findings(at: WallClock.now)
+                .withSafeAdvice(for: store.timeline().role)
         }
         return [
             findings, StandbyGate(node.member.stateHandle, logger: node.logger), RemoteKeyReader(store: node.store),
@@ -121,6 +124,7 @@ package struct ReplicasCapability: Capability {
     func replicationFindings() async throws -> [Finding] {
         try await runBlocking {
             try ReplicaFindings(store: node.store, contactTracker: contactTracker).findings(at: WallClock.now)
+                .withSafeAdvice(for: node.store.timeline().role)
         }
     }
 

@@ -1,4 +1,5 @@
 package import RegionLinks
+internal import Replicas
 package import State
 
 /// What standby regions add to the replicated state and to delivery sessions.
@@ -9,6 +10,7 @@ package enum StandbyRegistry {
         StandbyKeysCommand.self,
         SwitchOverCommand.self,
         ReadinessCommand.self,
+        ComparisonCommand.self,
     ]
 
     /// In the order in which they send.
@@ -20,5 +22,6 @@ package enum StandbyRegistry {
         StandbyKeysChannel.self,
         SwitchOverChannel.self,
         ReadinessChannel.self,
+        ComparisonChannel.self,
     ]
 }

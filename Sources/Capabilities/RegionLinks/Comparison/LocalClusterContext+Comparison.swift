@@ -40,7 +40,7 @@ extension LocalClusterContext {
                 return .compared(differences)
             }
             if let level = try store.level(ofRegion: region), level < .v0_11 { return .unsupported }
-            let count = try store.comparisonRecord(of: region, for: purpose).comparedCount
+            let count = try store.comparisonRecord(of: region, for: purpose).pageCount
             if count != progress.count { progress = (count, runtime.now) }
         }
         return .unreachable

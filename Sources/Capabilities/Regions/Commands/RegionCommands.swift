@@ -19,6 +19,7 @@ struct RegionCommands: AsyncParsableCommand {
             ReplacedSecretsCommands.self,
             StandbyCommands.self,
             RegionSwitchOver.self,
+            RegionCompare.self,
         ])
 
     struct Token: AsyncParsableCommand {

@@ -67,6 +67,9 @@ extension RegionHandler {
             }
             return SwitchOverStatus(to: target, .completed, SwitchOverScope())
         }
+        if try store.canCompare(with: target) {
+ _ = try await localCluster.requestComparison(with: target, for: .verification)
+}
         try requireSuccess(
             try await localCluster.handle.proposeAndWait(.switchOver(.begin(target: target))), "cannot switch over")
         localCluster.logger.notice("an operator started a switch-over", metadata: ["region": "\(target)"])
@@ -145,6 +148,8 @@ extension RegionHandler {
             let lag = try RegionLag(of: target, in: store, at: localCluster.clock())
             if lag.seconds > Self.fenceLagSecondsMax {
                 blocker = .waiting(for: "region \(target) to catch up (\(lag.changeCount) changes left)")
+            } else {
+                blocker = try store.comparisonBlocker(ofSwitchOverTo: target)
             }
         } else if blocker == nil, switchOver.phase == .handover {
             let total = switchOver.scope.secretCount + switchOver.scope.parameterCount

@@ -1,15 +1,48 @@
 package import ByteCodec
 package import Crypto
 package import LMDB
+internal import ParameterStore
+internal import Secrets
 package import State
 
 /// Requests a comparison with a region, and stores or repairs what it has found. It ignores the mutation's account.
 package enum ComparisonCommand: Equatable, Sendable {
     case request(region: String, ComparisonPurpose, acceptedPlan: Digest?)
-    case setProgress(region: String, ComparisonPurpose, comparedCount: UInt64)
+    case setProgress(region: String, ComparisonPurpose, pageCount: UInt64)
     case storePage(region: String, ComparisonPurpose, ComparisonPage)
     /// Queues these resources for the region again, as far as this region is their primary.
     case repair(region: String, resourceNumbers: [UInt64])
+    /// Makes the next delivery keep the values of these replicas recoverable, since their primary lacks them.
+    case markDiverged(region: String, session: UInt64, DivergedReplicas)
+}
+
+/// The replicas in which a verification has found values that their primary lacks.
+package struct DivergedReplicas: Equatable, Sendable {
+    /// Tells this request from an ``InventoryRequest``, which starts with its purpose.
+    package static let marker: UInt8 = 0
+    package static let countMax = 100
+    /// A position from which no cluster descends.
+    fileprivate static let position = TimelinePosition(timeline: TimelineID(rawValue: .max), index: .max)
+
+    fileprivate let resources: [ReplicatedResource]
+
+    package init(_ resources: [ReplicatedResource]) { self.resources = resources }
+
+    package init(from reader: inout ByteReader) throws(DecodingFailure) {
+        try reader.expect(Self.marker)
+        resources = try reader.list(max: Self.countMax) { reader throws(DecodingFailure) in
+            try reader.resource(of: try reader.enumCase())
+        }
+    }
+
+    package func encode() -> [UInt8] {
+        var bytes = [Self.marker]
+        bytes.write(list: resources) {
+            $0.write($1.kind.rawValue)
+            $0.write($1)
+        }
+        return bytes
+    }
 }
 
 /// As much of a comparison's result as fits into a log entry. The first page replaces the previous result.
@@ -56,6 +89,7 @@ extension ComparisonCommand: StandbyStateCommand {
         case setProgress = 2
         case storePage = 3
         case repair = 4
+        case markDiverged = 5
     }
 
     package static let tags = [52]
@@ -68,7 +102,7 @@ extension ComparisonCommand: StandbyStateCommand {
             self = .request(
                 region: region, try reader.enumCase(), acceptedPlan: try reader.flag() ? try reader.digest() : nil)
         case .setProgress:
-            self = .setProgress(region: region, try reader.enumCase(), comparedCount: try reader.number())
+            self = .setProgress(region: region, try reader.enumCase(), pageCount: try reader.number())
         case .storePage:
             let purpose: ComparisonPurpose = try reader.enumCase()
             let page = ComparisonPage(
@@ -81,6 +115,8 @@ extension ComparisonCommand: StandbyStateCommand {
                 try reader.number(UInt64.self)
             }
             self = .repair(region: region, resourceNumbers: numbers)
+        case .markDiverged:
+            self = .markDiverged(region: region, session: try reader.number(), try DivergedReplicas(from: &reader))
         }
     }
 
@@ -95,9 +131,9 @@ extension ComparisonCommand: StandbyStateCommand {
         case .request(let region, let purpose, let acceptedPlan):
             begin(.request, region, purpose)
             bytes.write(optional: acceptedPlan) { $0.write($1) }
-        case .setProgress(let region, let purpose, let comparedCount):
+        case .setProgress(let region, let purpose, let pageCount):
             begin(.setProgress, region, purpose)
-            bytes.write(comparedCount)
+            bytes.write(pageCount)
         case .storePage(let region, let purpose, let page):
             begin(.storePage, region, purpose)
             bytes.write(page.runID)
@@ -107,6 +143,10 @@ extension ComparisonCommand: StandbyStateCommand {
         case .repair(let region, let numbers):
             begin(.repair, region)
             bytes.write(list: numbers) { $0.write($1) }
+        case .markDiverged(let region, let session, let replicas):
+            begin(.markDiverged, region)
+            bytes.write(session)
+            bytes.write(raw: replicas.encode())
         }
     }
 
@@ -132,9 +172,9 @@ extension Transition {
             record.request += 1
             record.acceptedPlan = acceptedPlan
             try save(record, of: region, for: purpose, in: &txn)
-        case .setProgress(let region, let purpose, let comparedCount):
+        case .setProgress(let region, let purpose, let pageCount):
             var record = try comparisonRecord(of: region, for: purpose, in: txn)
-            record.comparedCount = comparedCount
+            record.pageCount = pageCount
             try save(record, of: region, for: purpose, in: &txn)
         case .storePage(let region, let purpose, let page):
             var record = try comparisonRecord(of: region, for: purpose, in: txn)
@@ -146,7 +186,7 @@ extension Transition {
             record.runID = page.runID
             record.isComplete = page.answeredRequest != nil
             record.answeredRequest = min(page.answeredRequest ?? 0, record.request)
-            record.comparedCount = record.isComplete ? 0 : record.comparedCount &+ 1
+            record.pageCount = record.isComplete ? 0 : record.pageCount &+ 1
             if !record.isOpen { record.acceptedPlan = nil }
             try save(record, of: region, for: purpose, in: &txn)
         case .repair(let region, let numbers):
@@ -154,6 +194,20 @@ extension Transition {
                 guard let row = try replicationRow(number, in: txn) else { continue }
                 try enqueueDeliveries(
                     row.replication.replicas.filter { $0.region == region }, of: row.resource, in: &txn)
+            }
+        case .markDiverged(let region, let session, let replicas):
+            try requireCurrentSession(session: session, of: region, in: txn)
+            for resource in replicas.resources {
+                let number =
+                    switch resource {
+                    case .secret(let key, _): try store.record(key, in: txn)?.number
+                    case .parameter(let id, _): try store.parameterNumber(of: id, in: txn)
+                    }
+                guard let number, let row = try replicationRow(number, in: txn), row.resource.id == resource,
+                    case .replica(var origin) = row.replication, origin.region == region
+                else { continue }
+                origin.position = DivergedReplicas.position
+                try save(.replica(origin), of: row.resource, in: &txn)
             }
         }
     }

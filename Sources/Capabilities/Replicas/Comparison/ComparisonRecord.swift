@@ -27,8 +27,8 @@ package struct ComparisonRecord: Equatable, Sendable {
     package var acceptedPlan: Digest?
     /// The last request that was made before the stored result's comparison began. At most ``request``.
     package var answeredRequest: UInt64 = 0
-    /// The rows that a long comparison has read so far, by which a waiting command tells it from a lost region.
-    package var comparedCount: UInt64 = 0
+    /// The pages that a long comparison has read so far, by which a waiting command tells it from a lost region.
+    package var pageCount: UInt64 = 0
     /// Identifies the comparison whose pages are stored.
     var runID: UInt64 = 0
     /// Whether all pages are stored.
@@ -54,7 +54,7 @@ package struct ComparisonRecord: Equatable, Sendable {
         bytes.write(Self.format)
         bytes.write(request)
         bytes.write(optional: acceptedPlan) { $0.write($1) }
-        for number in [answeredRequest, comparedCount, runID] { bytes.write(number) }
+        for number in [answeredRequest, pageCount, runID] { bytes.write(number) }
         bytes.write(isComplete)
     }
 
@@ -62,7 +62,7 @@ package struct ComparisonRecord: Equatable, Sendable {
         try reader.expect(format)
         return Self(
             request: try reader.number(), acceptedPlan: try reader.flag() ? try reader.digest() : nil,
-            answeredRequest: try reader.number(), comparedCount: try reader.number(), runID: try reader.number(),
+            answeredRequest: try reader.number(), pageCount: try reader.number(), runID: try reader.number(),
             isComplete: try reader.flag())
     }
 }
@@ -71,11 +71,6 @@ extension StateStore {
     /// Whether both regions have a release that compares.
     package func canCompare(with region: String) throws -> Bool {
         try min(level(), level(ofRegion: region) ?? .v0_1) >= .v0_11
-    }
-
-    /// Whether a recovery waits for a comparison with the region.
-    package func hasOpenComparison(with region: String) throws -> Bool {
-        try [ComparisonPurpose.resume, .rejoin].contains { try comparisonRecord(of: region, for: $0).isOpen }
     }
 
     package func comparisonRecord(of region: String, for purpose: ComparisonPurpose) throws -> ComparisonRecord {

@@ -86,6 +86,8 @@ package struct Difference: Codable, Equatable, Sendable {
         effects.contains { ![.accessKeyStaysRevoked, .noRootKey, .primaryDiffers, .replicaOrphaned].contains($0) }
     }
 
+    package var isOrphan: Bool { effects == [.replicaOrphaned] }
+
     package var text: String {
         let subject = "\(type.replacing("-", with: " ")) \(name)" + (owner.map { " of \($0)" } ?? "")
         var details = attributes ?? []

@@ -103,6 +103,7 @@ extension Transition {
             try deleteRegionRows(KeyReport.rowKey(direction, of: region), in: &txn)
         }
         try removeRotationRows(of: region, in: &txn)
+        try removeComparisons(with: region, in: &txn)
     }
 
     private func outgoingRecord(of region: String, adding rules: [StandbyRule], in txn: borrowing WriteTransaction)

@@ -39,6 +39,15 @@ extension LogGenerator {
         try proposeKeys(70, .requeue(region: peer, resourceNumbers: numbers))
         try submit(Command(ReadinessCommand(region: peer, session: maybe(session(of: peer)), json: Array("{}".utf8))))
 
+        let proposeComparison = proposer(of: ComparisonCommand.self)
+        let purpose = pick(ComparisonPurpose.allCases)
+        let difference = Difference(type: "secret", name: uniqueName(), change: .changed, effects: [.valueLost])
+        let page = ComparisonPage.split([difference], runID: 1, answering: 1)[0]
+        try proposeComparison(80, .request(region: peer, purpose, acceptedPlan: maybe([difference].digest)))
+        try proposeComparison(80, .setProgress(region: peer, purpose, pageCount: 1))
+        try proposeComparison(80, .storePage(region: peer, purpose, page))
+        try proposeComparison(80, .repair(region: peer, resourceNumbers: numbers))
+
         let requestIndex = try replicationRow(of: id)?.replication.replicas.first { $0.region == peer }?.requestIndex
         try deliver(80, .resendRequested, of: id, from: peer)
         try deliver(70, .detached(requestIndex: requestIndex ?? 0), of: id, from: peer)
@@ -68,6 +77,8 @@ extension LogGenerator {
             settings: RotationSettings(
                 function: functionARN(key.name, in: peer), rules: RotationRules(days: 1), isEnabled: true))
         try deliver(100, .stored(content), of: secret, from: peer)
+        let diverged = DivergedReplicas([.secret(SecretKey(account: account, name: secret.name), secret.suffix)])
+        try proposer(of: ComparisonCommand.self)(80, .markDiverged(region: peer, session: session, diverged))
         try proposer(of: RegionCommand.self)(80, .takeOver(secret))
         try submit(.rotation(secret, .resumeDormant(checksLogin: chance(50), prefersOwnFunction: chance(70))))
         try propose(30, .putFunctionCopy(region: peer, session: session, key, nil))

@@ -1,0 +1,123 @@
+internal import ArgumentParser
+internal import AuditRecords
+internal import CommandLine
+internal import Crypto
+internal import Encodings
+internal import Operator
+internal import RegionLinks
+internal import Replicas
+internal import State
+
+/// `conclave region compare`: verifies a region now, and overwrites what differs once the operator agrees.
+struct RegionCompare: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "compare",
+        abstract: "Check that another region has what this one has delivered, and repair it.",
+        discussion: """
+            Run it in the primary. What loses nothing is repaired at once; the rest is shown, and needs your consent. \
+            Exit status 1 if differences remain.
+
+            Example: conclave region compare eu-west-1 --data-dir /var/lib/conclave
+            """)
+
+    @OptionGroup var node: LocalNodeOptions
+    @OptionGroup var consent: PlanConfirmation
+
+    @Argument(help: "The other region.")
+    var region: String
+
+    func run() async throws {
+        guard consent.plan == nil || consent.confirmation.acceptsLoss else {
+            throw CommandFailure(description: "--plan goes with --accept-data-loss")
+        }
+        var report = try compare(accepting: nil)
+        if node.format == .text { FileHandles.print(report.text) }
+        if report.isRepairable {
+            try consent.confirmation.run(typing: report.region, node.format) { isConfirmed in
+                guard isConfirmed else { return }
+                let result = try compare(accepting: consent.plan?.trimmed ?? report.plan)
+                guard !result.isRepairable else {
+                    throw CommandFailure(description: "the differences have changed meanwhile; run the command again")
+                }
+                report.isRepaired = true
+                if node.format == .text { FileHandles.print("Region \(report.region) gets this region's state.\n") }
+            }
+        }
+        if node.format == .json { FileHandles.print(JSONText.line(report)) }
+        guard report.differences.allSatisfy({ report.isRepaired && !$0.isOrphan }) else { throw ExitCode(1) }
+    }
+
+    private func compare(accepting plan: String?) throws -> ComparisonReport {
+        let request = CompareRegionRequest.compare(region: region.trimmed, acceptedPlan: plan)
+        return try JSONText.value(ComparisonReport.self, from: try node.sendRequest(request))
+    }
+}
+
+/// The differences that a verification has not repaired by itself.
+struct ComparisonReport: Codable, Sendable {
+    var region: String
+    var differences: [Difference]
+    var plan: String
+    var isRepaired = false
+
+    var isRepairable: Bool { !differences.allSatisfy(\.isOrphan) }
+
+    var text: String {
+        guard !differences.isEmpty else { return "Region \(region) equals this one, apart from queued changes.\n" }
+        return
+            "Region \(region) differs from this one.\(isRepairable ? " A repair overwrites it; values stay recoverable there." : "")\n"
+            + differences.text()
+            + (differences.contains(where: \.isOrphan)
+                ? "\nReplicas without a primary stay as they are; 'conclave status' shows their fix.\n" : "\n")
+            + (isRepairable ? "This is plan \(plan).\n" : "")
+    }
+}
+
+enum CompareRegionRequest: AdminRequest {
+    case compare(region: String, acceptedPlan: String?)
+
+    static var jsonWrapperKey: String? { "comparison" }
+
+    var timeoutSeconds: Int { 600 }
+
+    var auditFields: AuditFields? {
+        switch self {
+        case .compare(let region, let plan):
+            AuditFields(
+                plan == nil ? .read : .write, ReplicasAuditAction.compareRegion, ["region": region, "plan": plan])
+        }
+    }
+
+    func answer(by handler: RegionHandler?) async throws -> AdminHandler.Response {
+        guard let handler else { throw CommandFailure.notServingYet }
+        do {
+            switch self {
+            case .compare(let region, let plan):
+                return AdminHandler.Response(json: try await handler.compare(with: region, acceptedPlan: plan))
+            }
+        } catch let failure as RegionAdminFailure {
+            return AdminHandler.Response(error: "\(failure)")
+        }
+    }
+}
+
+extension RegionHandler {
+    func compare(with region: String, acceptedPlan: String? = nil) async throws -> ComparisonReport {
+        func failure(_ reason: String) -> RegionAdminFailure {
+            RegionAdminFailure(description: "cannot compare: \(reason)")
+        }
+        try validateName(region)
+        try await localCluster.handle.catchUp()
+        guard let record = try localCluster.store.region(region) else {
+            throw failure("no region '\(region)' is paired; 'conclave region list' shows those that are")
+        }
+        guard !record.isPaused else { throw failure("region \(region) is paused; 'conclave status' shows what to do") }
+        let plan = acceptedPlan.flatMap { Digest(hex: $0.utf8.span.bytes) }
+        switch try await localCluster.compare(with: region, for: .verification, acceptedPlan: plan) {
+        case .compared(let differences):
+            return ComparisonReport(region: region, differences: differences, plan: differences.digest.hex)
+        case .unsupported: throw failure("both regions must have finished their upgrade to release 0.11.0")
+        case .unreachable: throw failure("region \(region) does not answer; 'conclave region list' shows why")
+        }
+    }
+}

@@ -1,0 +1,74 @@
+internal import CommandLine
+internal import Operator
+internal import ParameterStore
+internal import Replicas
+internal import State
+
+/// The codes of the findings that a verification of a region gives.
+enum ComparisonFindingCode: String, FindingCode {
+    case regionDiffers = "region-differs"
+    case regionReplicaOrphaned = "region-replica-orphaned"
+
+    static let topic = ReplicasFindingCode.topic
+
+    var entry: FindingEntry {
+        switch self {
+        case .regionDiffers:
+            FindingEntry(
+                .warning,
+                meaning: """
+                    A region has other values, policies, tags or identities than their primary, and a repair may lose \
+                    a value or widen access.
+                    """,
+                fix: "Run `conclave region compare REGION`. Repeat here what you want to keep, and confirm the rest.")
+        case .regionReplicaOrphaned:
+            FindingEntry(
+                .warning, meaning: "A region serves a replica of something that this region does not replicate to it.",
+                fix: "Make it independent with the finding's command, and then keep or delete it.")
+        }
+    }
+}
+
+extension StateStore {
+    /// Reports what the last verification of a region has not repaired.
+    func comparisonFindings(of region: String, listedMax: Int) throws -> [Finding] {
+        let differences = try firstUnrepairedDifferences(from: region)
+        guard let first = differences.first else { return [] }
+        var findings: [Finding] = []
+        if !first.isOrphan {
+            // Names nothing, since a reader of the cluster's findings may not see every account's secrets.
+            findings.append(
+                Finding(
+                    ComparisonFindingCode.regionDiffers, subject: "region \(region)",
+                    text: "Region \(region) differs from this one, and a repair may lose a value or widen access. "
+                        + "The command lists the differences, and asks.",
+                    advice: "conclave region compare \(region) --data-dir DIRECTORY"))
+        }
+        // A new rule may still adopt the replicas.
+        guard try !standbyRecords(.outgoing).contains(where: { $0.region == region && $0.backfill != nil }) else {
+            return findings
+        }
+        return findings
+            + differences.filter(\.isOrphan).prefix(listedMax).compactMap(\.resource).map {
+                orphanFinding($0, in: region)
+            }
+    }
+
+    private func orphanFinding(_ resource: ReplicatedResource, in region: String) -> Finding {
+        let arn = resource.arn(in: ARNScope(partition: scope.partition, region: region))
+        let command =
+            switch resource {
+            case .secret:
+                AWSCommand.fillingPlaceholder(
+                    AWSCommand.text("secretsmanager", "stop-replication-to-replica", "--secret-id", arn),
+                    endpoint: "ITS_ENDPOINT")
+            case .parameter(let id, _):
+                "conclave region standby detach \(id.name.path) --account \(id.account) --data-dir ITS_DIRECTORY"
+            }
+        return Finding(
+            ComparisonFindingCode.regionReplicaOrphaned, subject: arn, owner: .resource(resource.account, arn: arn),
+            text: "The replica in \(region) has no primary here. It is still readable, gets no changes, and may be the "
+                + "last copy. Make it independent, and then keep or delete it.",
+            advice: "In \(region): \(command)", gracePeriod: .seconds(20))
+    }
+}

@@ -1,0 +1,285 @@
+internal import ByteCodec
+internal import Crypto
+internal import LMDB
+package import State
+
+/// Compares what this region shares with another, one page at a time.
+///
+/// A request lists the digests of a range of rows, and the response describes the rows that differ. These are read
+/// again here, together with the delivery queue. The caller must deliver nothing between a request and its response.
+/// Then a row without a queued change is at the same position in both regions, however busy the clients are.
+package struct RegionComparison: Sendable {
+    package let purpose: ComparisonPurpose
+    package private(set) var pageCount: UInt64 = 0
+    package private(set) var isFinished = false
+    /// The numbers of this region's differing primaries, by ARN. Filled in for a verification only.
+    package private(set) var resourceNumbers: [String: UInt64] = [:]
+
+    private let store: StateStore
+    private let peer: String
+    private var request: InventoryRequest
+    private var rowDifferences: [Difference] = []
+    private var userKeys = AccessKeyComparison()
+    private var rootKeys = AccessKeyComparison()
+    private var remotelyRevokedKeyIDs: Set<String> = []
+
+    /// The region whose state is kept.
+    private var primary: String { purpose == .rejoin ? peer : store.scope.region }
+
+    package init(
+        of store: StateStore, with peer: String, for purpose: ComparisonPurpose,
+        using random: inout some RandomNumberGenerator
+    ) {
+        self.store = store
+        self.peer = peer
+        self.purpose = purpose
+        let key = (0..<InventoryRequest.digestKeyByteCount).map { _ -> UInt8 in random.next() }
+        request = InventoryRequest(purpose: purpose, section: .rootKeys, digestKey: key)
+    }
+
+    // MARK: Pages
+
+    /// Returns the request for the next page, which ``StateStore/answerComparison(_:from:)`` answers.
+    package func nextRequest() throws -> [UInt8] {
+        var request = request
+        let digestKey = HMACKey(request.digestKey.span.bytes)
+        try store.environment.read { txn in
+            var inventory = Inventory(request.section, of: store, sharedWith: peer, for: purpose)
+            let page = try inventory.keys(after: request.start, through: nil, in: txn)
+            request.end = page.end
+            var encodedRows: [UInt8] = []
+            for key in page.keys {
+                let local = try inventory.row(at: key, withHistory: false, in: txn)
+                guard let entry = local.row.entry, entry.primary == primary else { continue }
+                var row = InventoryRequest.Row(
+                    key: key, digest: entry.digest(key: digestKey),
+                    accessKeyIDs: entry.summary.accessKeys.keys.sorted(),
+                    account: entry.account)
+                // Only a rule's replica leaves a trace when it is deleted.
+                if purpose == .resume, let replica = replica(in: local.role?.replication), replica.isUnconfirmed,
+                    replica.isRuleReplica
+                {
+                    row.unconfirmed = entry.resource
+                }
+                request.rows.append(row)
+                row.write(to: &encodedRows)
+                if encodedRows.count > InventoryResponse.byteCountMax {
+                    request.end = key
+                    break
+                }
+            }
+        }
+        return request.encode()
+    }
+
+    package mutating func handleResponse(_ bytes: [UInt8]) throws {
+        let response = try ByteReader.decode(bytes.span.bytes, InventoryResponse.read)
+        if let start = request.start, let end = response.end, !start.lexicographicallyPrecedes(end) {
+            throw DecodingFailure.unknownValue
+        }
+        let digestKey = HMACKey(request.digestKey.span.bytes)
+        try store.environment.read { txn in
+            var inventory = Inventory(request.section, of: store, sharedWith: peer, for: purpose)
+            var queuedRemovals: Set<String>?
+            for remote in response.rows {
+                let (row, role) = try inventory.row(at: remote.key, withHistory: true, in: txn)
+                let local = row.entry?.withDigestedAttributes(key: digestKey)
+                guard let subject = remote.row.entry ?? local else { continue }
+                guard let resource = subject.resource else {
+                    guard try inventory.home(of: subject.account, in: txn) == primary else { continue }
+                    try addAccountRow(local, remote, of: subject.account, in: txn)
+                    continue
+                }
+                let arn = resource.arn(in: store.scope)
+                if local?.resource != resource, queuedRemovals == nil {
+                    queuedRemovals = try removals(of: resource.kind, in: txn)
+                }
+                let item = Item(
+                    local: local, remote: remote.row, number: role?.number, replication: role?.replication,
+                    isRemovalQueued: local?.resource != resource && queuedRemovals?.contains(arn) == true)
+                guard var difference = try difference(of: item, in: txn) else { continue }
+                (difference.name, difference.resource, difference.account) = (arn, resource, subject.account)
+                rowDifferences.append(difference)
+                if purpose == .verification, local != nil { resourceNumbers[arn] = role?.number }
+            }
+        }
+        pageCount += 1
+        request.start = response.end
+        guard response.end == nil else { return }
+        if let next = request.section.next { request.section = next } else { isFinished = true }
+    }
+
+    /// Returns the result, once ``isFinished``.
+    package func differences() throws -> [Difference] {
+        try rootKeyDifferences() + userKeyDifferences() + rowDifferences
+    }
+
+    // MARK: Secrets and parameters
+
+    private struct Item {
+        var local: InventoryEntry?
+        var remote: InventoryRow
+        var number: UInt64?
+        var replication: SecretReplication?
+        /// Whether this region is about to remove the other region's item.
+        var isRemovalQueued: Bool
+
+        /// The difference if this region's state is kept.
+        var overwrite: Difference? {
+            guard remote == .unshared || local != nil && remote.entry != nil && local?.primary != remote.entry?.primary
+            else { return Difference(kept: local?.summary, discarded: remote.entry?.summary) }
+            return local.map {
+                Difference(type: $0.summary.type, name: "", change: .changed, effects: [.primaryDiffers])
+            }
+        }
+    }
+
+    private func difference(of item: Item, in txn: borrowing ReadTransaction) throws -> Difference? {
+        switch purpose {
+        case .verification: try verify(item, in: txn)
+        case .resume: try planResume(of: item, in: txn)
+        case .rejoin: planRejoin(of: item)
+        }
+    }
+
+    private func verify(_ item: Item, in txn: borrowing ReadTransaction) throws -> Difference? {
+        guard item.replication?.primaryRegion == nil, !item.isRemovalQueued, var difference = item.overwrite else {
+            return nil
+        }
+        guard let replica = replica(in: item.replication), let number = item.number else {
+            // A region that knows of its orphan reports it itself.
+            guard let remote = item.remote.entry, remote.primary == primary, !remote.isStandalone else { return nil }
+            difference.effects = [.replicaOrphaned]
+            return difference
+        }
+        // A queued change replaces the whole replica, and a failed replica has its own finding.
+        guard replica.status == .inSync, try store.deliveryRow(to: peer, number, in: txn) == nil else { return nil }
+        if item.remote == .absent { difference.effects = [] }
+        return difference
+    }
+
+    private func planResume(of item: Item, in txn: borrowing ReadTransaction) throws -> Difference? {
+        guard var difference = item.overwrite, !difference.effects.isEmpty else { return nil }
+        if difference.effects == [.primaryDiffers] { return difference }
+        let timeline = try store.timeline(in: txn)
+        guard let remote = item.remote.entry else {
+            guard let replica = replica(in: item.replication) else { return nil }
+            let isNew = timeline.parent.map { replica.requestIndex > $0.index } ?? true
+            return replica.isUnconfirmed && isNew && !replica.isRuleReplica ? nil : difference
+        }
+        let isAncestor = remote.position.map(timeline.includes) == true
+        if item.isRemovalQueued {
+            // This region's own deletion is no reason to take the item back.
+            (difference.change, difference.attributes, difference.effects) = (.changed, ["deletion"], [.valueLost])
+            return isAncestor ? nil : difference
+        }
+        if item.local == nil { return difference }
+        return isAncestor && difference.change == .changed ? nil : difference
+    }
+
+    private func planRejoin(of item: Item) -> Difference? {
+        let remote = item.remote.entry
+        let wasDeletedHere = item.local == nil && item.replication == nil && remote?.isStandalone == false
+        guard wasDeletedHere || item.replication?.successor?.region == peer else { return nil }
+        return Difference(kept: remote?.summary, discarded: item.local?.summary).flatMap {
+            $0.effects.isEmpty ? nil : $0
+        }
+    }
+
+    private func replica(in replication: SecretReplication?) -> SecretReplication.Replica? {
+        replication?.replicas.first { $0.region == peer }
+    }
+
+    /// Returns the ARNs whose removal is queued for the other region.
+    private func removals(of kind: ReplicatedResource.Kind, in txn: borrowing ReadTransaction) throws -> Set<String> {
+        var arns: Set<String> = []
+        try store.forEachDelivery(to: peer, of: kind, in: txn) { _, row in
+            switch row.kind {
+            case .removed, .primaryDeleted: arns.insert(row.resource.arn(in: store.scope))
+            default: break
+            }
+            return .continue
+        }
+        return arns
+    }
+
+    // MARK: Accounts
+
+    private mutating func addAccountRow(
+        _ local: InventoryEntry?, _ remote: InventoryResponse.Row, of account: AccountID,
+        in txn: borrowing ReadTransaction
+    ) throws {
+        switch purpose {
+        case .verification:
+            let key = PendingAccount.key(of: peer, account)
+            if try store.tables.regions.raw.contains(key.span.bytes, in: txn) { return }
+        case .resume:
+            if request.section == .identities, try store.includes(remote.accountVersion, of: account, in: txn) {
+                return
+            }
+        case .rejoin:
+            if try store.accountsHome(in: txn)?.isSuperseded != true { return }
+        }
+        let (kept, discarded) = purpose == .rejoin ? (remote.row.entry, local) : (local, remote.row.entry)
+        if request.section == .rootKeys {
+            guard kept != nil || discarded?.isStandalone == false else { return }
+            return rootKeys.add(kept: kept?.summary, discarded: discarded?.summary, in: account)
+        }
+        remotelyRevokedKeyIDs.formUnion(remote.revokedKeyIDs)
+        userKeys.add(kept: kept?.summary, discarded: discarded?.summary, in: account)
+        guard var difference = Difference(kept: kept?.summary, discarded: discarded?.summary) else { return }
+        difference.account = account
+        rowDifferences.append(difference)
+    }
+
+    private func userKeyDifferences() throws -> [Difference] {
+        try store.environment.read { txn in
+            var differences: [Difference] = []
+            for var difference in userKeys.differences {
+                if let account = difference.account, difference.change == .deleted || difference.change == .deactivated
+                {
+                    if try remotelyRevokedKeyIDs.contains(difference.name)
+                        || store.isAccessKeyRevoked(difference.name, of: account, in: txn)
+                    {
+                        difference.effects = [.accessKeyStaysRevoked]
+                    } else if purpose == .rejoin, difference.change == .deleted,
+                        try store.accountVersion(of: account, in: txn) != nil
+                    {
+                        // This region has recorded its revocations, so the key is a new one of the other region.
+                        continue
+                    }
+                }
+                differences.append(difference)
+            }
+            return differences
+        }
+    }
+
+    /// Root keys are never deleted or reactivated, so one that only the kept side has is new.
+    private func rootKeyDifferences() throws -> [Difference] {
+        let all = rootKeys.differences
+        // A follower may deactivate a root key for itself, and keep one that its home lacks.
+        guard purpose != .verification else { return all.filter { $0.change == .deleted || $0.change == .activated } }
+        var differences = all.filter { $0.change != .deleted }
+        for index in differences.indices where differences[index].change != .created {
+            differences[index].effects = [.accessKeyStaysRevoked]
+        }
+        let endingIDs = Set(differences.map(\.name))
+        let accountsWithKey =
+            try store.accessKeys().filter { $0.isActive && !endingIDs.contains($0.id) }.map(\.account)
+            + all.filter { $0.change == .deleted && $0.effects == [.accessKeyRevived] }.compactMap(\.account)
+        for account in Set(differences.compactMap(\.account)).subtracting(accountsWithKey).sorted() {
+            var difference = Difference(
+                type: "account", name: store.rootARN(of: account), change: .changed, attributes: ["root keys"],
+                effects: [.noRootKey])
+            difference.account = account
+            differences.append(difference)
+        }
+        return differences
+    }
+}
+
+extension SecretReplication.Replica {
+    /// Whether the replica's region has never confirmed a delivery.
+    fileprivate var isUnconfirmed: Bool { deliveredUpToValueNumber == nil && status != .inSync }
+}
