@@ -1,53 +1,63 @@
-"""Measures a standby rule over a link with latency: the backfill of a new rule, the lag, and the cost of a write."""
+"""Measures a standby rule over a link with latency: its backfill, a comparison, the lag, and the cost of a write."""
 
 from __future__ import annotations
 
 import json
 import statistics
 import time
+from concurrent.futures import ThreadPoolExecutor, wait
 from contextlib import ExitStack
 from pathlib import Path
 
 from support.node import resident_bytes
 
+from .clusters import LEADER
 from .compare import add_ratio
 from .regions import REGION, Regions, background_writes, probe, write_costs
 from .table import Table, say
 
 ROUND_TRIP_SECONDS = 0.08
 MEMORY_MIB = 200
-# The time per secret of the largest backfill, relative to that of the smallest.
+# The time per secret of the largest backfill or comparison, relative to that of the smallest.
 LINEARITY_MAX = 1.5
 WRITES_PER_SECOND = 100
 LAG_ROUND_TRIPS = 5
 COST_RATIO_MAX = 1.15
 BUSY_SECRETS_MAX = 2_000
 POLL_SECONDS = 0.25
+WRITE_PAUSE_SECONDS = 0.02
+WRITE_SECONDS_MAX = 0.25
 BACKFILL_DEADLINE_SECONDS = 1_800
 
 
 def measure_standby(table: Table, place: Path, *, sizes: list[int], rounds: int, seconds: int) -> None:
-    seconds_per_secret = []
+    backfills, comparisons = [], []
     for size in sorted(sizes):
         with ExitStack() as stack:
             regions = start_regions(place / f"backfill-{size}", stack)
-            seconds_per_secret.append(measure_backfill(table, regions, size) / size)
-    if len(sizes) > 1:
-        ratio = seconds_per_secret[-1] / seconds_per_secret[0]
-        table.add(
-            f"standby: time per secret of a new rule over {max(sizes):,} secrets, us; peer {min(sizes):,} secrets",
-            f"{seconds_per_secret[-1] * 1e6:.0f}",
-            f"{seconds_per_secret[0] * 1e6:.0f}",
-            f"{ratio:.2f}",
-            goal=f"< {LINEARITY_MAX}",
-            met=ratio < LINEARITY_MAX,
-        )
+            backfills.append(measure_backfill(table, regions, size) / size)
+            comparisons.append(measure_comparison(table, regions, size) / size)
+    add_linearity(table, "a new rule", sizes, backfills)
+    add_linearity(table, "a comparison", sizes, comparisons)
     with ExitStack() as stack:
         regions = start_regions(place / "writes", stack)
         regions.operate(regions.home_data, "standby", "add", REGION, "--prefix", "rule/")
         count = min(BUSY_SECRETS_MAX, *sizes)
         measure_lag(table, regions, count, seconds)
         measure_cost(table, regions, count, rounds)
+
+
+def add_linearity(table: Table, what: str, sizes: list[int], seconds_per_secret: list[float]) -> None:
+    if len(sizes) > 1:
+        ratio = seconds_per_secret[-1] / seconds_per_secret[0]
+        table.add(
+            f"standby: time per secret of {what} over {max(sizes):,} secrets, us; peer {min(sizes):,} secrets",
+            f"{seconds_per_secret[-1] * 1e6:.0f}",
+            f"{seconds_per_secret[0] * 1e6:.0f}",
+            f"{ratio:.2f}",
+            goal=f"< {LINEARITY_MAX}",
+            met=ratio < LINEARITY_MAX,
+        )
 
 
 def start_regions(place: Path, stack: ExitStack) -> Regions:
@@ -84,6 +94,41 @@ def measure_backfill(table: Table, regions: Regions, size: int) -> float:
         f"{memory / 2**20:.0f}",
         goal=f"< {MEMORY_MIB}",
         met=memory < MEMORY_MIB * 2**20,
+    )
+    return elapsed
+
+
+def measure_comparison(table: Table, regions: Regions, size: int) -> float:
+    """Returns the seconds that `region compare` takes. A write every few milliseconds shows whether it blocks."""
+    say(f"a comparison of {size:,} secrets")
+    pids = [*regions.home.pids, regions.away.pid]
+    door = regions.home.door(LEADER)
+    memory, slowest_write = 0, 0.0
+    with ThreadPoolExecutor(1) as pool, door.connect() as connection:
+        began = time.monotonic()
+        comparison = pool.submit(regions.operate, regions.home_data, "compare", REGION)
+        while not wait([comparison], WRITE_PAUSE_SECONDS).done:
+            body = {"SecretId": "rule/000000", "Description": str(time.monotonic())}
+            request = door.sign("UpdateSecret", body).render()
+            sent = time.monotonic()
+            assert "ARN" in connection.exchange(request).json
+            slowest_write = max(slowest_write, time.monotonic() - sent)
+            memory = max(memory, *map(resident_bytes, pids))
+        elapsed = time.monotonic() - began
+        comparison.result()
+    what = f"a comparison of {size:,} secrets"
+    table.add(f"standby: {what}, s", f"{elapsed:.1f}")
+    table.add(
+        f"standby: peak memory of the largest node during {what}, MiB",
+        f"{memory / 2**20:.0f}",
+        goal=f"< {MEMORY_MIB}",
+        met=memory < MEMORY_MIB * 2**20,
+    )
+    table.add(
+        f"standby: slowest write during {what}, ms",
+        f"{slowest_write * 1e3:.0f}",
+        goal=f"< {WRITE_SECONDS_MAX * 1e3:.0f}",
+        met=slowest_write < WRITE_SECONDS_MAX,
     )
     return elapsed
 
