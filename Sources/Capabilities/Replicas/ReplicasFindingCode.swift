@@ -49,7 +49,7 @@ package enum ReplicasFindingCode: String, FindingCode {
             FindingEntry(
                 .warning,
                 meaning: "An operator or a restore has paused a region.",
-                fix: "Run `conclave region resume REGION`.")
+                fix: "Run `conclave region resume REGION`, or after a restore `conclave operator resume`.")
         case .regionAccountsWithoutHome:
             FindingEntry(
                 .critical,

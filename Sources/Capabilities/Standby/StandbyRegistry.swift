@@ -6,6 +6,7 @@ package import State
 package enum StandbyRegistry {
     package static let commands: [any StateCommand.Type] = [
         ParameterReplicaCommand.self,
+        ResumeCommand.self,
         StandbyRotationCommand.self,
         StandbyKeysCommand.self,
         SwitchOverCommand.self,
@@ -17,6 +18,7 @@ package enum StandbyRegistry {
     package static let channelTypes: [any DeliveryChannel.Type] = [
         StandbyRulesChannel.self,
         ParameterChannel.self,
+        ResumeChannel.self,
         TakeoverCheckChannel.self,
         FunctionChannel.self,
         StandbyKeysChannel.self,

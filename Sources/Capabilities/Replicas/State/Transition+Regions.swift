@@ -139,6 +139,8 @@ extension Transition {
         try removeLevel(ofRegion: name, in: &txn)
         try removeStandbyRows(of: name, in: &txn)
         try endSwitchOvers(with: name, in: &txn)
+        try deleteRegionRows(RegionSuccession.key(of: name), in: &txn)
+        try removeResumeHold(of: name, in: &txn)
         try stopSharingAccounts(with: name, in: &txn)
         return .done
     }

@@ -34,7 +34,7 @@ final class LogGenerator {
             generateExposure, generateKMS, generateKubernetes, generateNotifications, generateParameters,
             generateProviders, generateSeals, generateSecrets, generateSignIn, generateFunctions, generateRotation,
             generateRegions, generateSharedAccounts, generatePrimaries, generateReplicas, generateAccountReplicas,
-            generateStandby, generateStandbyRotation, generateParameterReplicas, generateSwitchOver,
+            generateStandby, generateStandbyRotation, generateParameterReplicas, generateSwitchOver, generateResume,
         ]
     }
 

@@ -1,0 +1,88 @@
+internal import ByteCodec
+package import LMDB
+internal import ParameterStore
+internal import Secrets
+package import State
+
+/// Records that an item's last change was its recovery from a replica, and not a client's. Another region's replica
+/// may then still replace it, if that is newer. Sealed, in the table `regions`, while any ``ResumeHold`` exists.
+struct RecoveryMark {
+    static let keyPrefix = ShortBytes { $0.write(UInt8(55)) }
+
+    /// The log index of the recovery. The mark is void once the item has another change index.
+    var changeIndex: UInt64
+    /// The position that the replica held.
+    var position: TimelinePosition
+
+    static func key(of resourceNumber: UInt64) -> ShortBytes {
+        var key = keyPrefix
+        key.write(resourceNumber)
+        return key
+    }
+
+    func write(to bytes: inout [UInt8]) {
+        bytes.write(changeIndex)
+        bytes.write(position)
+    }
+}
+
+extension RecoveryMark {
+    fileprivate init(decoding bytes: RawSpan) throws(DecodingFailure) {
+        self = try ByteReader.decode(bytes) { reader throws(DecodingFailure) in
+            RecoveryMark(
+                changeIndex: try reader.number(), position: try reader.timelinePosition())
+        }
+    }
+}
+
+/// What a restored cluster has under the name of another region's replica.
+package enum RestoredItemState: Equatable {
+    case absent
+    /// A primary as the backup had it, or as it was recovered from a replica at that position.
+    case replaceable(recoveredAt: TimelinePosition?)
+    /// An item that was changed since the restore, or whose primary is in another region.
+    case protected
+}
+
+extension StateStore {
+    package func restoredState(of resource: ReplicatedResource, in txn: borrowing some Transaction & ~Copyable) throws
+        -> RestoredItemState
+    {
+        guard let (number, changeIndex) = try lastChange(of: resource, in: txn) else { return .absent }
+        guard try replication(of: number, in: txn)?.primaryRegion == nil else { return .protected }
+        let key = RecoveryMark.key(of: number)
+        if let row = try open(tables.regions, key: key.span.bytes, in: txn) {
+            let mark = try decode(tables.regions) { try RecoveryMark(decoding: row.span.bytes) }
+            if mark.changeIndex == changeIndex {
+                return .replaceable(recoveredAt: mark.position == .unknown ? nil : mark.position)
+            }
+        }
+        guard let fork = try timeline(in: txn).parent, changeIndex <= fork.index else { return .protected }
+        return .replaceable(recoveredAt: nil)
+    }
+
+    /// Finds the item with the resource's name, whatever its suffix.
+    func lastChange(of resource: ReplicatedResource, in txn: borrowing some Transaction & ~Copyable) throws
+        -> (number: UInt64, changeIndex: UInt64)?
+    {
+        switch resource {
+        case .secret(let key, _): try record(key, in: txn).map { ($0.number, $0.changeIndex) }
+        case .parameter(let id, _): try lastChange(ofParameter: id, in: txn)
+        }
+    }
+}
+
+extension StateStore {
+    /// The number of items that the unfinished resume has recovered, which shows its progress.
+    package func recoveredItemCount() throws -> Int {
+        var count = 0
+        let prefix = RecoveryMark.keyPrefix
+        try environment.read { txn in
+            try tables.regions.raw.forEach(prefix: prefix.span.bytes, in: txn) { _, _ in
+                count += 1
+                return .continue
+            }
+        }
+        return count
+    }
+}

@@ -1,0 +1,100 @@
+package import ByteCodec
+package import Crypto
+package import LMDB
+package import State
+
+/// Why a region that a restore has paused is still paused. The region may have changes that the backup lacks, so it
+/// gets no delivery until a comparison has shown that nothing is lost, or only what the operator has accepted.
+///
+/// Sealed, in the table `regions`. Since ``FeatureLevel/v0_11``.
+package enum ResumeHold: Equatable, Sendable {
+    /// What happens to the changes that only the region has. Raw values are stored, and are never reused.
+    package enum Policy: UInt8, Sendable {
+        case takeNewer = 1
+        case keepRestored = 2
+        /// Like `keepRestored`, but an item that only the region has is no loss, since it stays there.
+        case leaveOrphans = 3
+    }
+
+    /// - `problem`: Why an approval has ended, as a sentence; nil if there was none.
+    case awaitingOperator(problem: String?)
+    /// The leader compares again, takes what the policy says, and resumes the region.
+    ///
+    /// - `losses`: The digest of the losses that the operator has accepted.
+    case approved(Policy, losses: Digest)
+
+    package var isApproved: Bool { if case .approved = self { true } else { false } }
+
+    package func write(to bytes: inout [UInt8]) {
+        switch self {
+        case .awaitingOperator(let problem):
+            bytes.write(UInt8(1))
+            bytes.write(optional: problem) { $0.write($1) }
+        case .approved(let policy, let losses):
+            bytes.write(UInt8(2))
+            bytes.write(policy.rawValue)
+            bytes.write(losses)
+        }
+    }
+
+    package init(from reader: inout ByteReader) throws(DecodingFailure) {
+        switch try reader.number(UInt8.self) {
+        case 1: self = .awaitingOperator(problem: try reader.optionalText(max: 8_192))
+        case 2: self = .approved(try reader.enumCase(), losses: try reader.digest())
+        default: throw .unknownValue
+        }
+    }
+}
+
+extension StateKeys {
+    static let resumeHolds = ShortBytes { $0.write(UInt8(54)) }
+
+    static func resumeHold(of region: String) -> ShortBytes {
+        var key = resumeHolds
+        key.write(region)
+        return key
+    }
+}
+
+extension StateStore {
+    /// Returns nil if the region is not paused, or only by `conclave region pause`.
+    package func resumeHold(of region: String) throws -> ResumeHold? {
+        try environment.read { txn in try resumeHold(of: region, in: txn) }
+    }
+
+    package func resumeHold(of region: String, in txn: borrowing some Transaction & ~Copyable) throws -> ResumeHold? {
+        guard try self.region(region, in: txn)?.isPaused == true else { return nil }
+        // Ignores the row in a copy, since it may be an approval that was given to the original.
+        guard try timeline(in: txn).isActive else { return .awaitingOperator(problem: nil) }
+        let key = StateKeys.resumeHold(of: region)
+        guard let row = try open(tables.regions, key: key.span.bytes, in: txn) else { return nil }
+        return try decode(tables.regions) {
+            try ByteReader.decode(row.span.bytes) { reader throws(DecodingFailure) in try ResumeHold(from: &reader) }
+        }
+    }
+}
+
+extension Transition {
+    /// Does nothing unless the region is paused.
+    package mutating func save(_ hold: ResumeHold, of region: String, in txn: inout WriteTransaction) throws {
+        guard try requireRegion(region, in: txn).isPaused else { return }
+        let key = StateKeys.resumeHold(of: region)
+        try seal(tables.regions, key: key.span.bytes, in: &txn) { hold.write(to: &$0) }
+    }
+
+    /// Resumes the region, unless its approval has been withdrawn or replaced.
+    package mutating func release(_ hold: ResumeHold, of region: String, in txn: inout WriteTransaction) throws {
+        var record = try requireRegion(region, in: txn)
+        guard hold.isApproved, try store.resumeHold(of: region, in: txn) == hold else { return }
+        record.isPaused = false
+        try save(record, in: &txn)
+        try removeResumeHold(of: region, in: &txn)
+    }
+
+    /// Removes all ``RecoveryMark``s with the last hold.
+    mutating func removeResumeHold(of region: String, in txn: inout WriteTransaction) throws {
+        try deleteRegionRows(StateKeys.resumeHold(of: region), in: &txn)
+        guard try store.regionRows(prefix: StateKeys.resumeHolds, in: txn).isEmpty else { return }
+        try deleteRegionRows(RecoveryMark.keyPrefix, in: &txn)
+    }
+}
