@@ -133,13 +133,12 @@ def test_recovery_from_the_loss_of_all_nodes(make_cluster: Callable[..., Product
 
     restore, open_node, resume = blocks(PAGE, "All nodes are lost")
     node = cluster.site.machine(1).with_addresses()
-    printed = node.run(restore, typed=cluster.shares)
+    node.run(restore, typed=cluster.shares)
     node.wait_until("sealed").run(open_node, typed=cluster.shares)
-    node.run(resume)
     node.run(allow_backups)
+    node.wait_until("ok").confirm(resume, "resume")
     client = client_for(node.wait_until("ok"), ca=lost.path("/var/lib/conclave/tls/ca.pem"))
     assert read_token(client) == "after the snapshot"
-    node.terminal.run(re.findall(r"until you run: (conclave operator snapshot schedule .*)", printed)[0], "")
     node.wait_until_succeeds(drill)
 
 

@@ -217,7 +217,10 @@ def test_a_rule_survives_a_restore(standby: Regions, tmp_path: Path, side: str) 
     standby.wait_until_delivered(standby.home)
 
     standby.restore(node, tmp_path / "snapshot")
-    standby.region_command(node, "resume", AWAY if side == "home" else HOME)
+    if side == "home":
+        assert conclave("operator", "resume", "--yes", "--keep-restored", "--data-dir", node.data).returncode == 0
+    else:
+        standby.region_command(node, "resume", HOME)
     standby.home.client().create_secret(Name="new", SecretString="4")
     wait_for_value(standby.away, "new", "4")
     wait_for_value(standby.away, "old", "1" if side == "home" else "2")

@@ -59,6 +59,7 @@ struct ReplicaFindings: Sendable {
     private func findings(of record: RegionRecord, at now: Timestamp) throws -> [Finding] {
         let name = record.region.name
         let subject = "region \(name)"
+        if let hold = try store.resumeHold(of: name) { return [hold.finding(for: name)] }
         guard !record.isPaused else {
             return [
                 Finding(

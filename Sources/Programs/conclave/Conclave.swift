@@ -48,8 +48,8 @@ struct OperatorGroup: AsyncParsableCommand {
             [OperatorInit.self, CheckCommand.self, RotateKeys.self, RotateAuthority.self, Compact.self]
                 + Conclave.capabilities.flatMap { $0.operatorCommands },
             inOrder: """
-                init check account provider seal rotate-keys rotate-authority close open find-value snapshot undo \
-                compact
+                init check account provider seal rotate-keys rotate-authority close open find-value snapshot resume \
+                undo compact
                 """))
 }
 

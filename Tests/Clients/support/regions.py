@@ -89,13 +89,13 @@ class Regions:
                 sections.append(f"conclave {command} in {node.region}:\n{done.stdout}{done.stderr}")
         return "\n".join(sections)
 
-    def restore(self, node: Node, snapshot: Path) -> None:
+    def restore(self, node: Node, snapshot: Path, *arguments: str) -> None:
         """Replaces the node with one restored from the snapshot, at the same addresses."""
         node.kill()
         key = node.data / "seal.key"
         node.data = node.directory / new_name("data-")
         options = ("--data-dir", node.data, "--seal-key-file", key, "--peer-listen", node.options[-1])
-        done = conclave("operator", "snapshot", "restore", snapshot, *options)
+        done = conclave("operator", "snapshot", "restore", snapshot, *arguments, *options)
         assert done.returncode == 0, done.stderr
         shutil.copy(key, node.data)
         self.start(node)

@@ -37,8 +37,8 @@ extension SnapshotCommands {
                     authority are as they were then; what changed later is lost, and what was deleted later is back. With a time, the command lists the \
                     access keys, rights and rotations that it has undone. Nodes of the old cluster do \
                     not belong to the new one: let new ones join. The new node goes on with the seal that has opened the backup, and with those \
-                    that all nodes shared. Sessions of the old cluster do not work in the new one. Rotations are paused until you run 'conclave \
-                    rotation resume'. With --salvage, <file> may also be the data directory of a stopped node.
+                    that all nodes shared. Sessions of the old cluster do not work in the new one. It is a copy until you run 'conclave \
+                    operator resume'. With --salvage, <file> may also be the data directory of a stopped node.
                     Example:
                       conclave operator snapshot restore s3://backups/conclave/ --at latest --s3-credentials-file credentials --data-dir /var/lib/conclave
                       conclave operator snapshot restore /mnt/backups/ --at 2026-01-31T12:00:00Z --seal-key-file seal.key --data-dir /var/lib/conclave
@@ -138,7 +138,7 @@ extension SnapshotCommands {
                 openHint + RotationCapability.pauseNotice(dataDirectory: "'\(directory.path)'") + "\n"
                 + Self.pausedRegionsNotice(on: regions)
                 + (restored.scheduleCommand.map {
-                    "Nothing is backed up until you run: \($0) --data-dir '\(directory.path)'\n"
+                    "Nothing is backed up until it is resumed, or until you run: \($0) --data-dir '\(directory.path)'\n"
                 } ?? "")
             FileHandles.print(
                 (restored.undone?.text ?? "")
@@ -150,8 +150,7 @@ extension SnapshotCommands {
         private static func pausedRegionsNotice(on regions: [String]) -> String {
             guard !regions.isEmpty else { return "" }
             return """
-                Replicas in other regions (\(regions.joined(separator: ", "))) get nothing from this cluster. When it takes the place of the one that was \
-                saved, and for good, say so for each: conclave region resume REGION
+                Replicas in other regions (\(regions.joined(separator: ", "))) get nothing from this cluster until it is resumed.
 
                 """
         }
@@ -170,7 +169,7 @@ extension SnapshotCommands {
             let time = try await source.replayChanges(in: store, progress: progress)
             let index = try store.committedIndex()
             progress.update("Making the first node")
-            try store.separateFromOriginal()
+            try store.separateFromOriginal(isSalvaged: isSalvage)
             guard let id = try store.clusterRecord()?.nextNodeID else {
                 throw CommandFailure(description: "'\(arguments.file)' was saved before its cluster was made")
             }

@@ -154,14 +154,34 @@ struct RegionCommands: AsyncParsableCommand {
     struct Resume: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "resume", abstract: "Resume replication to a region, starting with the queued changes.",
-            discussion: "Example:\n  conclave region resume eu-west-1 --data-dir /var/lib/conclave")
+            discussion: """
+                In a restored cluster, this declares that the original is gone for good. It fails if the region would lose newer \
+                changes; 'conclave operator resume' can take them.
+
+                Example:
+                  conclave region resume eu-west-1 --data-dir /var/lib/conclave
+                """)
         @OptionGroup var node: LocalNodeOptions
         @Argument(help: "The region.")
         var region: String
+        @Option(
+            help: ArgumentHelp(
+                "Accept the cluster with this timeline as that region, even if its present cluster still answers. Resumes nothing.",
+                valueName: "id"))
+        var acceptTimeline: String?
 
         func run() async throws {
-            _ = try node.sendRequest(RegionRequest.setPaused(false, region: region.trimmed))
-            node.printSuccess("Region \(region.trimmed) gets the queued changes.")
+            let region = region.trimmed
+            if let acceptTimeline {
+                return try AcceptTimelineRequest(region: region, timeline: acceptTimeline).send(to: node)
+            }
+            let answer = try node.sendRequest(RegionRequest.setPaused(false, region: region))
+            // The response has a body only after a restore.
+            let result = try? JSONText.value(ResumePlan.self, from: answer)
+            if let failure = result?.failure { throw CommandFailure(description: failure) }
+            let isHeld = result?.heldRegions?.isEmpty == false
+            node.printSuccess("Region \(region) gets the queued changes\(isHeld ? " once it is compared" : "").")
+            for warning in result?.warnings ?? [] { FileHandles.printToStandardError("Warning: \(warning).") }
         }
     }
 

@@ -24,7 +24,9 @@ extension RegionRequest {
                 return AdminHandler.Response(
                     token: try await handler.createToken(expiresAt: expiresAt).text(), expiresAt: expiresAt)
             case .add(let pairing): try await pairing.perform(by: handler)
-            case .setPaused(let isPaused, let region): try await handler.setPaused(isPaused, region)
+            case .setPaused(true, let region): try await handler.pause(region: region)
+            case .setPaused(false, let region):
+                if let plan = try await handler.resume(region: region) { return AdminHandler.Response(json: plan) }
             case .remove(let region):
                 let accounts = RegionAccounts(try await handler.accounts())
                 let removal = RegionRemoval(

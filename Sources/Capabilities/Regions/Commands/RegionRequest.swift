@@ -13,6 +13,7 @@ enum RegionRequest: AdminRequest {
     /// The response body contains the token.
     case createToken(validSeconds: Int64)
     case add(RegionPairing)
+    /// The response body is a ``ResumePlan`` if a restore had paused the region.
     case setPaused(Bool, region: String)
     /// The response body is a ``RegionRemoval``.
     case remove(region: String)
@@ -32,7 +33,7 @@ enum RegionRequest: AdminRequest {
     case leaveAccounts
 
     static var jsonWrapperKey: String? { "region" }
-    var timeoutSeconds: Int { 60 }
+    var timeoutSeconds: Int { if case .setPaused(false, _) = self { 600 } else { 60 } }
 
     var auditFields: AuditFields? {
         switch self {

@@ -1,0 +1,90 @@
+internal import ArgumentParser
+internal import CommandLine
+internal import Glibc
+internal import Operator
+internal import Rotation
+
+/// `conclave operator resume`. Resumes regions before rotations, since a standby may have the only working password.
+struct OperatorResume: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "resume", abstract: "Make a restored cluster the successor of its lost original.",
+        discussion: """
+            A restored cluster is a copy: it serves clients, but does not replicate, rotate, save backups or notify. This \
+            command compares it with its paired regions, shows a plan, and asks once. It takes the secrets, parameters \
+            and identities that a region has newer, unless they were changed here since the restore. It then resumes \
+            regions, backups, rotations and notifications. Run it again if it was interrupted.
+
+            Never run it in a rehearsal. A paired region refuses it while the original answers.
+
+            Example:
+              conclave operator resume --data-dir /var/lib/conclave
+            """)
+
+    @Flag(help: "Show the plan, and change nothing.")
+    var dryRun = false
+    @Flag(help: "Do not ask for confirmation: the original is gone for good.")
+    var yes = false
+    @Flag(help: "Take nothing newer from other regions, as after a restore to an earlier time. They go back to it.")
+    var keepRestored = false
+    @OptionGroup var rotation: RotationResumeOptions
+    @OptionGroup var node: LocalNodeOptions
+
+    /// The output of `--format json`: the plan's members, and these.
+    private struct Output: Encodable {
+        private enum CodingKeys: CodingKey { case done, plan, rotation }
+
+        var plan: ResumePlan
+        var isDone: Bool
+        var rotation: RotationResumeReport?
+
+        func encode(to encoder: any Encoder) throws {
+            try plan.encode(to: encoder)
+            var container = encoder.container(keyedBy: CodingKeys.self)
+            try container.encode(isDone, forKey: .done)
+            try container.encode(plan.id, forKey: .plan)
+            try container.encodeIfPresent(rotation, forKey: .rotation)
+        }
+    }
+
+    func validate() throws {
+        guard !dryRun || !yes else { throw ValidationError("give either --dry-run or --yes") }
+    }
+
+    func run() async throws {
+        let isText = node.format == .text
+        let plan = try send(confirming: nil)
+        if isText {
+            FileHandles.print(plan.text)
+        } else if !yes || !plan.hasChanges {
+            FileHandles.print(JSONText.line(Output(plan: plan, isDone: !plan.hasChanges)))
+        }
+        guard plan.hasChanges, !dryRun else { return }
+        if !yes { try confirm() }
+
+        let result = try send(confirming: plan.id)
+        if isText { FileHandles.print(result.resultText) }
+        // Rotations wait for a region that needs another decision, since it may have a newer password.
+        let report = result.resumesRotations && result.failure == nil ? try await rotation.resume(on: node) : nil
+        if !isText {
+            FileHandles.print(JSONText.line(Output(plan: result, isDone: result.failure == nil, rotation: report)))
+        }
+        if let failure = result.failure { throw CommandFailure(description: failure) }
+        try rotation.warn(result.warnings + (report?.warnings ?? []))
+    }
+
+    private func send(confirming plan: String?) throws -> ResumePlan {
+        let request = ResumeRequest(takesNewer: !keepRestored, plan: plan)
+        return try JSONText.value(ResumePlan.self, from: try node.sendRequest(request))
+    }
+
+    private func confirm() throws(CommandFailure) {
+        guard node.format == .text, isatty(STDIN_FILENO) == 1 else {
+            throw CommandFailure(
+                description: "nothing was changed; add --yes to carry out the plan, or --dry-run to only see it")
+        }
+        FileHandles.printToStandardError("If the original is gone for good, type 'resume':")
+        guard readLine()?.trimmed == "resume" else {
+            throw CommandFailure(description: "that was not 'resume'; nothing was changed")
+        }
+    }
+}

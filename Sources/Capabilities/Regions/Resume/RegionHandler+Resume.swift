@@ -1,0 +1,170 @@
+internal import Crypto
+internal import Logging
+internal import RegionLinks
+internal import Replicas
+internal import Standby
+internal import State
+
+/// Makes a restored cluster the successor, and resumes its regions. Every step is safe to repeat after an interruption.
+extension RegionHandler {
+    private static let resumePollInterval = Duration.milliseconds(100)
+    /// How long a command waits for a region from which nothing arrives. The leader keeps trying.
+    private static let resumeStallTimeout = Duration.seconds(20)
+    private static let takeoverCheckTimeout = Duration.seconds(5)
+
+    package func resumePlan(takingNewer: Bool = true) async throws -> ResumePlan {
+        try await resumePlan(for: try await heldRegions(), takingNewer ? .takeNewer : .keepRestored)
+    }
+
+    /// - Parameter approvedID: The ID of the plan that the operator approved; nil accepts the current plan.
+    /// - Returns: The plan that was executed.
+    @discardableResult
+    package func resume(takingNewer: Bool = true, plan approvedID: String? = nil) async throws -> ResumePlan {
+        let plan = try await resumePlan(takingNewer: takingNewer)
+        guard approvedID == nil || approvedID == plan.id else {
+            throw RegionAdminFailure(
+                description: "the plan has changed meanwhile, and nothing was done; run the command again to read it")
+        }
+        return try await execute(plan, takingNewer ? .takeNewer : .keepRestored)
+    }
+
+    /// Resumes one region without a question. After a restore, it does so only if that loses nothing.
+    ///
+    /// - Returns: The plan that was executed; nil if no restore had paused the region.
+    @discardableResult
+    package func resume(region: String) async throws -> ResumePlan? {
+        guard try await heldRegions().contains(region) else {
+            try await setPaused(false, region)
+            return nil
+        }
+        let plan = try await resumePlan(for: [region], .leaveOrphans)
+        if let lost = plan.regions.first?.lost, let example = lost.first {
+            throw RegionAdminFailure(
+                description: "nothing was changed, because region \(region) would lose changes that this restored "
+                    + "cluster lacks (\(lost.count), such as \(example.text)); if the original is gone for good, "
+                    + "'conclave operator resume' lists them, and offers to take them")
+        }
+        return try await execute(plan, .leaveOrphans)
+    }
+
+    /// Pauses a region, and withdraws an approval under which the leader would resume it.
+    func pause(region: String) async throws {
+        try await setPaused(true, region)
+        guard try localCluster.store.resumeHold(of: region)?.isApproved == true else { return }
+        try await propose(.hold(region: region, .awaitingOperator(problem: nil)))
+        // Pauses again, since the leader may have resumed the region between the two entries.
+        try await setPaused(true, region)
+    }
+
+    /// Records the operator's word that the original is gone. Resumes nothing.
+    ///
+    /// - Throws: ``RegionAdminFailure`` if a region refuses the succession.
+    func declareSuccession() async throws {
+        let store = localCluster.store
+        let regions = try await heldRegions()
+        let isActive = try store.timeline().isActive
+        guard try !isActive || !regions.isEmpty || store.areRotationsPaused() else { return }
+        // Stores the holds first, since only a cluster that is not the successor yet implies them.
+        if !isActive, try store.level() >= .v0_11 {
+            for region in regions { try await propose(.hold(region: region, .awaitingOperator(problem: nil))) }
+        }
+        try await localCluster.declareSuccession(on: group)
+    }
+
+    private func heldRegions() async throws -> [String] {
+        let store = localCluster.store
+        try await localCluster.handle.catchUp()
+        return try store.regions().map(\.region.name).filter { try store.resumeHold(of: $0) != nil }
+    }
+
+    private func resumePlan(for regions: [String], _ policy: ResumeHold.Policy) async throws -> ResumePlan {
+        let store = localCluster.store
+        var plan = ResumePlan(
+            isCopy: try !store.timeline().isActive, regions: [], resumesRotations: try store.areRotationsPaused())
+        for region in regions {
+            switch try await localCluster.compare(with: region, for: .resume) {
+            case .unreachable: plan.regions.append(.init(region: region, state: .unreachable))
+            case .unsupported: plan.regions.append(.init(region: region, state: .olderRelease))
+            case .compared(let differences):
+                let changes = try await localCluster.runtime.runBlocking {
+                    try ResumeChanges(differences, with: region, policy, in: store)
+                }
+                plan.regions.append(
+                    .init(
+                        region: region, state: .compared, taken: changes.taken, lost: changes.lost, notes: changes.notes
+                    ))
+            }
+        }
+        return plan
+    }
+
+    private func execute(_ plan: ResumePlan, _ policy: ResumeHold.Policy) async throws -> ResumePlan {
+        let store = localCluster.store
+        try await declareSuccession()
+        for region in plan.regions { try await approve(region, policy) }
+        var result = plan
+        result.heldRegions = []
+        for (index, region) in plan.regions.enumerated() {
+            if region.state == .compared { try await waitUntilResumed(region.region) }
+            guard let hold = try store.resumeHold(of: region.region) else { continue }
+            result.heldRegions?.append(region.region)
+            guard case .awaitingOperator(let problem) = hold else { continue }
+            result.regions[index].problem = problem ?? "It was paused again, or has refused the succession."
+        }
+        return result
+    }
+
+    private func approve(_ region: ResumePlan.PausedRegion, _ policy: ResumeHold.Policy) async throws {
+        guard try localCluster.store.level() >= .v0_11 else { return try await setPaused(false, region.region) }
+        // Nothing is taken from a region whose changes the operator has not seen.
+        let isUnseen = region.state == .unreachable && policy == .takeNewer
+        let hold = ResumeHold.approved(isUnseen ? .keepRestored : policy, losses: region.lost.digest)
+        try await propose(.hold(region: region.region, hold))
+        // Logs the losses, since nobody reads the plan of an unattended resume, such as the Helm chart's.
+        for loss in region.lost {
+            localCluster.logger.notice(
+                "a resume does not take a region's change",
+                metadata: ["region": "\(region.region)", "change": "\(loss.text)"])
+        }
+        if region.state == .olderRelease { try await propose(.release(region: region.region, hold)) }
+    }
+
+    /// Returns when the leader has carried out the region's approval, or makes no progress.
+    private func waitUntilResumed(_ region: String) async throws {
+        let store = localCluster.store
+        let runtime = localCluster.runtime
+        var recoveredCount = 0
+        while try await !wait(
+            for: Self.resumeStallTimeout, until: { try store.resumeHold(of: region)?.isApproved != true })
+        {
+            let count = try await runtime.runBlocking { try store.recoveredItemCount() }
+            guard count > recoveredCount else { return }
+            recoveredCount = count
+        }
+    }
+
+    /// Gives resumed standbys the time to confirm that they have not taken over, for which rotations wait.
+    func waitForTakeoverChecks(after plan: ResumePlan) async throws {
+        let regions = plan.regions.map(\.region).filter { plan.heldRegions?.contains($0) != true }
+        _ = try await wait(for: Self.takeoverCheckTimeout) {
+            try regions.map { try localCluster.store.takeoverCheck(with: $0) }.allSatisfy {
+                $0.confirmedIndex >= $0.requestedIndex
+            }
+        }
+    }
+
+    /// Returns false after the timeout.
+    private func wait(for timeout: Duration, until condition: () throws -> Bool) async throws -> Bool {
+        let deadline = localCluster.runtime.now + timeout
+        while try !condition() {
+            guard localCluster.runtime.now < deadline else { return false }
+            try await localCluster.runtime.sleep(for: Self.resumePollInterval)
+            await localCluster.handle.waitUntilVisibleOrStalled()
+        }
+        return true
+    }
+
+    private func propose(_ command: ResumeCommand) async throws {
+        try requireSuccess(try await localCluster.handle.proposeAndWait(Command(command)), "the region stays paused")
+    }
+}

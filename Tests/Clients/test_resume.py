@@ -1,0 +1,345 @@
+"""`conclave operator resume` makes a restored cluster the successor, and loses nothing that its plan does not name."""
+
+from __future__ import annotations
+
+import json
+import shutil
+from collections.abc import Iterator
+from contextlib import contextmanager
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from support.copies import command_output, run
+from support.databases import Login, PostgreSQL, running_database
+from support.findings import findings_with_code, warnings
+from support.functions import command, policy, wait_for_event
+from support.identities import client_with_credentials
+from support.keys import outcome, user
+from support.marks import LONG
+from support.node import Node, new_name
+from support.regions import ARRIVES_SECONDS, AWAY, HOME, THIRD, Regions
+from support.release import previous_executable
+from support.runner import running_runner
+from support.standby import secret_value, share_accounts, wait_for_value
+from support.waiting import wait_for
+
+pytestmark = [pytest.mark.about("replicas", "backups"), LONG]
+
+DENY = policy({"Effect": "Deny", "Principal": "*", "Action": "secretsmanager:RotateSecret", "Resource": "*"})
+TAGS = [{"Key": "team", "Value": "shop"}]
+
+
+@contextmanager
+def standbys(directory: Path, **options: Any) -> Iterator[Regions]:
+    """Regions of which all but the first are its standbys."""
+    regions = Regions(directory, **options)
+    try:
+        for node in regions.nodes[1:]:
+            share_accounts(regions, node)
+            regions.region_command(regions.home, "standby", "add", node.region)
+        yield regions
+    finally:
+        for node in regions.nodes:
+            node.kill()
+        regions.end()
+
+
+@pytest.fixture
+def regions(tmp_path: Path) -> Iterator[Regions]:
+    with standbys(tmp_path) as regions:
+        yield regions
+
+
+def write(node: Node, name: str, value: str) -> None:
+    """Writes a secret and a parameter with that name."""
+    if secret_value(node, name) is None:
+        node.client().create_secret(Name=name, SecretString=value)
+    else:
+        node.client().put_secret_value(SecretId=name, SecretString=value)
+    node.client(service="ssm").put_parameter(Name=name, Value=value, Type="SecureString", Overwrite=True)
+
+
+def delete(node: Node, name: str) -> None:
+    node.client().delete_secret(SecretId=name, ForceDeleteWithoutRecovery=True)
+    node.client(service="ssm").delete_parameter(Name=name)
+
+
+def values(node: Node, name: str) -> set[str | None]:
+    found = node.client(service="ssm").get_parameters(Names=[name], WithDecryption=True)["Parameters"]
+    return {secret_value(node, name), found[0]["Value"] if found else None}
+
+
+def wait_for_values(node: Node, name: str, value: str | None) -> None:
+    wait_for(lambda: values(node, name) == {value}, ARRIVES_SECONDS, f"{name} to be {value} in {node.region}")
+
+
+def secret_history(node: Node, name: str) -> set[str]:
+    client = node.client()
+    versions = client.list_secret_version_ids(SecretId=name, IncludeDeprecated=True)["Versions"]
+    return {client.get_secret_value(SecretId=name, VersionId=row["VersionId"])["SecretString"] for row in versions}
+
+
+@contextmanager
+def missing_from_backup(regions: Regions) -> Iterator[None]:
+    """Delivers the block's changes to the standbys, and then restores the primary to the time before them."""
+    snapshot = regions.directory / new_name("snapshot")
+    regions.wait_until_delivered(regions.home)
+    command_output(regions.home, "operator", "snapshot", "save", snapshot)
+    yield
+    regions.wait_until_delivered(regions.home)
+    regions.restore(regions.home, snapshot)
+
+
+def resume(node: Node, *options: str) -> Any:
+    return json.loads(command_output(node, "operator", "resume", "--format", "json", *options))
+
+
+def item_names(differences: list[dict]) -> list[str]:
+    """Returns the names of the listed secrets, and asserts that the same parameters are listed."""
+    secrets = sorted(row["name"].split(":")[-1][:-7] for row in differences if row["type"] == "secret")
+    assert secrets == sorted(row["name"].split("/")[-1] for row in differences if row["type"] == "parameter")
+    return secrets
+
+
+def wait_until_green(regions: Regions) -> None:
+    try:
+        wait_for(lambda: not any(map(warnings, regions.nodes)), 60, "no warning in any region", every=1)
+    except AssertionError:
+        pytest.fail(regions.diagnostics())
+
+
+@pytest.mark.parametrize("takes_newer", [True, False])
+def test_every_pair_of_changes_before_and_after_the_loss(regions: Regions, takes_newer: bool) -> None:
+    home, away = regions.home, regions.away
+    cases = [
+        (f"{before}.{after}", before, after)
+        for before in ("untouched", "written", "created", "deleted", "recreated", "absent")
+        for after in ("untouched", "written", "deleted")
+        if not (before in ("created", "absent") and after == "deleted")
+    ]
+    for name, before, _ in cases:
+        if before not in ("created", "absent"):
+            write(home, name, "backup")
+    with missing_from_backup(regions):
+        for name, before, _ in cases:
+            if before in ("deleted", "recreated"):
+                delete(home, name)
+            if before in ("written", "created", "recreated"):
+                write(home, name, "standby")
+    for name, _, after in cases:
+        if after == "written":
+            write(home, name, "restored")
+        elif after == "deleted":
+            delete(home, name)
+
+    options = () if takes_newer else ("--keep-restored",)
+    taken = ["created.untouched", "recreated.untouched", "written.untouched"] if takes_newer else []
+    newer = {name for name, before, _ in cases if before not in ("untouched", "absent")} - {"deleted.deleted"}
+    expected = {name: "standby" if name in taken else values(home, name).pop() for name, _, _ in cases}
+    unconfirmed = run(home, "operator", "resume", *options)
+    assert unconfirmed.returncode == 1 and all(name in unconfirmed.stdout for name in newer), unconfirmed.stdout
+    assert resume(home, "--dry-run")["is_copy"] and values(away, "written.written") == {"standby"}
+
+    (plan,) = resume(home, "--yes", *options)["regions"]
+    assert item_names(plan["taken"]) == taken
+    assert item_names(plan["lost"]) == sorted(newer - set(taken))
+    regions.wait_until_delivered(home)
+    orphans = {"recreated.deleted", "created.untouched"}
+    for name, value in expected.items():
+        assert values(home, name) == {value}, name
+        assert values(away, name) == {"standby" if name in orphans else value}, name
+    assert "backup" in secret_history(home, "written.untouched")
+    assert "standby" in secret_history(away, "written.written") & secret_history(away, "written.untouched")
+    assert "nothing to resume" in command_output(home, "operator", "resume")
+
+
+def test_takes_policies_tags_and_identities_and_revives_no_key(regions: Regions) -> None:
+    home = regions.home
+    write(home, "db", "1")
+    leaver = user(home, "secretsmanager:ListSecrets").credentials
+    with missing_from_backup(regions):
+        home.client().put_resource_policy(SecretId="db", ResourcePolicy=DENY)
+        home.client().tag_resource(SecretId="db", Tags=TAGS)
+        home.client(service="ssm").add_tags_to_resource(ResourceType="Parameter", ResourceId="db", Tags=TAGS)
+        home.client(service="iam").delete_access_key(UserName=leaver["UserName"], AccessKeyId=leaver["AccessKeyId"])
+        joiner = user(home, "secretsmanager:ListSecrets").credentials
+        regions.create_replicated("requested", "1")
+    assert leaver["AccessKeyId"] in command_output(home, "operator", "resume", "--yes", "--strict")
+    regions.wait_until_delivered(home)
+    for node in regions.nodes:
+        assert json.loads(node.client().get_resource_policy(SecretId="db")["ResourcePolicy"]) == json.loads(DENY)
+        assert node.client().describe_secret(SecretId="db")["Tags"] == TAGS
+        ssm = node.client(service="ssm")
+        assert ssm.list_tags_for_resource(ResourceType="Parameter", ResourceId="db")["TagList"] == TAGS
+        assert outcome(client_with_credentials(node, leaver).list_secrets) == "UnrecognizedClientException"
+        assert outcome(client_with_credentials(node, joiner).list_secrets) == "ok"
+    regions.wait_for_status("requested", "InSync")
+    wait_until_green(regions)
+
+
+def test_takes_items_that_exceed_one_message(regions: Regions) -> None:
+    home = regions.home
+    secrets = {f"label{number}": str(number).ljust(65_000, "x") for number in range(18)}
+    parameters = [str(number).ljust(4_000, "x") for number in range(60)]
+    with missing_from_backup(regions):
+        home.client().create_secret(Name="large", SecretString="current")
+        for label, value in secrets.items():
+            home.client().put_secret_value(SecretId="large", SecretString=value, VersionStages=[label])
+        ssm = home.client(service="ssm")
+        for value in parameters:
+            ssm.put_parameter(Name="large", Value=value, Type="String", Overwrite=True)
+        for number in range(300):
+            ssm.put_parameter(Name=f"many{number}", Value="1", Type="String")
+    assert len(resume(home, "--yes")["regions"][0]["taken"]) == 302
+    for label, value in {**secrets, "AWSCURRENT": "current"}.items():
+        assert home.client().get_secret_value(SecretId="large", VersionStage=label)["SecretString"] == value
+    ssm = home.client(service="ssm")
+    pages = ssm.get_paginator("get_parameter_history").paginate(Name="large")
+    assert list(pages.search("Parameters[].Value")) == parameters
+    assert len(list(ssm.get_paginator("describe_parameters").paginate().search("Parameters[]"))) == 301
+
+
+def test_an_item_without_its_key_holds_the_region_until_the_key_exists(regions: Regions) -> None:
+    def create_key(node: Node) -> None:
+        kms = node.client(service="kms")
+        kms.create_alias(AliasName="alias/prod", TargetKeyId=kms.create_key()["KeyMetadata"]["KeyId"])
+
+    home = regions.home
+    create_key(regions.away)
+    with missing_from_backup(regions):
+        create_key(home)
+        home.client().create_secret(Name="guarded", SecretString="1", KmsKeyId="alias/prod")
+        write(home, "plain", "1")
+    done = run(home, "operator", "resume", "--yes")
+    assert done.returncode == 1 and "guarded" in done.stderr and "KMS key" in done.stderr
+    assert secret_value(home, "guarded") is None and values(home, "plain") == {"1"}
+    create_key(home)
+    result = resume(home, "--yes")
+    assert len(result["regions"][0]["taken"]) == 1 and result["rotation"]["done"]
+    assert secret_value(home, "guarded") == "1"
+    assert home.client().describe_secret(SecretId="guarded")["KmsKeyId"] == "alias/prod"
+
+
+@pytest.mark.parametrize("has_newer", [False, True])
+def test_an_unreachable_region_is_held_until_it_is_compared(regions: Regions, has_newer: bool) -> None:
+    home, away = regions.home, regions.away
+    write(home, "db", "1")
+    with missing_from_backup(regions):
+        if has_newer:
+            write(home, "db", "2")
+    away.kill()
+    result = resume(home, "--yes")
+    assert result["held_regions"] == [AWAY] and result["rotation"]["done"]
+    write(home, "later", "3")
+    home.kill()
+    regions.start(home)
+    regions.start(away)
+    if has_newer:
+        wait_for(
+            lambda: any("operator resume" in row["advice"] for row in findings_with_code(home, "region-paused")),
+            60,
+            "the finding to ask",
+            every=0.5,
+        )
+        assert (values(home, "db"), values(away, "db"), values(away, "later")) == ({"1"}, {"2"}, {None})
+        resume(home, "--yes")
+        assert values(home, "db") == {"2"}
+    wait_for_values(away, "later", "3")
+
+
+@pytest.mark.parametrize("has_newer", [False, True])
+def test_the_commands_of_0_10_0_work_unattended_unless_they_lose_something(regions: Regions, has_newer: bool) -> None:
+    home, away = regions.home, regions.away
+    write(home, "db", "1")
+    with missing_from_backup(regions):
+        if has_newer:
+            write(home, "db", "2")
+    write(home, "db", "3")
+    command_output(home, "rotation", "resume")
+    done = run(home, "region", "resume", AWAY, "--format", "json")
+    if has_newer:
+        assert done.returncode == 1 and "conclave operator resume" in done.stderr
+        assert values(away, "db") == {"2"}
+    else:
+        assert (done.returncode, done.stdout, done.stderr) == (0, '{"done":true}\n', "")
+        wait_for_values(away, "db", "3")
+        wait_until_green(regions)
+
+
+def test_a_region_on_0_10_0_is_resumed_with_a_warning(tmp_path: Path) -> None:
+    with standbys(tmp_path, away_binary=previous_executable("--last")) as regions:
+        with missing_from_backup(regions):
+            pass
+        assert resume(regions.home, "--dry-run")["regions"][0]["state"] == "older_release"
+        done = run(regions.home, "region", "resume", AWAY)
+        assert done.returncode == 0 and "was not compared" in done.stderr
+        write(regions.home, "db", "1")
+        wait_for_values(regions.away, "db", "1")
+
+
+@pytest.mark.parametrize("lagging", [AWAY, THIRD])
+def test_the_newest_of_two_standbys_wins(tmp_path: Path, lagging: str) -> None:
+    with standbys(tmp_path, names=(HOME, AWAY, THIRD)) as regions:
+        home = regions.home
+        write(home, "db", "1")
+        command_output(home, "operator", "snapshot", "save", tmp_path / "snapshot")
+        write(home, "db", "2")
+        user(home)
+        regions.wait_until_delivered(home)
+        regions.region_command(home, "pause", lagging)
+        write(home, "new", "3")
+        write(home, "db", "3")
+        wait_for_values(next(node for node in regions.nodes[1:] if node.region != lagging), "db", "3")
+        regions.restore(home, tmp_path / "snapshot")
+        assert resume(home, "--yes")["held_regions"] == []
+        for node in regions.nodes:
+            wait_for_values(node, "db", "3")
+            wait_for_values(node, "new", "3")
+
+
+def test_two_total_losses_take_three_commands_each(regions: Regions, tmp_path: Path) -> None:
+    def rotate(**members: str) -> None:
+        version = home.client().rotate_secret(SecretId="db", **members)["VersionId"]
+        event = wait_for_event(home, "db", version, "succeeded", "stepFailed")
+        assert event["Kind"] == "succeeded", event["Detail"]
+        wait_for_value(regions.away, "db", secret_value(home, "db"))
+        regions.wait_until_delivered(home)
+
+    def is_shipped() -> bool:
+        schedule = json.loads(command_output(home, "operator", "snapshot", "schedule", "--format", "json"))
+        return (
+            schedule.get("lag", {}).get("seconds") == 0 and run(home, "operator", "snapshot", "drill").returncode == 0
+        )
+
+    home = regions.home
+    backups = tmp_path / "backups"
+    backups.mkdir()
+    home.kill()
+    home.options[:0] = ["--snapshot-directory", str(backups)]
+    regions.start(home)
+    command_output(home, "operator", "snapshot", "schedule", "--every", "6h", "--keep", "4")
+    with running_database(PostgreSQL) as database:
+        trust = ("--trust-file", database.authority.file)
+        home.client().create_secret(Name="db", SecretString=json.dumps(database.new_user()))
+        created = command(home, "function", "create", "f", "--kind", "postgresql-single-user", "--secret", "db")
+        assert created.returncode == 0, created.stderr
+        with running_runner(home, tmp_path / "runner", *trust):
+            for loss in range(2):
+                wait_for(is_shipped, 60, "the backup", every=0.5)
+                # The backup ends here, so that only the standby has the working password.
+                shutil.copytree(backups, tmp_path / "surviving")
+                rotate(RotationLambdaARN=created.stdout.strip())
+                home.kill()
+                shutil.rmtree(backups)
+                (tmp_path / "surviving").rename(backups)
+
+                regions.restore(home, backups, "--at", "latest")
+                assert not database.accepts(Login(json.loads(secret_value(home, "db"))))
+                result = resume(home, "--yes", "--strict")
+                assert result["backup_schedule"] == "--every 6h --keep 4", loss
+                assert result["rotation"]["login_problems"] == []
+                assert database.accepts(Login(json.loads(secret_value(home, "db"))))
+            rotate()
+            wait_for(is_shipped, 60, "the backup", every=0.5)
