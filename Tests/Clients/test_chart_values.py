@@ -68,6 +68,16 @@ def test_restore_replays_changes_unless_given_one_snapshot(restore: dict, option
     assert [word for word in arguments if word.startswith("--at")] == options
 
 
+def test_a_restore_declares_a_succession_only_if_asked() -> None:
+    def commands(**restore: object) -> list | None:
+        return steps(render({"restore": {"from": "/a/", **restore}})).get("succession", {}).get("commands")
+
+    resume = ["operator", "resume", "--yes", "--no-wait"]
+    assert commands() is None
+    assert commands(successor=True) == [resume]
+    assert commands(successor=True, at="2026-01-31T12:00:00Z") == [[*resume, "--keep-restored"]]
+
+
 def test_shipping_is_switched_on_only_after_the_chart_switched_it_off() -> None:
     def backup_steps(**backups: object) -> tuple:
         found = steps(render({"backups": backups}))
@@ -176,6 +186,7 @@ def test_the_runner_is_off_or_in_its_own_namespace() -> None:
         ({"region": "a\nb"}, "region"),
         ({"backups": {"s3": {"endpoint": "http://s3"}}}, "endpoint"),
         ({"backups": {"existingClaim": "a", "s3": {"url": "s3://b"}}}, "not both"),
+        ({"restore": {"successor": True}}, "needs restore.from"),
         ({"restore": {"at": "latest"}}, "needs restore.from"),
         ({"restore": {"from": "/a/", "at": "10m"}}, "a time with its zone"),
         ({"seal": {"kms": {"keyId": "a"}}}, "needs all of seal.kms"),

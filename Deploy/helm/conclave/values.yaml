@@ -121,6 +121,8 @@ restore:
   from: ""
   # `latest`, or a time like 2026-01-31T12:00:00Z. Default: `latest` for a prefix or a directory; a snapshot is restored alone.
   at: ""
+  # Declares that the original cluster is gone for good: the chart runs `conclave operator resume --yes`. Never set it for a drill.
+  successor: false
 
 networkPolicy:
   enabled: true

@@ -161,6 +161,9 @@ resources:
 {{- fail "restore.at must be latest, or a time with its zone like 2026-01-31T12:00:00Z" }}
 {{- end }}
 {{- end }}
+{{- if and $v.restore.successor (not $v.restore.from) }}
+{{- fail "restore.successor needs restore.from" }}
+{{- end }}
 {{- if and $v.restore.from $v.account }}
 {{- fail "a restored cluster has the accounts of its snapshot: give restore.from or account, not both" }}
 {{- end }}

@@ -70,6 +70,11 @@ and only then switches it on again.
   reverts: {{ not (and $hasStore $isSnapshotsOnly) }}
   commands: [{{ if and $hasStore (not $isSnapshotsOnly) }}[operator, snapshot, schedule, --continuous]{{ end }}]
 {{- end }}
+{{- if .Values.restore.successor }}
+{{- /* A restore to an earlier time must not take back from a standby what it was meant to undo. */}}
+- name: succession
+  commands: [[operator, resume, --yes, --no-wait{{ if not (has (include "conclave.restorePoint" .) (list "" "latest")) }}, --keep-restored{{ end }}]]
+{{- end }}
 - name: sign-in
 {{- with .Values.signIn }}
 {{- if .issuer }}
