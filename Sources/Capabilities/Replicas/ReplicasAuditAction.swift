@@ -39,6 +39,7 @@ package enum ReplicasAuditAction: String, DocumentedAuditAction {
     case parameterReplaced = "ParameterReplaced"
     case replacedParameterPurged = "ReplacedParameterPurged"
     case accountReceived = "AccountReceived"
+    case sharedAccessKeyRevoked = "SharedAccessKeyRevoked"
     case acceptCrossAccountReplication = "AcceptCrossAccountReplication"
 
     package static let topic = "Regions and replicas"
@@ -78,6 +79,8 @@ package enum ReplicasAuditAction: String, DocumentedAuditAction {
         case .parameterReplaced: "A replica replaced a parameter of this region."
         case .replacedParameterPurged: "A replaced parameter was deleted for good."
         case .accountReceived: "A shared account arrived from another region."
+        case .sharedAccessKeyRevoked:
+            "An access key was revoked, because another region had revoked it or the home lacks it."
         case .acceptCrossAccountReplication:
             "The primary's account associated a replica in another account with its secret."
         }

@@ -129,7 +129,7 @@ extension Transition {
 
     mutating func auditRevocation(of keyID: String, by region: String) {
         recordSystemEvent(
-            ReplicasAuditAction.accountReceived,
-            ["account": mutation.account.description, "revoked_access_key": keyID, "region": region])
+            ReplicasAuditAction.sharedAccessKeyRevoked,
+            ["account": mutation.account.description, "access_key_id": keyID, "region": region])
     }
 }

@@ -43,7 +43,9 @@ struct UserKeyList {
             let end = content.firstIndex(of: UInt8(ascii: "]"))
         else { return nil }
         let list = String(decoding: content[Self.start.utf8.count..<end], as: UTF8.self)
-        keys = list.split(separator: "}").compactMap(Key.init)
+        let objects = list.split(separator: "}")
+        keys = objects.compactMap(Key.init)
+        guard keys.count == objects.count else { return nil }
         rest = content[end...].dropFirst("],".utf8.count)
     }
 
