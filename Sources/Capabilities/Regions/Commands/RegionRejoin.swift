@@ -48,6 +48,11 @@ struct RegionRejoin: RegionPlan, Sendable {
     /// This region's standby rules that the new primary has not announced. The rejoin keeps them, since it cannot tell
     /// a rule that was removed there from one that never arrived.
     var unmatchedRules: [RegionPromotion.Rule]?
+    /// Nodes of release 0.10.0 omit this field and the following ones.
+    var differences: [Difference]?
+    /// Whether the other region has taken part in finding the ``differences``.
+    var isCompared: Bool?
+    var isCopy: Bool?
 
     /// Reads every replaced secret and parameter, so it blocks the calling thread.
     init(_ rejoin: RejoinPlan, region: String, isDone: Bool, in store: StateStore) throws {
@@ -64,6 +69,9 @@ struct RegionRejoin: RegionPlan, Sendable {
         }
         accounts = rejoin.accounts.map(\.description)
         keepsHistory = rejoin.keepsHistory
+        differences = rejoin.differences
+        isCompared = rejoin.isCompared
+        isCopy = try store.timeline().role == .copy
         self.isDone = isDone
         plan = RegionHandler.id(ofPlan: rejoin.digest)
         deleted = try store.deletionsAfterTakeover(by: region)
@@ -80,12 +88,25 @@ struct RegionRejoin: RegionPlan, Sendable {
             .map { .init(account: $0.account?.description, prefix: $0.prefix) }
     }
 
-    private var isEmpty: Bool { secrets.isEmpty && (parameters ?? []).isEmpty && accounts.isEmpty }
+    private var isEmpty: Bool {
+        secrets.isEmpty && (parameters ?? []).isEmpty && accounts.isEmpty
+            && !(differences ?? []).contains(where: \.isLoss)
+    }
 
     /// A node of an earlier release does not report ``isHomeSuperseded``, so its empty plan may still change something.
     var hasChanges: Bool { !isEmpty || isHomeSuperseded != false }
 
-    var text: String { (isEmpty ? emptyPlanText : planText) + deletedText + unmatchedRulesText + pausedText }
+    var text: String {
+        (isEmpty ? emptyPlanText : planText) + differencesText + deletedText + unmatchedRulesText + pausedText
+    }
+
+    /// Lists every difference, since the operator's consent covers only what the plan names.
+    private var differencesText: String {
+        let text = (differences ?? []).text(itemsMax: .max)
+        guard hasChanges, isCompared == false else { return text }
+        return text + "Warning: Region \(region) does not answer, or an upgrade is unfinished, so the regions were not "
+            + "compared. A rejoin may revert further changes that were made here, including revocations.\n"
+    }
 
     private var unmatchedRulesText: String {
         guard let unmatchedRules, !unmatchedRules.isEmpty else { return "" }
@@ -115,6 +136,7 @@ struct RegionRejoin: RegionPlan, Sendable {
     }
 
     private var pausedText: String {
+        if isCopy == true { return "Warning: No rejoin can finish yet: \(RegionHandler.copyReason).\n" }
         guard isPaused == true else { return "" }
         return "Warning: Region \(region) is paused here, so no rejoin can finish until you run: "
             + "conclave region resume \(region)\n"

@@ -7,15 +7,24 @@ internal import State
 /// Runs `conclave region rejoin`.
 extension RegionHandler {
     private static let rejoinAttemptsMax = 5
+    static let copyReason =
+        "this cluster is a restored copy, which learns of a takeover only after 'conclave operator resume'"
 
-    /// Lists what `region` took over while this cluster was lost.
+    /// Lists what `region` took over while this cluster was lost, and what a rejoin would lose.
     package func rejoinPlan(_ region: String, keepingHistory: Bool = true) async throws -> RejoinPlan {
         try validateName(region)
         guard region != localCluster.store.scope.region else {
             throw RegionAdminFailure(description: "there is nothing to rejoin: \(ownRegionReason)")
         }
         try await localCluster.handle.catchUp()
-        return try localCluster.store.rejoinPlan(region, keepingHistory: keepingHistory)
+        let store = localCluster.store
+        var comparison: ComparisonResult?
+        if try store.takenOverCountByRegion()[region] != nil, try store.region(region) != nil {
+            comparison = try await localCluster.compare(with: region, for: .rejoin)
+        }
+        var plan = try store.rejoinPlan(region, keepingHistory: keepingHistory)
+        if case .compared(let differences)? = comparison { plan.addComparison(differences) }
+        return plan
     }
 
     /// Makes the secrets and accounts that `region` took over follow that region. Safe to repeat after an interruption.
@@ -28,14 +37,18 @@ extension RegionHandler {
     {
         for _ in 0..<Self.rejoinAttemptsMax {
             let plan = try await rejoinPlan(region, keepingHistory: keepingHistory)
+            let store = localCluster.store
+            if try store.timeline().role == .copy, try store.takenOverCountByRegion()[region] == nil {
+                throw RegionAdminFailure(description: "nothing was changed: \(Self.copyReason)")
+            }
             try checkPlan(plan.digest, is: approvedID)
             let plannedCommand = RegionCommand.rejoinAsPlanned(
-                region: region, plan: plan.digest, keepsHistory: plan.keepsHistory)
+                region: region, plan: plan.stateDigest, keepsHistory: plan.keepsHistory)
             let outcome = try await localCluster.proposeAndWait(
-                try localCluster.store.level() >= .v0_9 ? plannedCommand : .rejoin(region: region))
+                try store.level() >= .v0_9 ? plannedCommand : .rejoin(region: region))
             if outcome == .failed(.accessChanged) { continue }
             try requireSuccess(outcome, "nothing follows region '\(region)'")
-            if try localCluster.store.level() >= .v0_10 {
+            if try store.level() >= .v0_10 {
                 try await Self.rejoinRemainingResources(plan.resourceNumbers) { numbers in
                     let command = StandbyCommand.rejoin(
                         region: region, keepsHistory: plan.keepsHistory, resourceNumbers: numbers)

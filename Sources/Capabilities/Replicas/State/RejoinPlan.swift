@@ -31,10 +31,36 @@ package struct RejoinPlan: Sendable {
     package var accounts: [AccountID]
     /// Always false below ``FeatureLevel/v0_9``.
     package var keepsHistory: Bool
-    /// A hash that identifies the plan. The secrets are read-only, so hashing their names also covers their versions.
-    package var digest: Digest
+    /// A hash of what rejoins, which `apply` checks. The secrets are read-only, so hashing their names also covers
+    /// their versions.
+    package var stateDigest: Digest
     /// The numbers of the secrets and parameters, ascending.
     package var resourceNumbers: [UInt64]
+    /// What this region has, or has deleted, and the new primary does not.
+    package var differences: [Difference]
+    /// If false, ``differences`` has only what this region knows by itself.
+    package var isCompared = false
+
+    /// A hash that identifies the plan. It covers what is lost but not the details, which change with the new
+    /// primary's writes.
+    package var digest: Digest {
+        let losses = differences.filter(\.isLoss).map {
+            Difference(type: $0.type, name: $0.name, change: .changed, effects: $0.effects)
+        }
+        guard !losses.isEmpty else { return stateDigest }
+        var bytes: [UInt8] = []
+        bytes.write(stateDigest)
+        bytes.write(losses.digest)
+        return SHA256.hash(bytes.span.bytes)
+    }
+
+    /// Adds the result of a comparison with the new primary.
+    package mutating func addComparison(_ compared: [Difference]) {
+        let listed = compared.filter { !$0.effects.isEmpty }
+        let names = Set(listed.map(\.name))
+        differences = listed + differences.filter { !names.contains($0.name) }
+        isCompared = true
+    }
 }
 
 extension StateStore {
@@ -67,10 +93,18 @@ extension StateStore {
                         keptVersionCount: min(keptVersionsMax, record.versions.count)))
                 return .continue
             }
+            let deletions = try heldResources(of: region, in: txn).map(\.resource).map { resource in
+                var difference = Difference(
+                    type: "\(resource.kind)", name: resource.arn(in: scope), change: .deleted,
+                    effects: [.deletionReverted])
+                difference.resource = resource
+                return difference
+            }
             return RejoinPlan(
                 secrets: secrets, parameters: parameters, accounts: try rejoiningAccounts(region, in: txn),
                 keepsHistory: keepsHistory,
-                digest: try rejoinDigest(region, keepsHistory: keepsHistory, in: txn), resourceNumbers: numbers)
+                stateDigest: try rejoinDigest(region, keepsHistory: keepsHistory, in: txn), resourceNumbers: numbers,
+                differences: deletions)
         }
     }
 
@@ -86,6 +120,7 @@ extension StateStore {
             guard row.replication.successor?.region == region else { return }
             bytes.write(row.resource)
         }
+        for held in try heldResources(of: region, in: txn) { bytes.write(held.resource) }
         return SHA256.hash(bytes.span.bytes)
     }
 
