@@ -40,6 +40,22 @@ struct StandbyReadinessTests {
         }
     }
 
+    @Test("rules in both directions give the same fixes for unshared accounts", arguments: [nil, "a", "b"])
+    func unsharedAccounts(homeOfB: String?) {
+        let sides = comparison { a, b in
+            a.facts?.sharesAccounts = false
+            b.facts?.sharesAccounts = homeOfB != nil
+            b.facts?.accountsHome = homeOfB
+        }
+        let fixes = [(sides.primary, sides.standby), (sides.standby, sides.primary)].map { primary, standby in
+            var comparison = StandbyComparison(primary: primary, standby: standby, rules: Self.rules, localRegion: "a")
+            comparison.hasReverseRules = true
+            return Set(comparison.findings.filter { $0.code == "standby-accounts-not-shared" }.map(\.advice))
+        }
+        #expect(fixes[0] == fixes[1])
+        #expect(fixes[0].contains { $0.contains(homeOfB == "b" ? "follow b" : "share b") })
+    }
+
     @Test("a standby that the last attempt did not reach is not ready, but that of a lost primary is")
     func contactFailure() {
         var inStandby = comparison()

@@ -35,6 +35,7 @@ extension LogGenerator {
     }
 
     func generateSharedAccounts() throws {
+        try generateAccountRecovery()
         let propose = proposer(of: RegionCommand.self)
         let peer = try connectedPeer()
         try propose(70, .accounts(.leave))
@@ -74,7 +75,7 @@ extension LogGenerator {
             let plan = try store.rejoinPlan(peer, keepingHistory: chance(50))
             let rejoins: [Command] = [
                 .region(.rejoin(region: peer)),
-                .region(.rejoinAsPlanned(region: peer, plan: plan.digest, keepsHistory: plan.keepsHistory)),
+                .region(.rejoinAsPlanned(region: peer, plan: plan.stateDigest, keepsHistory: plan.keepsHistory)),
                 .standby(.rejoin(region: peer, keepsHistory: plan.keepsHistory, resourceNumbers: plan.resourceNumbers)),
             ]
             if chance(90) { try submit(rejoins[rejoin]) }

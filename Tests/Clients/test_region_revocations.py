@@ -1,0 +1,197 @@
+"""Promotions, rejoins and restores revive no access key, and their plans name what else returns."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+from botocore.exceptions import ClientError
+
+from support.findings import findings_with_code, wait_for_finding
+from support.identities import client_with_credentials, document
+from support.marks import LONG
+from support.node import ACCESS_KEY_ID, ACCOUNT, Node, new_name
+from support.operator import conclave
+from support.regions import ARRIVES_SECONDS, AWAY, HOME, THIRD, Regions
+from support.standby import secret_value, share_accounts, standby, wait_for_value  # noqa: F401
+from support.waiting import wait_for
+
+pytestmark = [pytest.mark.about("replicas"), LONG]
+
+
+@pytest.fixture
+def regions(standby: Regions) -> Regions:  # noqa: F811
+    return standby
+
+
+@pytest.fixture
+def three_regions(tmp_path: Path) -> Iterator[Regions]:
+    regions = Regions(tmp_path, (HOME, AWAY, THIRD))
+    try:
+        for node in regions.nodes[1:]:
+            share_accounts(regions, node)
+        yield regions
+    finally:
+        for node in regions.nodes:
+            node.kill()
+        regions.end()
+
+
+def operator(node: Node, *arguments: object) -> str:
+    done = conclave("operator", *arguments, "--data-dir", node.data)
+    assert done.returncode == 0, done.stdout + done.stderr
+    return done.stdout
+
+
+def new_user_key(node: Node) -> dict:
+    iam = node.client(service="iam")
+    return iam.create_access_key(UserName=iam.create_user(UserName=new_name("user-"))["User"]["UserName"])["AccessKey"]
+
+
+def new_root_key(node: Node) -> dict:
+    key = json.loads(operator(node, "account", "root-key", ACCOUNT, "--format", "json"))
+    return {"AccessKeyId": key["access_key_id"], "SecretAccessKey": key["secret_access_key"]}
+
+
+def set_status(node: Node, key: dict, status: str) -> None:
+    node.client(service="iam").update_access_key(
+        UserName=key["UserName"], AccessKeyId=key["AccessKeyId"], Status=status
+    )
+
+
+def revoke(node: Node, deleted: dict, deactivated: dict, root: dict) -> None:
+    node.client(service="iam").delete_access_key(UserName=deleted["UserName"], AccessKeyId=deleted["AccessKeyId"])
+    set_status(node, deactivated, "Inactive")
+    operator(node, "account", "root-key", ACCOUNT, "--disable", root["AccessKeyId"])
+
+
+def works(node: Node, key: dict) -> bool:
+    try:
+        client_with_credentials(node, key, "sts").get_caller_identity()
+    except ClientError as error:
+        assert error.response["Error"]["Code"] == "InvalidClientTokenId"
+        return False
+    return True
+
+
+def wait_for_keys(regions: Regions, keys: list[dict], *, working: bool) -> None:
+    for node in regions.nodes:
+        for index, key in enumerate(keys):
+            goal = f"key {index} to {'work' if working else 'fail'} in {node.region}"
+            wait_for(lambda node=node, key=key: works(node, key) == working, ARRIVES_SECONDS, goal, every=0.3)
+
+
+def promote_and_heal(regions: Regions) -> None:
+    regions.region_command(regions.away, "promote", "--from", HOME, "--accept-data-loss")
+    regions.heal()
+    wait_for_finding(regions.home, "region-rejoin-needed")
+
+
+def test_keys_that_a_former_home_revoked_stay_revoked_everywhere(three_regions: Regions) -> None:
+    regions = three_regions
+    home, away, _ = regions.nodes
+    keys = [new_user_key(home), new_user_key(home), new_root_key(home)]
+    wait_for_keys(regions, keys, working=True)
+    regions.cut()
+    revoke(home, *keys)
+    undelivered = [new_user_key(home), new_root_key(home)]
+    promote_and_heal(regions)
+    wait_for_keys(regions, keys, working=False)
+
+    plan = conclave("region", "rejoin", AWAY, "--data-dir", home.data).stdout
+    assert all(key["AccessKeyId"] in plan and works(home, key) for key in undelivered), plan
+    regions.region_command(home, "rejoin", AWAY, "--accept-data-loss")
+    wait_for_keys(regions, [new_user_key(away)], working=True)
+    wait_for_keys(regions, keys + undelivered, working=False)
+    set_status(away, keys[1], "Active")
+    wait_for_keys(regions, [keys[1]], working=True)
+
+
+@pytest.mark.parametrize("takes_newer", [True, False])
+def test_keys_revoked_after_a_snapshot_stay_revoked(regions: Regions, tmp_path: Path, takes_newer: bool) -> None:
+    home = regions.home
+    keys = [new_user_key(home), new_user_key(home), new_root_key(home), new_root_key(home)]
+    operator(home, "snapshot", "save", tmp_path / "snapshot")
+    revoke(home, *keys[:3])
+    # The policies make the account larger than one page.
+    for _ in range(3):
+        policy = document("*", Resource="*").replace(" ", "\n" * 60_000, 1)
+        user = new_user_key(home)["UserName"]
+        home.client(service="iam").put_user_policy(UserName=user, PolicyName="long", PolicyDocument=policy)
+    newer = [new_user_key(home), new_root_key(home)]
+    wait_for_keys(regions, newer, working=True)
+    operator(regions.away, "account", "root-key", ACCOUNT, "--disable", keys[3]["AccessKeyId"])
+    own_key = new_root_key(regions.away)
+    regions.restore(home, tmp_path / "snapshot")
+
+    plan = operator(home, "resume", "--yes", *([] if takes_newer else ["--keep-restored"]))
+    assert all(key["AccessKeyId"] in plan for key in keys + newer), plan
+    wait_for_keys(regions, [new_user_key(home)], working=True)
+    wait_for_keys(regions, keys, working=False)
+    wait_for_keys(regions, newer, working=takes_newer)
+    assert works(regions.away, own_key) and not works(home, own_key)
+    assert len(home.client(service="iam").list_users()["Users"]) == (7 if takes_newer else 3)
+
+
+def test_rejoin_names_policies_and_deletions_before_it_reverts_them(regions: Regions) -> None:
+    home, away = regions.nodes
+    secrets, ssm = home.client(), home.client(service="ssm")
+    regions.region_command(home, "standby", "add", AWAY, "--prefix", "ruled")
+    ssm.put_parameter(Name="ruled-parameter", Value="1", Type="String")
+    for name in ("ruled-denied", "ruled-deleted", "ruled-busy"):
+        secrets.create_secret(Name=name, SecretString="1")
+    regions.create_replicated("requested", "1")
+    regions.wait_until_delivered(home)
+    regions.cut()
+    deny = document("secretsmanager:TagResource", Effect="Deny", Principal="*", Resource="*")
+    secrets.put_resource_policy(SecretId="ruled-denied", ResourcePolicy=deny)
+    secrets.remove_regions_from_replication(SecretId="requested", RemoveReplicaRegions=[AWAY])
+    for name in ("ruled-deleted", "requested"):
+        secrets.delete_secret(SecretId=name, ForceDeleteWithoutRecovery=True)
+    ssm.delete_parameter(Name="ruled-parameter")
+    promote_and_heal(regions)
+    regions.wait_until_delivered(away)
+
+    def has_returned() -> list[bool]:
+        found = [secret_value(home, "ruled-deleted"), secret_value(home, "requested")]
+        return [bool(item) for item in (*found, ssm.get_parameters(Names=["ruled-parameter"])["Parameters"])]
+
+    assert not any(has_returned())
+    plan = regions.region_json(home, "rejoin", AWAY)
+    expected = dict.fromkeys(("ruled-deleted", "requested", "ruled-parameter"), "deletion-reverted")
+    for name, effect in {**expected, "ruled-denied": "access-may-widen"}.items():
+        assert [row["effects"] for row in plan["differences"] if name in row["name"]] == [[effect]], plan
+    for node in regions.nodes:
+        check = conclave("region", "standby", "check", "--data-dir", node.data).stdout
+        assert "is not ready" in check and "standby-accounts-not-shared" not in check, check
+
+    # Ordinary writes in the new primary do not outdate the plan.
+    away.client().put_secret_value(SecretId="ruled-busy", SecretString="2")
+    regions.region_command(home, "rejoin", AWAY, "--accept-data-loss", "--plan", plan["plan"])
+    wait_for(lambda: all(has_returned()), ARRIVES_SECONDS, "the deleted items to return")
+    wait_for_value(home, "ruled-busy", "2")
+
+
+def test_rejoin_says_that_no_root_key_remains(regions: Regions) -> None:
+    regions.cut()
+    operator(regions.home, "account", "root-key", ACCOUNT, "--disable", ACCESS_KEY_ID)
+    promote_and_heal(regions)
+    assert "keep no root key" in conclave("region", "rejoin", AWAY, "--data-dir", regions.home.data).stdout
+
+
+def test_accounts_without_a_home_are_a_finding_until_a_promotion(regions: Regions, tmp_path: Path) -> None:
+    home, away = regions.nodes
+    code = "region-accounts-without-home"
+    operator(away, "snapshot", "save", tmp_path / "snapshot")
+    regions.region_command(home, "switch-over", "--to", AWAY)
+    key = new_user_key(away)
+    wait_for_keys(regions, [key], working=True)
+    regions.restore(away, tmp_path / "snapshot")
+    regions.region_command(away, "resume", HOME)
+    for node in regions.nodes:
+        assert f"promote --from {AWAY}" in wait_for_finding(node, code)["advice"]
+    regions.region_command(home, "promote", "--from", AWAY, "--accept-data-loss")
+    wait_for_keys(regions, [key], working=True)
+    wait_for(lambda: not any(findings_with_code(node, code) for node in regions.nodes), 20, "the findings to end")
