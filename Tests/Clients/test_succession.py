@@ -187,6 +187,9 @@ def test_returning_original_is_fenced_and_can_take_over_again(scene: Scene, dial
     assert secret_value(original, "late") == "only here"
     command_output(successor, "operator", "snapshot", "restore-secret", "late", "--from", scene.save(original))
     assert secret_value(successor, "late") == "only here"
+    # The original's nodes may be stolen, so they get no comparison.
+    plan = json.loads(command_output(original, "operator", "resume", "--dry-run", "--format", "json"))
+    assert plan["regions"][0]["state"] != "compared"
     assert "has accepted a successor" in refusal(original, "rotation", "resume")
 
     command_output(scene.away, *override(finding["text"]))
@@ -236,6 +239,21 @@ def test_second_successor_replaces_a_frozen_first_one(scene: Scene, has_new_back
     scene.assert_replicates(second)
     os.kill(first.pid, signal.SIGCONT)
     wait_for_finding(first, "cluster-superseded")
+
+
+@LONG
+def test_node_without_a_quorum_does_not_block_a_recovered_cluster(scene: Scene) -> None:
+    scene.start()
+    survivor, other = scene.home, scene.add_node(HOME)
+    token = command_output(survivor, "cluster", "token", "create").strip()
+    other.start(options=["--join", survivor.peer_address], environment={"CONCLAVE_JOIN_TOKEN": token})
+    wait_for(lambda: other.peer_address in command_output(scene.away, "region", "list"), 30, "the new address", every=1)
+    survivor.kill()
+    other.kill()
+    command_output(survivor, "cluster", "recover", "--accept-data-loss")
+    other.start(wait=False)
+    scene.assert_replicates(survivor.start())
+    assert metrics(survivor)["conclave_rotations_paused"] == 0
 
 
 @LONG
