@@ -157,7 +157,8 @@ def test_a_copys_timeline_needs_a_choice_until_the_copy_is_the_successor(backup:
     [label] = backup.files("timeline")
     label.unlink()
     for options in choices:
-        assert "is of a restored copy" in refusal(backup.try_restore(*options))
+        done = backup.try_restore(*options)
+        assert done.returncode == 1 and "is of a restored copy" in done.stderr
 
     copy.start(options=["--snapshot-directory", backup.place])
     command_output(copy, "rotation", "resume")
