@@ -140,7 +140,7 @@ def test_copy_advises_only_the_command_that_asks_and_changes_no_region(scene: Sc
 
     wait_for_finding(copy, "cluster-is-copy")
     command_output(copy, "operator", "resume", "--dry-run")
-    assert {finding["advice"] for finding in warnings(copy)} == {f"conclave operator resume --data-dir {copy.data}"}
+    assert {finding["advice"] for finding in warnings(copy)} == {f"conclave operator resume --data-dir '{copy.data}'"}
     refusal(copy, "operator", "resume")
     assert paired_region() == {"state": "linked", "endpoints": [scene.home.peer_address]}
     scene.assert_replicates(scene.home)
@@ -194,6 +194,9 @@ def test_returning_original_is_fenced_and_can_take_over_again(scene: Scene, dial
 
     command_output(scene.away, *override(finding["text"]))
     resume(original)
+    if dialer == AWAY:
+        # A cluster that cannot dial is compared only once it is accepted, so the first plan could not list anything.
+        resume(original)
     scene.assert_replicates(original)
     wait_for_finding(successor, "cluster-superseded")
 

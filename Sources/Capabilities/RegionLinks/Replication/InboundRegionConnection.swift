@@ -39,7 +39,7 @@ final class InboundRegionConnection: Sendable {
     /// - Returns: Nil if the caller is no longer authorized.
     func answer(_ request: RegionFrame) async -> RegionFrame? {
         defer { request.body.wipe() }
-        guard let caller = authenticatedRegion(allowingPredecessor: request.kind == .greet) else { return nil }
+        guard let caller = authenticatedRegion(isGreeting: request.kind == .greet) else { return nil }
         do {
             return try await answer(request, from: caller)
         } catch RegionLinkFailure.wrongCluster {
@@ -59,15 +59,17 @@ final class InboundRegionConnection: Sendable {
     /// Returns the paired region of the certificate's cluster, provided that this same region's CA verifies the
     /// certificate.
     ///
-    /// - Parameter allowingPredecessor: Whether a node of a superseded cluster counts, so that it can learn of that.
-    private func authenticatedRegion(allowingPredecessor: Bool = false) -> RegionRecord? {
+    /// A superseded cluster may greet, to learn of its successor. Once the operator has approved its return, it may
+    /// also compare, like a copy.
+    private func authenticatedRegion(isGreeting: Bool = false) -> RegionRecord? {
         do {
             let store = localCluster.store
             let record = try store.regions().first { record in
                 if record.isCurrentNode(certificate) { return true }
-                guard allowingPredecessor else { return false }
                 let succession = try store.succession(ofRegion: record.region.name)
-                return !succession.predecessors(withNode: certificate, of: record).isEmpty
+                return succession.predecessors(withNode: certificate, of: record).contains {
+                    isGreeting || $0 == succession.approvedTimeline
+                }
             }
             guard let record else { return nil }
             try certificate.verify(
