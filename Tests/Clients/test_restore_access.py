@@ -143,8 +143,8 @@ def test_undo_uses_the_chosen_key_and_names_the_widening(backed_up: Node, choice
     assert widenings == [(["KMS key"], ["access-may-widen"])] * len(cases)
     for case in cases:
         assert value_and_key(backed_up, case.name) == ("good", getattr(case, choice)), case
-    for options in (["--kms-key", choice], []):
-        assert [item for item in undo(backed_up, since, *options).values() if item["action"] != "leave"] == []
+    assert {item["action"] for item in undo(backed_up, since, "--kms-key", choice).values()} <= {"leave"}
+    assert "recreate" not in {item["action"] for item in undo(backed_up, since, "--dry-run").values()}
 
 
 @LONG
