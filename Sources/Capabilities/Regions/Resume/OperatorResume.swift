@@ -31,7 +31,7 @@ struct OperatorResume: AsyncParsableCommand {
 
     /// The output of `--format json`: the plan's members, and these.
     private struct Output: Encodable {
-        private enum CodingKeys: CodingKey { case done, plan, rotation }
+        private enum CodingKeys: CodingKey { case done, rotation }
 
         var plan: ResumePlan
         var isDone: Bool
@@ -41,7 +41,6 @@ struct OperatorResume: AsyncParsableCommand {
             try plan.encode(to: encoder)
             var container = encoder.container(keyedBy: CodingKeys.self)
             try container.encode(isDone, forKey: .done)
-            try container.encode(plan.id, forKey: .plan)
             try container.encodeIfPresent(rotation, forKey: .rotation)
         }
     }
@@ -61,7 +60,7 @@ struct OperatorResume: AsyncParsableCommand {
         guard plan.hasChanges, !dryRun else { return }
         if !yes { try confirm() }
 
-        let result = try send(confirming: plan.id)
+        let result = try send(confirming: plan.plan)
         if isText { FileHandles.print(result.resultText) }
         // Rotations wait for a region that needs another decision, since it may have a newer password.
         let report = result.resumesRotations && result.failure == nil ? try await rotation.resume(on: node) : nil

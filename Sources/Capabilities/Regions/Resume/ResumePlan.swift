@@ -22,6 +22,8 @@ package struct ResumePlan: Codable, Sendable {
         package var problem: String?
     }
 
+    /// The ``id`` as the node computed it. The command cannot, since the JSON of a difference omits some of its fields.
+    var plan = ""
     /// Whether the cluster is yet to become the successor.
     package var isCopy: Bool
     package var regions: [PausedRegion]

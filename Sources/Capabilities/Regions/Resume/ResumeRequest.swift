@@ -29,6 +29,7 @@ struct ResumeRequest: AdminRequest {
                 plan == nil
                 ? try await handler.resumePlan(takingNewer: takesNewer)
                 : try await handler.resume(takingNewer: takesNewer, plan: plan)
+            result.plan = result.id
             result.backupSchedule = try backups.droppedSchedule(on: node)
             if plan != nil {
                 try await backups.resumeSchedule(on: node)
