@@ -185,6 +185,7 @@ def test_accounts_without_a_home_are_a_finding_until_a_promotion(regions: Region
     home, away = regions.nodes
     code = "region-accounts-without-home"
     operator(away, "snapshot", "save", tmp_path / "snapshot")
+    regions.create_replicated("moved", "1")
     regions.region_command(home, "switch-over", "--to", AWAY)
     key = new_user_key(away)
     wait_for_keys(regions, [key], working=True)

@@ -268,7 +268,12 @@ package struct RegionComparison: Sendable {
         let accountsWithKey =
             try store.accessKeys().filter { $0.isActive && !endingIDs.contains($0.id) }.map(\.account)
             + all.filter { $0.change == .deleted && $0.effects == [.accessKeyRevived] }.compactMap(\.account)
-        for account in Set(differences.compactMap(\.account)).subtracting(accountsWithKey).sorted() {
+        // A former home's revocations reach the new one before the rejoin, so they no longer differ.
+        let rejoiningAccounts =
+            try purpose == .rejoin && store.accountsHome()?.isSuperseded == true
+            ? store.accountSyncStates().map(\.account) : []
+        for account in Set(differences.compactMap(\.account) + rejoiningAccounts).subtracting(accountsWithKey).sorted()
+        {
             var difference = Difference(
                 type: "account", name: store.rootARN(of: account), change: .changed, attributes: ["root keys"],
                 effects: [.noRootKey])
