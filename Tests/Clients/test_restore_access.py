@@ -13,6 +13,7 @@ from pathlib import Path
 import pytest
 
 from support.admin import admin_output
+from support.copies import OldSnapshot
 from support.functions import policy
 from support.keys import make_key, outcome, user
 from support.marks import LONG
@@ -66,6 +67,19 @@ def test_restored_item_gets_the_latest_policy_and_tags(own_node: Node, tmp_path:
     assert not ssm.list_tags_for_resource(ResourceType="Parameter", ResourceId="/url-old")["TagList"]
     assert all("tags have changed" in done.stdout for done in results)
     assert ("later changes are unknown" in results[1].stdout) == (fate != "exists")
+
+
+@LONG
+def test_restore_from_a_lost_history_warns_that_it_may_be_stricter(own_node: Node, tmp_path: Path) -> None:
+    own_node.client().create_secret(Name="db", SecretString="value")
+    snapshot = OldSnapshot(own_node, tmp_path / "earlier")
+    own_node.client().put_resource_policy(SecretId="db", ResourcePolicy=POLICY)
+    admin_output(own_node, "operator", "snapshot", "save", tmp_path / "later")
+    assert "stricter" not in restore_secret(own_node, "db", snapshot.file, "--as", "old").stdout
+    try:
+        assert "stricter" in restore_secret(snapshot.restore().start(), "db", tmp_path / "later", "--as", "new").stdout
+    finally:
+        snapshot.end()
 
 
 @dataclass

@@ -141,11 +141,11 @@ def test_changes_that_arrive_together_are_named(regions: Regions) -> None:
     script = create_user(regions, "script", EVERYTHING)
     function = register(home)
     rotated_secret(home, "rotated", function)
-    for name in ("late", "retired", "spanning", "shared", "narrowed"):
+    for name in ("late", "twice", "retired", "spanning", "shared", "narrowed"):
         sm.create_secret(Name=name, SecretString="first")
     regions.wait_until_delivered(home)
     regions.region_command(home, "pause", AWAY)
-    for name in ("late", "spanning"):
+    for name in ("late", "twice", "spanning"):
         sm.put_secret_value(SecretId=name, SecretString="good")
     destroy(sm, "retired")
     since = moment()
@@ -159,6 +159,7 @@ def test_changes_that_arrive_together_are_named(regions: Regions) -> None:
     regions.wait_until_delivered(home)
     home.kill()
     promote(regions, away, home.region)
+    away.client().put_secret_value(SecretId="twice", SecretString="bad")
 
     plan = conclave(*undo_arguments(away, since, "--dry-run", "--format", "json", "--principal", script["Arn"]))
     items = {item["name"]: item for item in json.loads(plan.stdout)["items"]}
@@ -166,6 +167,7 @@ def test_changes_that_arrive_together_are_named(regions: Regions) -> None:
     items = undo(away, since)
     for name, action, phrase in (
         ("late", "leave", "arrived after"),
+        ("twice", "revert", "arrived after"),
         ("retired", "leave", "arrived after"),
         ("spanning", "revert", "lagged"),
         ("narrowed", "recreate", "may not have reached"),

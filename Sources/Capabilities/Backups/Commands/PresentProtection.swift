@@ -62,6 +62,14 @@ struct PresentProtection {
         return (notes, last ?? present)
     }
 
+    /// Returns the notes on changed protection, with a warning if this cluster does not descend from `source`, such as
+    /// a superseded original. The present protection may then be the older one.
+    func qualify(_ notes: [String], from source: StateStore) throws -> [String] {
+        let position = TimelinePosition(timeline: try source.timeline().id, index: try source.committedIndex())
+        guard !notes.isEmpty, try !store.timeline().includes(position) else { return notes }
+        return notes + ["the backup has changes that this cluster lacks, which may be stricter; check who can read it"]
+    }
+
     private static let tagsNote = "its tags have changed since, and it gets the latest"
 
     private static func unknownNote(_ attributes: String) -> String {

@@ -163,7 +163,7 @@ extension SnapshotCommands {
                 }
                 return RestoreResult(
                     name: target.rawValue, arn: restoration.arn.description, versions: count, lost: lostCount,
-                    notes: notes + saved.restoreNotes + protection.notes)
+                    notes: try notes + saved.restoreNotes + present.qualify(protection.notes, from: store))
             } catch let change as SecretRestoration.ConcurrentChange {
                 throw CommandFailure(
                     description: "'\(target.rawValue)' is only partly restored: \(change); "
@@ -206,7 +206,7 @@ extension SnapshotCommands {
                         ? ["old versions are left out until the upgrade to 0.10.0 is finished"] : []
                 return RestoreResult(
                     name: id.name.displayName, arn: id.arn(in: store.scope), versions: count, lost: lostCount,
-                    notes: notes + plan.notes + protection.notes)
+                    notes: try notes + plan.notes + present.qualify(protection.notes, from: store))
             } catch let refusal as ParameterRestoration.Refusal {
                 reason = refusal.description
             } catch StoreFailure.accessChanged {

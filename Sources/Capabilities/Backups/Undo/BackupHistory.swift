@@ -223,7 +223,11 @@ final class BackupHistory: ChangeHistory, ReplayObserver {
     private func selectTarget(before change: ItemChange, in entry: inout Entry) throws {
         let isRotated = [.rotated, .rotatedAndOverwritten].contains(entry.summary.reason)
         if let times = change.remoteTimes, times.last <= selection.since {
-            if isSelected(change.author), !isRotated { entry.summary.reason = .arrivedLate }
+            guard isSelected(change.author) else { return }
+            if !isRotated { entry.summary.reason = .arrivedLate }
+            // A slow clock in the other region looks like a late delivery, so the operator must see the date.
+            entry.summary.valueNote =
+                "it keeps a change that arrived after that time, which another region's clock dated \(times.last.rfc3339)"
         } else if isSelected(change.author) {
             entry.target = try change.encodedState.map { .saved(try save($0)) } ?? .absent
             if !isRotated { entry.summary.reason = nil }

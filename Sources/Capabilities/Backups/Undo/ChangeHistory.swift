@@ -84,7 +84,7 @@ struct ChangeSummary: Sendable {
         case rotatedAndOverwritten =
             "a rotation and a later value arrived together; --versions-only returns to the rotated value"
         case severalAuthors = "the changes of several authors arrived together; undo it without --principal"
-        case arrivedLate = "a change that another region made before that time arrived after it, and is kept"
+        case arrivedLate = "a change that another region's clock dated before that time arrived after it, and is kept"
         case deletedElsewhere =
             "another region deleted it; 'conclave region replaced list' shows how long it can be restored"
         case notReplicated =
