@@ -19,7 +19,7 @@ from support.findings import WATCHED, wait_for_finding, warnings
 from support.marks import LONG
 from support.metrics import metrics
 from support.node import Node, new_name
-from support.regions import AWAY, HOME
+from support.regions import AWAY, HOME, THIRD
 from support.release import previous_executable
 from support.standby import secret_value, wait_for_value
 from support.waiting import wait_for
@@ -57,17 +57,24 @@ class Scene:
             node.init("--peer-listen", node.peer_address)
             node.start()
         caller, listener = (self.away, self.home) if dialer == AWAY else (self.home, self.away)
-        token = self.directory / "token"
-        token.touch(0o600)
-        token.write_text(command_output(listener, "region", "token", "create"))
         # A restored cluster that cannot dial is found only at a configured address.
         endpoints = [listener.peer_address, *(self.addresses[2:] if dialer == AWAY else ())]
         options = () if dialer == "both" else ("--own-endpoint", "none")
-        command_output(
-            caller, "region", "add", listener.region, "--endpoint", ",".join(endpoints), "--token-file", token, *options
-        )
+        self.pair(caller, listener, ",".join(endpoints), *options)
         self.home.client().create_secret(Name="db", SecretString="1", AddReplicaRegions=[{"Region": AWAY}])
         wait_for_value(self.away, "db", "1")
+
+    def pair(self, caller: Node, listener: Node, endpoints: str, *options: str) -> None:
+        token = self.directory / "token"
+        token.touch(0o600)
+        token.write_text(command_output(listener, "region", "token", "create"))
+        command_output(
+            caller, "region", "add", listener.region, "--endpoint", endpoints, "--token-file", token, *options
+        )
+
+    def join(self, member: Node) -> Node:
+        environment = {"CONCLAVE_JOIN_TOKEN": command_output(member, "cluster", "token", "create").strip()}
+        return self.add_node(member.region).start(options=["--join", member.peer_address], environment=environment)
 
     def save(self, node: Node) -> Path:
         snapshot = self.directory / new_name("snapshot-")
@@ -191,11 +198,15 @@ def test_returning_original_is_fenced_and_can_take_over_again(scene: Scene, dial
     plan = json.loads(command_output(original, "operator", "resume", "--dry-run", "--format", "json"))
     assert plan["regions"][0]["state"] != "compared"
     assert "has accepted a successor" in refusal(original, "rotation", "resume")
+    scene.away.kill()
+    assert "stays superseded" in refusal(original, "rotation", "resume")
+    scene.away.start()
 
     command_output(scene.away, *override(finding["text"]))
     resume(original)
     if dialer == AWAY:
         # A cluster that cannot dial is compared only once it is accepted, so the first plan could not list anything.
+        wait_for_finding(original, "region-resume-needed")
         resume(original)
     scene.assert_replicates(original)
     wait_for_finding(successor, "cluster-superseded")
@@ -245,11 +256,41 @@ def test_second_successor_replaces_a_frozen_first_one(scene: Scene, has_new_back
 
 
 @LONG
+def test_region_that_accepted_a_refused_successor_takes_the_original_back(scene: Scene) -> None:
+    scene.start()
+    original, third = scene.home, scene.add_node(THIRD)
+    third.init("--peer-listen", third.peer_address)
+    scene.pair(original, third.start(), third.peer_address)
+    copy = scene.restore(original)
+    original.kill()
+    third.kill()
+    command_output(copy, "rotation", "resume")
+    scene.away.kill()
+    original.start()
+    third.start()
+    wait_for(lambda: metrics(copy)["conclave_rotations_paused"] == 1, 30, "the refusal")
+    original.kill()
+    assert "restored copy" in wait_for_finding(scene.away.start(), "region-unreachable")["text"]
+    scene.assert_replicates(original.start())
+
+
+@LONG
+def test_copy_from_before_the_removal_of_a_node_needs_an_approval(scene: Scene) -> None:
+    scene.start()
+    copy = scene.restore(scene.home)
+    scene.join(scene.home)
+    command_output(scene.home, "cluster", "remove", "2")
+    command_output(scene.home, "region", "list")
+    scene.home.kill()
+    command_output(scene.away, *override(refusal(copy, "rotation", "resume")))
+    resume(copy)
+    scene.assert_replicates(copy)
+
+
+@LONG
 def test_node_without_a_quorum_does_not_block_a_recovered_cluster(scene: Scene) -> None:
     scene.start()
-    survivor, other = scene.home, scene.add_node(HOME)
-    token = command_output(survivor, "cluster", "token", "create").strip()
-    other.start(options=["--join", survivor.peer_address], environment={"CONCLAVE_JOIN_TOKEN": token})
+    survivor, other = scene.home, scene.join(scene.home)
     wait_for(lambda: other.peer_address in command_output(scene.away, "region", "list"), 30, "the new address", every=1)
     survivor.kill()
     other.kill()
@@ -261,7 +302,7 @@ def test_node_without_a_quorum_does_not_block_a_recovered_cluster(scene: Scene) 
 
 @LONG
 def test_copy_of_the_previous_release_stays_a_copy_after_an_upgrade(scene: Scene) -> None:
-    current, scene.home.binary = scene.home.binary, previous_executable()
+    current, scene.home.binary = scene.home.binary, previous_executable("--last")
     scene.start()
     copy = scene.restore(scene.home, binary=scene.home.binary)
     copy.kill()

@@ -59,19 +59,16 @@ final class InboundRegionConnection: Sendable {
     /// Returns the paired region of the certificate's cluster, provided that this same region's CA verifies the
     /// certificate.
     ///
-    /// A superseded cluster may greet, to learn of its successor. Once the operator has approved its return, it may
-    /// also compare, like a copy.
+    /// A node that is no member may only greet, to get its verdict. If its cluster is approved, it may also compare.
     private func authenticatedRegion(isGreeting: Bool = false) -> RegionRecord? {
         do {
             let store = localCluster.store
-            let record = try store.regions().first { record in
-                if record.isCurrentNode(certificate) { return true }
-                let succession = try store.succession(ofRegion: record.region.name)
-                return succession.predecessors(withNode: certificate, of: record).contains {
-                    isGreeting || $0 == succession.approvedTimeline
-                }
+            guard let record = try store.regions().first(where: { $0.node(of: certificate) != nil }) else { return nil }
+            if !isGreeting, !record.isCurrentNode(certificate) {
+                guard let id = remote.withLock({ $0.timeline }),
+                    try store.succession(ofRegion: record.region.name).isApproved(id, at: localCluster.clock())
+                else { return nil }
             }
-            guard let record else { return nil }
             try certificate.verify(
                 against: record.region.caCertificates, for: .clientAuthentication,
                 now: localCluster.clock().millisecondsSince1970 / 1_000)
@@ -114,7 +111,16 @@ final class InboundRegionConnection: Sendable {
             await store(greeting, of: caller)
         }
         guard let caller = try localCluster.store.region(region) else { throw RegionRefusal.unavailable }
-        var introduction = try localCluster.introduction(to: caller, judging: judged)
+        let hasClaimed = greeting.introduction?.claimsRegion == true
+        var introduction = try localCluster.introduction(to: caller, judging: hasClaimed ? judged : nil)
+        guard caller.isCurrentNode(certificate) else {
+            // Tells a node that may be stolen nothing about this cluster's nodes.
+            introduction?.members = RegionMembership()
+            introduction?.endpoints = []
+            return GreetingResponse(
+                dialsCaller: true, endpoints: [], members: RegionMembership(), level: try localCluster.store.level(),
+                introduction: introduction)
+        }
         if greeting.introduction?.isProbe == true {
             do { try await localCluster.handle.catchUpUnlessStalled() } catch {
                 if error != .diskFull { introduction?.claimsRegion = false }
@@ -167,6 +173,7 @@ final class InboundRegionConnection: Sendable {
     /// Whether the caller will be replaced by a successor unless it sends a request.
     private func isChallenged(_ caller: RegionRecord) throws -> Bool {
         try caller.region.endpoints.isEmpty && localCluster.store.succession(ofRegion: caller.region.name).isChallenged
+            && caller.isCurrentNode(certificate)
             && localCluster.isIncumbent(remote.withLock { $0 }, of: caller.region.name)
     }
 

@@ -4,6 +4,7 @@ internal import Crypto
 package import Encodings
 package import NIOCore
 internal import PeerLinks
+internal import Raft
 package import Replicas
 internal import State
 internal import TLS
@@ -100,10 +101,13 @@ extension RegionRecord {
     /// Whether a certificate belongs to one of the region's current nodes. The caller must verify that the region's CA
     /// issued it.
     func isCurrentNode(_ certificate: Certificate) -> Bool {
-        guard let identity = PeerIdentity(certificate: certificate), identity.cluster == region.clusterID else {
-            return false
-        }
-        return members.isCurrentNode(identity.node, issuedAt: ClusterAuthority.issueTime(of: certificate))
+        guard let node = node(of: certificate) else { return false }
+        return members.isCurrentNode(node, issuedAt: ClusterAuthority.issueTime(of: certificate))
+    }
+
+    /// Returns nil for a certificate with another cluster ID.
+    func node(of certificate: Certificate) -> NodeID? {
+        PeerIdentity(certificate: certificate).flatMap { $0.cluster == region.clusterID ? $0.node : nil }
     }
 }
 

@@ -24,31 +24,47 @@ extension LocalClusterContext {
     package func declareSuccession(on group: any EventLoopGroup) async throws -> [String] {
         try await handle.catchUp()
         guard try store.level() >= .v0_11 else { return [] }
-        if try !store.timeline().isActive {
+        let before = try store.timeline()
+        if !before.isActive {
             try await handle.proposeAndWait(Command(TimelineCommand.declareSuccession)).throwIfRefused()
         }
+        try await waitForVerdicts(on: group)
+        let timeline = try store.timeline()
+        guard let region = timeline.rejectedBy else {
+            let silentRegions = try regionsWithoutVerdict().map(\.name)
+            guard before.role == .superseded, let region = before.rejectedBy, silentRegions.contains(region) else {
+                return silentRegions
+            }
+            // The successor is known to exist, so silence must not lift the fence.
+            let command = SuccessionCommand.recordVerdict(region: region, .superseded, on: timeline.id)
+            try await handle.proposeAndWait(Command(command)).throwIfRefused()
+            throw RegionAdminFailure(
+                description: "this cluster stays superseded, because region \(region) does not answer; if that region "
+                    + "and the successor are both lost, first run 'conclave region remove \(region)'")
+        }
+        let reason =
+            timeline.role == .superseded
+            ? "has accepted a successor of this cluster, so nothing is resumed; to return to this cluster,"
+            : "refuses this successor, because the original still answers there, or has removed a node since the "
+                + "restore; stop the original, or"
+        throw RegionAdminFailure(
+            description: "region \(region) \(reason) run 'conclave region resume \(store.scope.region) "
+                + "--accept-timeline \(timeline.id)' in \(region), and then repeat this command")
+    }
+
+    private func waitForVerdicts(on group: any EventLoopGroup) async throws {
         let deadline = runtime.now + Self.verdictTimeout
-        // Asks in turn, so that no region supersedes an original that an earlier one has found alive.
         for region in try regionsWithoutVerdict() where try !region.endpoints.isEmpty && store.timeline().isActive {
             _ = try? await RegionDialer(localCluster: self, region: region, group: group).connect()
         }
         func willDial(_ region: Region) throws -> Bool {
             try region.endpoints.isEmpty && store.level(ofRegion: region.name) ?? .newest >= .v0_11
         }
-        while runtime.now < deadline, try store.timeline().isActive,
+        while !Task.isCancelled, runtime.now < deadline, try store.timeline().isActive,
             try regionsWithoutVerdict().contains(where: willDial)
         {
-            try await runtime.sleep(for: Outbox.pollInterval)
+            try? await runtime.sleep(for: Outbox.pollInterval)
         }
-        let timeline = try store.timeline()
-        guard let region = timeline.rejectedBy else { return try regionsWithoutVerdict().map(\.name) }
-        let reason =
-            timeline.role == .superseded
-            ? "has accepted a successor of this cluster, so nothing is resumed; to return to this cluster,"
-            : "refuses this successor, because the original still answers there; stop the original, or"
-        throw RegionAdminFailure(
-            description: "region \(region) \(reason) run 'conclave region resume \(store.scope.region) "
-                + "--accept-timeline \(timeline.id)' in \(region), and then repeat this command")
     }
 
     private func regionsWithoutVerdict() throws -> [Region] {

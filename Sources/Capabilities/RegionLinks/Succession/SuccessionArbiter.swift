@@ -2,7 +2,7 @@ internal import Crypto
 internal import Encodings
 internal import Logging
 internal import NIOCore
-internal import PeerLinks
+internal import Raft
 internal import Replicas
 internal import State
 
@@ -50,32 +50,34 @@ struct SuccessionArbiter: Sendable {
         guard let record = try store.region(region) else { throw RegionLinkFailure.notPaired }
         let succession = try store.succession(ofRegion: region)
         let incumbentID = succession.timeline?.id
-        let isApproved = succession.approvedTimeline == senderID ?? .founding
-        let isMember = record.isCurrentNode(certificate)
-        guard isMember || senderID.map(succession.predecessors(withNode: certificate, of: record).contains) == true
-        else { throw RegionLinkFailure.wrongCluster }
-        // A predecessor's node may be stolen, so it gets not even a comparison without the operator's approval.
-        let isAdmitted = isMember || isApproved
+        let isApproved = succession.isApproved(senderID ?? .founding, at: localCluster.clock())
+        let isSuperseded = senderID.map(succession.supersedes) == true
+        if !record.isCurrentNode(certificate) {
+            guard mayBeOfAnotherCluster(record, succession) else { throw RegionLinkFailure.wrongCluster }
+            // The node may be stolen, so it gets not even a comparison without an approval.
+            guard isApproved else { return isSuperseded ? .superseded : .refused }
+        }
+        if let timeline = introduction?.timeline, timeline.id == incumbentID,
+            succession.hasSteppedDown != (timeline.role == .copy && timeline.rejectedBy != nil)
+        {
+            try await propose(.setSteppedDown(region: region, !succession.hasSteppedDown))
+        }
         // Levels never fall, so a sender without a timeline is not an incumbent that had one.
-        guard introduction?.claimsRegion ?? (incumbentID == nil || !members.activeNodeIDs.isEmpty) else {
-            return isAdmitted ? nil : .superseded
-        }
-        guard try store.level() >= .v0_11, try localCluster.claimsRegion(towards: record) else {
-            return isAdmitted ? .accepted : .superseded
-        }
-        if isMember, senderID == incumbentID { return .accepted }
+        guard introduction?.claimsRegion ?? (incumbentID == nil || !members.activeNodeIDs.isEmpty) else { return nil }
+        guard senderID != incumbentID, try store.level() >= .v0_11, try localCluster.claimsRegion(towards: record)
+        else { return .accepted }
         guard isCaughtUp else {
             try await localCluster.handle.catchUp()
             return try await verdict(isCaughtUp: true)
         }
-        if isMember, incumbentID == nil, let timeline = introduction?.timeline, isKnownCluster(record) {
+        if !isApproved, incumbentID == nil, let timeline = introduction?.timeline, isKnownCluster(record) {
             try await propose(.recordTimeline(region: region, timeline))
             return try acceptance()
         }
         if !isApproved {
-            if senderID.map(succession.supersedes) == true { return .superseded }
+            if isSuperseded { return .superseded }
             if try await doesIncumbentAnswer(record, timeline: incumbentID) {
-                // A concurrent greeting of the same sender may have been accepted, which also ends a challenge.
+                // A concurrent greeting of the same sender may have been accepted meanwhile.
                 return try store.timeline(ofRegion: region)?.id == incumbentID ? refusal() : acceptance()
             }
         }
@@ -84,6 +86,17 @@ struct SuccessionArbiter: Sendable {
                 region: region, introduction?.timeline, replacing: incumbentID, members: members,
                 endpoints: successorEndpoints(record)))
         return try acceptance()
+    }
+
+    /// Whether a sender that is no member of the incumbent is a predecessor's node, or may be of a copy that is older
+    /// than the incumbent's last removal of a node. Otherwise it is a removed node.
+    private func mayBeOfAnotherCluster(_ record: RegionRecord, _ succession: RegionSuccession) -> Bool {
+        guard let senderID, let node = record.node(of: certificate) else { return false }
+        guard let nodes = succession.predecessors.last(where: { $0.timeline == senderID })?.members.activeNodeIDs else {
+            return succession.timeline.map { $0.id != senderID } ?? false
+        }
+        // Pairing again empties a membership, and then every node counts.
+        return nodes.isEmpty || nodes.contains(node)
     }
 
     /// Whether the sender is the cluster that was paired, or that greeted before it had a timeline. A restore or a
@@ -159,26 +172,14 @@ struct SuccessionArbiter: Sendable {
     /// Waits for a request from an incumbent that cannot be dialled. Its link may end at any node, so the challenge
     /// goes through the log.
     private func isChallengeAnswered() async throws -> Bool {
+        let startIndex = try store.committedIndex()
+        func isAnswered() throws -> Bool { try store.succession(ofRegion: region).lastAnswerIndex > startIndex }
         try await propose(.setChallenged(region: region, true))
         let deadline = localCluster.runtime.now + Self.challengeTimeout
-        while localCluster.runtime.now < deadline, try store.succession(ofRegion: region).isChallenged {
+        while localCluster.runtime.now < deadline, try !isAnswered() {
             try await localCluster.runtime.sleep(for: Outbox.pollInterval)
         }
         try await localCluster.handle.catchUp()
-        return try !store.succession(ofRegion: region).isChallenged
-    }
-}
-
-extension RegionSuccession {
-    /// Returns the timelines of the predecessors that had the certificate's node. Pairing again empties a membership,
-    /// and then every node counts. The caller must verify that the region's CA issued the certificate.
-    func predecessors(withNode certificate: Certificate, of record: RegionRecord) -> [TimelineID] {
-        guard let identity = PeerIdentity(certificate: certificate), identity.cluster == record.region.clusterID else {
-            return []
-        }
-        return predecessors.filter {
-            $0.members.activeNodeIDs.isEmpty || $0.members.activeNodeIDs.contains(identity.node)
-        }
-        .map(\.timeline)
+        return try isAnswered()
     }
 }

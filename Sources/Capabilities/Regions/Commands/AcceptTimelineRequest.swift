@@ -23,7 +23,7 @@ struct AcceptTimelineRequest: AdminRequest {
         _ = try node.sendRequest(self)
         node.printSuccess(
             "The cluster with timeline \(timeline.trimmed) becomes region \(region) when you run 'conclave operator "
-                + "resume' there. The cluster that it replaces then refuses writes.")
+                + "resume' there within a day. The cluster that it replaces then refuses writes.")
     }
 
     func answer(by handler: RegionHandler?) async throws -> AdminHandler.Response {

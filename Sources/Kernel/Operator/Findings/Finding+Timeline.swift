@@ -25,7 +25,7 @@ extension Finding {
         case .original, .successor: return []
         case .copy:
             let refusal = override.map {
-                " A paired region has refused it as the successor, because the original still answered there. To "
+                " A paired region has refused it as the successor, since the original may still run. To "
                     + "overrule that, first \($0)."
             }
             return [

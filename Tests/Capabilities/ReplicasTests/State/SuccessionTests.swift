@@ -89,6 +89,19 @@ struct SuccessionTests {
         #expect(try home.store.succession(ofRegion: Self.peer) == RegionSuccession())
     }
 
+    @Test func `a new challenge does not hide the answer to the last one`() throws {
+        let startIndex = try home.store.committedIndex()
+        for isChallenged in [true, false, true] { try apply(.setChallenged(region: Self.peer, isChallenged)) }
+        #expect(try home.store.succession(ofRegion: Self.peer).lastAnswerIndex == startIndex + 2)
+    }
+
+    @Test func `an approval covers one timeline for a day`() throws {
+        try apply(.approve(region: Self.peer, Self.first))
+        let (succession, now) = (try home.store.succession(ofRegion: Self.peer), StoreFixture.start)
+        #expect(succession.isApproved(Self.first, at: now) && !succession.isApproved(Self.second, at: now))
+        #expect(!succession.isApproved(Self.first, at: now.adding(days: 2)))
+    }
+
     @Test func `a timeline ID has exactly 16 hexadecimal digits`() {
         #expect(TimelineID("00000000000000fF")?.description == "00000000000000ff")
         for text in ["", "ff", "+00000000000000f", "00000000000000fg", "000000000000000ff"] {

@@ -13,6 +13,14 @@ package struct RegionSuccession: Equatable, Sendable {
         package var endpoints: [NodeAddress]
     }
 
+    /// The local operator's choice of a timeline. It is used once, and expires so that a forgotten copy cannot use it.
+    struct Approval: Equatable {
+        static let validDays = 1
+
+        var timeline: TimelineID
+        var expiresAt: Timestamp
+    }
+
     private static let format: UInt8 = 1
     static let predecessorsMax = 16
 
@@ -20,16 +28,25 @@ package struct RegionSuccession: Equatable, Sendable {
     package var timeline: ClusterTimeline?
     /// Oldest first. Never includes ``timeline``.
     package var predecessors: [Predecessor] = []
-    /// The timeline that the local operator accepts whether or not the accepted cluster answers. It is used once.
-    package var approvedTimeline: TimelineID?
+    var approval: Approval?
+    /// Whether the accepted cluster has become a copy again, because a third region still reaches its predecessor.
+    package var hasSteppedDown = false
     /// Whether another cluster has claimed the region since the accepted one last sent a request.
     package var isChallenged = false
+    /// The log index of the last answer to a challenge. A concurrent challenge cannot hide it.
+    package var lastAnswerIndex: UInt64 = 0
     /// This cluster's own timeline, once the region has accepted its succession.
     package var acceptedLocalTimeline: TimelineID?
 
     /// Whether the accepted cluster has replaced the one with this timeline.
     package func supersedes(_ id: TimelineID) -> Bool {
         timeline?.descends(from: id) == true || predecessors.contains { $0.timeline == id }
+    }
+
+    /// Whether the cluster with this timeline may replace the accepted one, even if that answers.
+    package func isApproved(_ id: TimelineID, at now: Timestamp) -> Bool {
+        if let approval, approval.timeline == id, now < approval.expiresAt { return true }
+        return hasSteppedDown && predecessors.last?.timeline == id
     }
 
     static func key(of region: String) -> ShortBytes {
@@ -47,8 +64,13 @@ package struct RegionSuccession: Equatable, Sendable {
             $0.write($1.members)
             $0.write(list: $1.endpoints) { $0.write($1) }
         }
-        writer.write(optional: approvedTimeline) { $0.write($1) }
+        writer.write(optional: approval) {
+            $0.write($1.timeline)
+            $0.write($1.expiresAt)
+        }
+        writer.write(hasSteppedDown)
         writer.write(isChallenged)
+        writer.write(lastAnswerIndex)
         writer.write(optional: acceptedLocalTimeline) { $0.write($1) }
     }
 }
@@ -62,8 +84,10 @@ extension RegionSuccession {
                 timeline: try reader.timelineID(), members: try reader.regionMembership(),
                 endpoints: try reader.storedEndpoints())
         }
-        approvedTimeline = try reader.flag() ? try reader.timelineID() : nil
+        approval = try reader.flag() ? try Approval(timeline: reader.timelineID(), expiresAt: reader.timestamp()) : nil
+        hasSteppedDown = try reader.flag()
         isChallenged = try reader.flag()
+        lastAnswerIndex = try reader.number()
         acceptedLocalTimeline = try reader.flag() ? try reader.timelineID() : nil
     }
 }

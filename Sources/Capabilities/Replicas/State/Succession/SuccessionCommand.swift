@@ -11,9 +11,10 @@ package enum SuccessionCommand: Equatable, Sendable {
     /// unless the accepted timeline is still `replacing`.
     case acceptSuccessor(
         region: String, ClusterTimeline?, replacing: TimelineID?, members: RegionMembership, endpoints: [NodeAddress])
-    /// Sets ``RegionSuccession/approvedTimeline``.
+    /// Sets ``RegionSuccession/approval``.
     case approve(region: String, TimelineID)
     case setChallenged(region: String, Bool)
+    case setSteppedDown(region: String, Bool)
     /// Applies the region's verdict on this cluster, if that still has the given timeline.
     case recordVerdict(region: String, SuccessionVerdict, on: TimelineID)
 }
@@ -33,6 +34,7 @@ extension SuccessionCommand: StandbyStateCommand {
         case 3: self = .approve(region: region, try reader.timelineID())
         case 4: self = .setChallenged(region: region, try reader.flag())
         case 5: self = .recordVerdict(region: region, try SuccessionVerdict(from: &reader), on: try reader.timelineID())
+        case 6: self = .setSteppedDown(region: region, try reader.flag())
         default: throw .unknownValue
         }
     }
@@ -60,13 +62,16 @@ extension SuccessionCommand: StandbyStateCommand {
             bytes.write(UInt8(5))
             bytes.write(verdict.rawValue)
             bytes.write(id)
+        case .setSteppedDown(_, let hasSteppedDown):
+            bytes.write(UInt8(6))
+            bytes.write(hasSteppedDown)
         }
     }
 
     var region: String {
         switch self {
         case .recordTimeline(let region, _), .acceptSuccessor(let region, _, _, _, _), .approve(let region, _),
-            .setChallenged(let region, _), .recordVerdict(let region, _, _):
+            .setChallenged(let region, _), .setSteppedDown(let region, _), .recordVerdict(let region, _, _):
             region
         }
     }
@@ -80,7 +85,7 @@ extension SuccessionCommand: StandbyStateCommand {
 
     package var lowDiskExemption: Revocation? {
         switch self {
-        case .recordTimeline, .setChallenged: .pairedLink
+        case .recordTimeline, .setChallenged, .setSteppedDown: .pairedLink
         case .acceptSuccessor, .recordVerdict: .fromPairedCluster
         case .approve: nil
         }

@@ -24,8 +24,12 @@ extension Transition {
             recordSystemEvent(
                 ReplicasAuditAction.successorAccepted, ["region": region, "timeline": "\(timeline?.id ?? .founding)"])
         case .approve(_, let id):
-            succession.approvedTimeline = id == succession.timeline?.id ? nil : id
-        case .setChallenged(_, let isChallenged): succession.isChallenged = isChallenged
+            let expiresAt = mutation.at.adding(days: RegionSuccession.Approval.validDays)
+            succession.approval = id == succession.timeline?.id ? nil : .init(timeline: id, expiresAt: expiresAt)
+        case .setChallenged(_, let isChallenged):
+            succession.isChallenged = isChallenged
+            if !isChallenged { succession.lastAnswerIndex = index }
+        case .setSteppedDown(_, let hasSteppedDown): succession.hasSteppedDown = hasSteppedDown
         case .recordVerdict(_, let verdict, let id):
             let timeline = try store.timeline(in: txn)
             guard timeline.id == id, timeline.claimsRegion(towards: record) else { return }
@@ -59,7 +63,8 @@ extension RegionSuccession {
     fileprivate mutating func accept(_ newTimeline: ClusterTimeline?) {
         timeline = newTimeline
         predecessors = predecessors.filter { $0.timeline != newTimeline?.id }.suffix(Self.predecessorsMax)
-        approvedTimeline = nil
+        approval = nil
+        hasSteppedDown = false
         isChallenged = false
     }
 }

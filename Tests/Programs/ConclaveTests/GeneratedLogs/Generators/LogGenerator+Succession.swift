@@ -10,6 +10,7 @@ extension LogGenerator {
         let successor = ClusterTimeline.founding.forked(as: TimelineID(rawValue: random.next()), at: number(0...99))
         try propose(80, .recordTimeline(region: region, .founding))
         try propose(50, .approve(region: region, successor.id))
+        try propose(50, .setSteppedDown(region: region, chance(50)))
         try propose(50, .setChallenged(region: region, chance(50)))
         try propose(
             50,
