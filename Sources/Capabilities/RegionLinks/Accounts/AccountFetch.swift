@@ -67,7 +67,7 @@ package struct AccountFetch: Sendable {
         guard takesRows || !part.rootKeys.isEmpty else { return }
         let command = AccountsCommand.takePart(part, from: region, fetchID: takesRows ? id : nil)
         guard try await localCluster.commit(command, in: account) == .deliveries([.done]) else {
-            throw RegionRefusal.unavailable
+            throw DeliveryResult.incomplete
         }
     }
 

@@ -122,6 +122,7 @@ struct RegionRejoin: RegionPlan, Sendable {
     }
 
     private var emptyPlanText: String {
+        guard isHomeSuperseded != true else { return "The accounts here will follow region \(region).\n" }
         let text = "Nothing here waits to rejoin region \(region).\n"
         guard hasRejoined != true else { return text + "This region has already rejoined it.\n" }
         guard let lastPromotion, let localRegion else { return text }

@@ -67,6 +67,8 @@ package struct Difference: Codable, Equatable, Sendable {
     package var resource: ReplicatedResource?
     /// Between regions: the subject's account.
     package var account: AccountID?
+    /// Between regions, for an identity or a user's key: the version of its account in the other region.
+    package var accountVersion: AccountVersion?
 
     package init(
         type: String, name: String, owner: String? = nil, change: Change, attributes: [String]? = nil,
@@ -159,6 +161,7 @@ extension Difference {
         bytes.write(list: effects) { $0.write($1.rawValue) }
         bytes.write(optionalResource: resource)
         bytes.write(optional: account) { $0.write($1) }
+        bytes.write(optional: accountVersion) { $0.write($1) }
     }
 
     package init(reading reader: inout ByteReader) throws(DecodingFailure) {
@@ -171,6 +174,7 @@ extension Difference {
             })
         resource = try reader.optionalResource()
         account = try reader.flag() ? try reader.account() : nil
+        accountVersion = try reader.flag() ? try reader.accountVersion() : nil
     }
 }
 

@@ -22,6 +22,7 @@ package struct RegionComparison: Sendable {
     private var userKeys = AccessKeyComparison()
     private var rootKeys = AccessKeyComparison()
     private var remotelyRevokedKeyIDs: Set<String> = []
+    private var remoteVersions: [AccountID: AccountVersion] = [:]
 
     /// The region whose state is kept.
     private var primary: String { purpose == .rejoin ? peer : store.scope.region }
@@ -225,10 +226,12 @@ package struct RegionComparison: Sendable {
             guard kept != nil || discarded?.isStandalone == false else { return }
             return rootKeys.add(kept: kept?.summary, discarded: discarded?.summary, in: account)
         }
+        if purpose == .resume { remoteVersions[account] = remote.accountVersion }
         remotelyRevokedKeyIDs.formUnion(remote.revokedKeyIDs)
         userKeys.add(kept: kept?.summary, discarded: discarded?.summary, in: account)
         guard var difference = Difference(kept: kept?.summary, discarded: discarded?.summary) else { return }
         difference.account = account
+        difference.accountVersion = remoteVersions[account]
         rowDifferences.append(difference)
     }
 
@@ -236,6 +239,7 @@ package struct RegionComparison: Sendable {
         try store.environment.read { txn in
             var differences: [Difference] = []
             for var difference in userKeys.differences {
+                difference.accountVersion = difference.account.flatMap { remoteVersions[$0] }
                 if let account = difference.account, difference.change == .deleted || difference.change == .deactivated
                 {
                     if try remotelyRevokedKeyIDs.contains(difference.name)

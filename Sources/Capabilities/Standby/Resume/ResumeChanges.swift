@@ -17,9 +17,6 @@ package struct ResumeChanges: Equatable, Sendable {
     package init(_ differences: [Difference], with region: String, _ policy: ResumeHold.Policy, in store: StateStore)
         throws
     {
-        let changedAccounts = try Set(differences.compactMap(\.account)).filter {
-            try store.hasChangedIdentitiesSinceFork(of: $0)
-        }
         try store.environment.read { txn in
             let removedNames = try store.namesAwaitingRemoval(from: region, in: txn)
             func canTake(_ difference: Difference, in txn: borrowing ReadTransaction) throws -> Bool {
@@ -27,8 +24,8 @@ package struct ResumeChanges: Equatable, Sendable {
                     guard let account = difference.account, !difference.effects.contains(.noRootKey) else {
                         return false
                     }
-                    return difference.owner?.hasSuffix(":root") == true
-                        ? difference.change != .deleted : !changedAccounts.contains(account)
+                    return try difference.owner?.hasSuffix(":root") == true
+                        ? difference.change != .deleted : store.canTake(difference.accountVersion, of: account, in: txn)
                 }
                 // A deletion is never replayed, since the restore may have been made to revert it.
                 guard difference.change != .deleted else { return false }

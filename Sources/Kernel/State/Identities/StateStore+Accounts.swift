@@ -12,16 +12,16 @@ extension StateStore {
     }
 
     /// The access keys of all roots.
-    package func accessKeys() throws -> [StoredAccessKey] {
-        try environment.read { txn in
-            var keys: [StoredAccessKey] = []
-            try tables.accessKeys.raw.forEach(in: txn) { key, sealed in
-                let plaintext = try keyring.openRecord(sealed, table: tables.accessKeys.name, key: key)
-                keys.append(try decode(tables.accessKeys) { try StoredAccessKey(decoding: plaintext.span.bytes) })
-                return .continue
-            }
-            return keys
+    package func accessKeys() throws -> [StoredAccessKey] { try environment.read { txn in try accessKeys(in: txn) } }
+
+    package func accessKeys(in txn: borrowing some Transaction & ~Copyable) throws -> [StoredAccessKey] {
+        var keys: [StoredAccessKey] = []
+        try tables.accessKeys.raw.forEach(in: txn) { key, sealed in
+            let plaintext = try keyring.openRecord(sealed, table: tables.accessKeys.name, key: key)
+            keys.append(try decode(tables.accessKeys) { try StoredAccessKey(decoding: plaintext.span.bytes) })
+            return .continue
         }
+        return keys
     }
 
     /// Returns all accounts in ascending order.

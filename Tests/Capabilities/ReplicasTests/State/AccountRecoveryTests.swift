@@ -161,6 +161,32 @@ struct AccountRecoveryTests {
         #expect(try !take(at: forkIndex + 1))
         try a.edit { _ = try $0.createUser("new", id: "AIDANEW", at: 0) }
         #expect(try !take(at: forkIndex + 3))
+        try a.store.separateFromOriginal()
+        #expect(try !take(at: forkIndex + 3))
+    }
+
+    @Test("identities of an unknown version replace no recorded or undelivered change")
+    func unknownVersion() throws {
+        let other = StoreFixture.otherAccount
+        func canTake(_ account: AccountID) throws -> Bool {
+            try a.store.environment.read { try a.store.canTake(nil, of: account, in: $0) }
+        }
+        try a.fixture.apply(.createAccount, account: other)
+        try a.store.separateFromOriginal()
+        #expect(try !canTake(other))
+        try a.apply(.settleAccounts(region: "b", a.store.pendingAccounts(for: "b")))
+        #expect(try canTake(other) && !canTake(account))
+    }
+
+    @Test("a rejoin revokes a root key that was deactivated before the upgrade")
+    func earlierDeactivation() throws {
+        a.fixture.level = .v0_10
+        try a.putRootKey("ROOT", isActive: false)
+        a.fixture.level = .newest
+        try promoteB()
+        try rejoinA()
+        try a.sendRevocations(to: b)
+        #expect(try b.store.accessKey("ROOT")?.isActive == false)
     }
 
     @Test("regions that follow each other advise the same promotion, which ends both findings")

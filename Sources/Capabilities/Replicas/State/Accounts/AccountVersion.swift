@@ -53,23 +53,26 @@ extension StateStore {
         return try version.region == scope.region && timeline(in: txn).includes(version.position)
     }
 
-    /// Whether the identities were changed in this cluster after it was restored.
-    package func hasChangedIdentitiesSinceFork(of account: AccountID) throws -> Bool {
-        try environment.read { txn in try hasChangedIdentitiesSinceFork(of: account, in: txn) }
-    }
-
     /// Whether a restored home loses none of its own changes by taking the identities with this version.
     package func canTake(
         _ version: AccountVersion?, of account: AccountID, in txn: borrowing some Transaction & ~Copyable
     ) throws -> Bool {
-        try !includes(version, of: account, in: txn) && !hasChangedIdentitiesSinceFork(of: account, in: txn)
-    }
-
-    private func hasChangedIdentitiesSinceFork(of account: AccountID, in txn: borrowing some Transaction & ~Copyable)
-        throws -> Bool
-    {
-        guard let version = try accountVersion(of: account, in: txn) else { return false }
-        return try version.region == scope.region && version.position.timeline == timeline(in: txn).id
+        let timeline = try timeline(in: txn)
+        guard let local = try accountVersion(of: account, in: txn) else {
+            if let version, version.position.index > 0 { return try !includes(version, of: account, in: txn) }
+            // Neither side has recorded a change, so only the backup's queue shows whether this one is ahead.
+            return try !regionRows(prefix: PendingAccount.keyPrefix, in: txn).contains { _, row in
+                let pending = try decode(tables.regions) { try PendingAccount(decoding: row.span.bytes) }
+                return pending.account == account && pending.logIndex <= timeline.parent?.index ?? 0
+            }
+        }
+        guard let version, try !includes(version, of: account, in: txn) else { return false }
+        guard local.region == scope.region else { return true }
+        // A change on a timeline that forked from the version's is not part of that version.
+        let laterAncestors = timeline.ancestors.map(\.timeline).drop {
+            version.region != scope.region || $0 != version.position.timeline
+        }.dropFirst()
+        return local.position.timeline != timeline.id && !laterAncestors.contains(local.position.timeline)
     }
 
     private func version(_ row: RecoveryRow, of account: AccountID, in txn: borrowing some Transaction & ~Copyable)

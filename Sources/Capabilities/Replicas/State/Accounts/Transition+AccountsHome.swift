@@ -127,6 +127,7 @@ extension Transition {
         if mutation.level >= .v0_11, try store.level(ofRegion: name, in: txn) ?? .v0_1 >= .v0_11 {
             try saveRecoveryRow(RecoveryRow.rejoining.key(), in: &txn)
         }
+        try recordInactiveRootKeys(in: &txn)
         home.isSuperseded = false
         try save(home, in: &txn)
         for (account, _) in try store.accountSyncStates(in: txn) { try save(.follows, of: account, in: &txn) }

@@ -30,10 +30,21 @@ extension Transition {
         }
     }
 
+    /// Called at a rejoin, for root keys that were deactivated before the upgrade, or before this region was the home.
+    mutating func recordInactiveRootKeys(in txn: inout WriteTransaction) throws {
+        guard mutation.level >= .v0_11 else { return }
+        for key in try store.accessKeys(in: txn)
+        where try !key.isActive && !store.isAccessKeyRevoked(key.id, of: key.account, in: txn) {
+            try save(
+                KeyRevocation(account: key.account, keyID: key.id, id: mutation.id.low, status: .deactivated), in: &txn)
+        }
+    }
+
     /// Compares rows that are about to be written with the stored ones. All rows count together, since renaming a user
     /// moves its keys to another row.
     ///
     /// - Parameter isShared: If false, revocations are only lifted, so that none is stale when sharing begins again.
+    ///   None is recorded, or a region that leaves and empties its accounts would later delete the home's keys.
     mutating func recordKeyChanges(in rows: [ChangeIdentities.Row], isShared: Bool, in txn: inout WriteTransaction)
         throws
     {
