@@ -27,7 +27,7 @@ struct Item: Equatable {
     var epoch: UInt32 { replication?.promotionEpoch ?? 0 }
     var replicas: [SecretReplication.Replica] { replication?.replicas ?? [] }
     /// Nil unless the item is a replica.
-    var origin: SecretReplication.Origin? { if case .replica(let origin)? = replication { origin } else { nil } }
+    var origin: SecretReplication.Origin? { replication?.origin }
 
     func replica(in region: String) -> SecretReplication.Replica? { replicas.first { $0.region == region } }
 
@@ -155,6 +155,13 @@ extension StateStore {
                 }
             }
             return found
+        }
+    }
+
+    func values(ofSecret name: String) throws -> [String] {
+        try environment.read { txn in
+            guard let record = try record(SecretAddress.of(name).key, in: txn) else { return [] }
+            return try values(of: try loadWholeSecret(record, in: txn))
         }
     }
 
