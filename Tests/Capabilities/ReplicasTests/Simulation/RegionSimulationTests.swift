@@ -32,37 +32,29 @@ struct RegionSimulationTests {
         (0...UInt8.max).compactMap(Delivery.Kind.init).map { "\($0)" },
     ].flatMap { $0 }
 
-    @Test("no seed breaks a rule, except by a known fault")
+    @Test("no seed breaks a rule")
     func seeds() async throws {
         let seeds = try chosenSeeds()
         var missingEvents = Set(Self.events)
-        var firstSeeds: [KnownFault: UInt64] = [:]
-        func check(_ report: RegionWorld.Report, of seed: UInt64) {
-            if seeds.count == 1 { print(report.trace.joined(separator: "\n")) }
-            for violation in report.unexpected { Issue.record("CONCLAVE_SEEDS=\(seed): \(violation)") }
+        func check(_ report: RegionWorld.Report, of seed: UInt64) throws {
             missingEvents.subtract(report.coverage)
-            for fault in report.violations.compactMap(\.knownFault) where firstSeeds[fault] == nil {
-                firstSeeds[fault] = seed
-                print("Expected failure \(fault), first with seed \(seed)")
-            }
+            var trace: String { report.trace.joined(separator: "\n") }
+            if seeds.count == 1 { print(trace) }
+            guard !report.violations.isEmpty else { return }
+            let file = FileManager.default.temporaryDirectory.appendingPathComponent("region-seed-\(seed).txt")
+            try trace.write(to: file, atomically: true, encoding: .utf8)
+            Issue.record("CONCLAVE_SEEDS=\(seed): \(report.violations); the trace is in \(file.path)")
         }
         // Two at a time, like the simulator of consensus.
         for seed in stride(from: seeds.lowerBound, through: seeds.upperBound, by: 2) {
             async let next = seed < seeds.upperBound ? simulate(seed: seed + 1) : nil
-            check(try await simulate(seed: seed), of: seed)
-            if let report = try await next { check(report, of: seed + 1) }
+            try check(try await simulate(seed: seed), of: seed)
+            if let report = try await next { try check(report, of: seed + 1) }
         }
         guard requestedSeeds == nil else { return }
         #expect(missingEvents.isDisjoint(with: ["handover", "secretReplica", "parameterReplica"]))
         guard isLongRun else { return }
         #expect(missingEvents.isEmpty)
-        // Any change of the protocol's timing changes every run, so a rare fault may need further seeds.
-        for seed in (1...400).map({ seeds.upperBound &+ $0 }) where firstSeeds.count < KnownFault.allCases.count {
-            check(try await simulate(seed: seed), of: seed)
-        }
-        for fault in KnownFault.allCases where firstSeeds[fault] == nil {
-            Issue.record("The expected failure \(fault) has not occurred. If it is fixed, delete its case.")
-        }
     }
 
     @Test("a seed repeats exactly", arguments: sampled(1...4))
@@ -71,7 +63,7 @@ struct RegionSimulationTests {
         let difference = zip(first.trace, second.trace).first { $0 != $1 }.map { "\($0) | \($1)" }
         #expect(difference == nil)
         #expect(first.trace.count == second.trace.count)
-        #expect(first.unexpected == [])
+        #expect(first.violations == [])
     }
 }
 
@@ -87,9 +79,9 @@ struct RegionSimulationTests {
                 let report = try await runBlocking {
                     try RegionFaultInjector.$plantedFault.withValue(fault) { try RegionWorld.run(seed: seed) }
                 }
-                guard let violation = report.unexpected.first else { continue }
+                guard let violation = report.violations.first else { continue }
                 print("Mutant \(fault), seed \(seed): \(violation)")
-                if isLongRun { #expect(try await simulate(seed: seed).unexpected == []) }
+                if isLongRun { #expect(try await simulate(seed: seed).violations == []) }
                 return
             }
             Issue.record("No seed notices \(fault).")

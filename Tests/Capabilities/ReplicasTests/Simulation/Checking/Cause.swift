@@ -7,13 +7,13 @@
 /// The part that a log entry plays in the protocol.
 struct Cause {
     enum Kind: String, CaseIterable {
-        case write, delivery, handover, promotion, detachment, rejoin, other
+        case write, delivery, handover, promotion, detachment, rejoin, recovery, succession, other
     }
 
     var kind = Kind.other
     /// The session in which another region has delivered the entry.
     var session: UInt64?
-    /// The region for which the entry begins a session, stores a history ID or settles deliveries.
+    /// The region for which the entry begins a session, stores a history ID, settles deliveries or accepts a successor.
     var region: String?
     /// The numbers of the items that the entry settles as delivered.
     var deliveredNumbers: [UInt64] = []
@@ -21,6 +21,8 @@ struct Cause {
     /// The history ID that `region` has reported.
     var historyID: UInt64?
     var beginsHandover = false
+    var isRepair = false
+    var acceptedTimeline: TimelineID?
 
     init(_ command: Command) {
         switch command.value {
@@ -33,6 +35,7 @@ struct Cause {
             case .createSecret, .addReplicas, .removeReplicas: kind = .write
             case .beginPromotion, .takeOver: kind = .promotion
             case .promote: kind = .detachment
+            case .accounts(.takePart): kind = .recovery
             case .rejoinAsPlanned: kind = .rejoin
             case .settleDeliveries(let name, let settlements):
                 region = name
@@ -40,7 +43,9 @@ struct Cause {
             case .setHistoryID(let name, let id): (region, historyID) = (name, id)
             case .beginSession(let name): region = name
             case .deliver(_, let number, _), .accounts(.storePart(_, _, let number)),
-                .accounts(.announceHome(_, let number)):
+                .accounts(.announceHome(_, let number)), .accounts(.mergeRevocations(_, _, let number)),
+                .accounts(.removeRootKey(_, _, let number)), .accounts(.finishRejoin(_, let number)),
+                .accounts(.raiseEpoch(_, _, let number)):
                 (kind, session) = (.delivery, number)
             default: break
             }
@@ -54,6 +59,11 @@ struct Cause {
         case let command as SwitchOverCommand:
             if case .beginHandover = command { beginsHandover = true }
             if case .takeOver(_, let number, _) = command { (kind, session) = (.handover, number) }
+        case let command as ComparisonCommand: if case .repair = command { isRepair = true }
+        case let command as ResumeCommand: if case .recover = command { kind = .recovery }
+        case let command as SuccessionCommand:
+            guard case .acceptSuccessor(let name, let timeline, _, _, _) = command else { break }
+            (kind, region, acceptedTimeline) = (.succession, name, timeline?.id)
         case let command as StandbyCommand:
             if case .storeIncomingRules(_, let number, _) = command { (kind, session) = (.delivery, number) }
         default: break

@@ -21,6 +21,7 @@ struct Item: Equatable {
     var content: String
     /// The values of all versions. Each write has a value of its own.
     var values: Set<String>
+    var currentValue: String?
     var replication: SecretReplication?
 
     var isPrimary: Bool { replication?.primaryRegion == nil }
@@ -35,7 +36,8 @@ struct Item: Equatable {
         let role =
             replication?.primaryRegion.map { (origin == nil ? "superseded by " : "replica of ") + $0 }
             ?? "primary" + replicas.map { " \($0.region):\($0.status)" }.joined()
-        return "\(id) \(role), epoch \(epoch): \(content)"
+        let orphanState = origin?.orphanState.map { " (\($0))" } ?? ""
+        return "\(id) \(role)\(orphanState), epoch \(epoch): \(content)"
     }
 }
 
@@ -49,9 +51,7 @@ struct ClusterContents: Equatable {
     var items: [String: Item] = [:]
     /// The IDs of the active access keys, of the root and of users.
     var activeKeys: Set<String> = []
-    var inactiveRootKeys: Set<String> = []
     var home: AccountsHome?
-    var accountSyncState: AccountSyncState?
     /// The target of a switch-over that has stopped writes.
     var fenceTarget: String?
 
@@ -68,14 +68,12 @@ struct ClusterContents: Equatable {
             for name in Self.secretNames { try updateSecret(name, from: store, txn) }
             for name in Self.parameterNames { try updateParameter(name, from: store, txn) }
             home = try store.accountsHome(in: txn)
-            accountSyncState = try store.accountSyncState(of: StoreFixture.account, in: txn)
             fenceTarget = try store.activeSwitchOver(in: txn).flatMap { $0.phase == .quiescing ? nil : $0.target }
             return try store.accountRevision(of: StoreFixture.account, in: txn)
         }
         guard exchange(&accountRevision, with: revision) != revision else { return }
         let userKeys = try store.loadIdentities().identities.users.all.flatMap(\.accessKeys)
         let rootKeys = try store.accessKeys()
-        inactiveRootKeys = Set(rootKeys.filter { !$0.isActive }.map(\.id))
         activeKeys = Set(rootKeys.filter(\.isActive).map(\.id) + userKeys.filter(\.isActive).map(\.id))
     }
 
@@ -96,7 +94,9 @@ struct ClusterContents: Equatable {
             { $0 }
             items[name] = Item(
                 name: name, number: record.number, id: "\(name)-\(record.suffix.rawValue)",
-                content: parts.joined(separator: " "), values: Set(values))
+                content: parts.joined(separator: " "), values: Set(values),
+                // A version's ID is its value.
+                currentValue: record.version(labelled: .current)?.id.rawValue)
         }
         items[name]?.replication = try store.replication(of: record.number, in: txn)
     }
@@ -116,7 +116,7 @@ struct ClusterContents: Equatable {
             // A parameter has no suffix until it is replicated, so clients put one into its description.
             items[name] = Item(
                 name: name, number: record.parameterNumber, id: "\(name)-\(record.currentVersion.description ?? "")",
-                content: parts.joined(separator: " "), values: Set(values))
+                content: parts.joined(separator: " "), values: Set(values), currentValue: values.last)
             parameters[name] = record
         }
         items[name]?.replication = try store.replication(of: record.parameterNumber, in: txn)

@@ -45,19 +45,10 @@ extension Ledger {
         }.sorted()
         if try cluster.store.activeSwitchOver() != nil { problems.append("a switch-over") }
         if cluster.view.home == nil { problems.append("accounts without a home") }
-        let isAwaiting = cluster.view.items.values.contains { item in
-            item.replicas.contains { awaitsDetached($0, of: item) }
+        if cluster.view.items.values.contains(where: { [.ahead, .behind].contains($0.origin?.orphanState) }) {
+            problems.append("a replica of its own replica")
         }
-        return problems.map {
-            Violation(
-                rule: .adviceWorks, text: "\(cluster.name) still has \($0)",
-                knownFault: isAwaiting && $0 == "region-not-rejoined" ? .detachedPredecessorIsStillAwaited : nil)
-        }
-    }
-
-    private func awaitsDetached(_ replica: SecretReplication.Replica, of item: Item) -> Bool {
-        replica.status == .failed(.superseded) && replica.conflictPolicy != .takeOver && detachedItems.contains(item.id)
-            && network[replica.region]?.view[item]?.isPrimary != false
+        return problems.map { Violation(rule: .adviceWorks, text: "\(cluster.name) still has \($0)") }
     }
 
     // MARK: Items
@@ -78,13 +69,12 @@ extension Ledger {
     private func checkSinglePrimary(of item: Item) -> Violation? {
         let primaries = network.production.filter { $0.view[item]?.isPrimary == true }
         guard primaries.count > 1, !detachedItems.contains(item.id) else { return nil }
-        // A takeover needs the former primary to list the new one as a replica.
-        let isUnlisted = primaries.contains { one in
-            primaries.contains { $0 !== one && one.view[item]?.replica(in: $0.region) == nil }
+        // Primaries exchange their epochs only if one has a replica, or its predecessor, in the other's region.
+        let haveContact = primaries.contains { one in
+            primaries.contains { one.view[item]?.replica(in: $0.region)?.isEstablished == true }
         }
-        return Violation(
-            rule: .oneWriter, text: "\(item.id) keeps the primaries \(primaries.map(\.name))",
-            knownFault: isUnlisted && forkedItems.contains(item.id) ? .unlistedPrimariesNeverCompareEpochs : nil)
+        guard haveContact || !forkedItems.contains(item.id) else { return nil }
+        return Violation(rule: .oneWriter, text: "\(item.id) keeps the primaries \(primaries.map(\.name))")
     }
 
     /// Checks that the status of a replica tells the truth.
@@ -98,69 +88,29 @@ extension Ledger {
         let hasHistory = ClusterContents.secretNames.contains(item.name) || item.values.isSubset(of: copy?.values ?? [])
         let isTrue =
             switch replica.status {
-            case .inSync: follows && copy?.content == item.content && hasHistory
-            case .failed(.nameTaken): !follows
+            case .inSync: follows && copy?.content == item.content && hasHistory && copy?.origin?.isOrphaned == false
+            case .failed(.nameTaken): !follows || copy?.origin?.isOrphaned == true
             case .failed(.superseded): copy?.replication?.successor?.region == cluster.region
 
             default: false
             }
         guard !isTrue else { return nil }
-        var fault = stalePracticeData(named: item.name, in: other)
-        if replica.status == .failed(.noAccount) {
-            fault =
-                cluster.knowledge.hasRejoinedEarly || other.knowledge.hasRejoinedEarly
-                ? .earlyRejoinLeavesAccountWritable : checkHomes()?.knownFault
-        } else if awaitsDetached(replica, of: item) {
-            fault = .detachedPredecessorIsStillAwaited
-        } else if !follows, let rival = copy?.origin.flatMap({ network[$0.region]?.view[item] }), rival.isPrimary,
-            rival.replica(in: cluster.region) == nil, forkedItems.contains(item.id)
-        {
-            fault = .unlistedPrimariesNeverCompareEpochs
-        }
-        return Violation(rule: .equalRegions, text: comparison(of: item, in: cluster, with: other), knownFault: fault)
+        return Violation(rule: .equalRegions, text: comparison(of: item, in: cluster, with: other))
     }
 
-    /// Checks that a replica has a primary that knows of it. After a recovery or detachment, a finding will do.
+    /// Checks that a replica has a primary that knows of it. After a recovery or a change of roles, a finding will do.
     private func checkPrimary(of item: Item, in cluster: SimulatedCluster) throws -> Violation? {
         guard let region = item.replication?.primaryRegion, let other = network[region],
             other.view[item]?.replica(in: cluster.region) == nil
         else { return nil }
-        if forkedItems.contains(item.id) || other.isRestored,
+        if forkedItems.contains(item.id) || other.isRestored || other.knowledge.cededItems.contains(item.id),
             try cluster.findings().contains(where: {
                 Self.orphanCodes.contains($0.code) && $0.subject.contains(item.name)
             })
         {
             return nil
         }
-        return Violation(
-            rule: .equalRegions, text: comparison(of: item, in: cluster, with: other),
-            knownFault: stalePracticeData(named: item.name, in: cluster)
-                ?? cause(ofOrphan: item, in: cluster, following: other))
-    }
-
-    private func cause(ofOrphan item: Item, in cluster: SimulatedCluster, following other: SimulatedCluster)
-        -> KnownFault?
-    {
-        guard let origin = item.origin else { return nil }
-        // One side was restored, and these two clusters have never exchanged the item.
-        if cluster.isRestored || other.isRestored, lastSenders[Key(cluster, item.name)] !== other {
-            // The product reports a rule's replica, unless the region that it asks has a replica itself.
-            if !origin.isRuleReplica || other.knowledge.followedItems.contains(item.id) {
-                return .restoreLeavesUnreportedOrphan
-            }
-        }
-        guard other.knowledge.cededItems.contains(item.id) else {
-            return origin.requestIndex == 0 && detachedItems.contains(item.id)
-                ? .rejoinFollowsPrimaryThatRemovedIt : nil
-        }
-        let claimant = network.production.first {
-            $0.view[item]?.replica(in: cluster.region)?.conflictPolicy == .takeOver
-        }
-        guard let claimant else {
-            let followEachOther = other.view[item]?.origin?.region == cluster.region
-            return followEachOther ? nil : .takeoverStrandsThirdReplica
-        }
-        return origin.otherReplicas.contains { $0.region == claimant.region } ? nil : .replicaRefusesUnlistedSuccessor
+        return Violation(rule: .equalRegions, text: comparison(of: item, in: cluster, with: other))
     }
 
     // MARK: Accounts
@@ -168,31 +118,16 @@ extension Ledger {
     private func checkHomes() -> Violation? {
         let homes = network.production.compactMap(\.view.home)
         guard Set(homes.map(\.region)).count > 1 else { return nil }
-        let isForgotten = homes.contains { home in
-            guard let named = network[home.region], let own = named.view.home else { return false }
-            return named.isRestored && own.rank < home.rank
-        }
         return Violation(
-            rule: .oneWriter, text: "\(network.production.map(\.name)) name the homes \(homes.map(\.region))",
-            knownFault: isForgotten ? .restoreForgetsTakeover : nil)
+            rule: .oneWriter, text: "\(network.production.map(\.name)) name the homes \(homes.map(\.region))")
     }
 
     private func checkKeys(of cluster: SimulatedCluster) -> [Violation?] {
         guard let region = cluster.view.home?.region, let home = network[region], home.view.home?.region == region
         else { return [] }
         return cluster.view.activeKeys.symmetricDifference(home.view.activeKeys).sorted().map { key in
-            // The follower knows more about the key than its home does.
-            let isAhead =
-                !home.view.inactiveRootKeys.contains(key)
-                && (cluster.view.activeKeys.contains(key) || cluster.view.inactiveRootKeys.contains(key))
-            var violation = Violation(
+            Violation(
                 rule: .equalRegions, text: "\(key) works in only one of \(cluster.name) and its home \(home.name)")
-            if cluster.knowledge.hasRejoinedEarly {
-                violation.knownFault = .earlyRejoinLeavesAccountWritable
-            } else if key.hasPrefix("ROOT"), isAhead, forkedItems.contains(Self.accounts) {
-                violation.knownFault = .rootKeysAreNotReconciled
-            }
-            return violation
         }
     }
 }

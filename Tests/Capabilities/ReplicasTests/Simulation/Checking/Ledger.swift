@@ -8,16 +8,21 @@ import LMDB
 struct Knowledge {
     /// By item ID: the values that the cluster has held, and those that their writers knew.
     var values: [String: Set<String>] = [:]
-    /// By key ID: the home and epoch under which a client's revocation took effect here.
-    var revocations: [String: String] = [:]
+    /// The IDs of the keys whose revocation by a client has taken effect here.
+    var revokedKeys: Set<String> = []
     /// The IDs of the items whose primary was here until another region took over.
     var cededItems: Set<String> = []
     /// The IDs of the items that have been here with their primary elsewhere.
     var followedItems: Set<String> = []
-    /// By item ID: the regions that shared the item when it was deleted here.
-    var deletions: [String: Set<String>] = [:]
-    /// Whether the region rejoined before the new home had sent the account, and has not followed since.
-    var hasRejoinedEarly = false
+    /// By item ID: the clients' deletions that have taken effect here.
+    var deletions: [String: Deletion] = [:]
+
+    struct Deletion {
+        /// The rank of the primary that was deleted.
+        var rank: PromotionRank
+        /// The regions that shared the item.
+        var regions: Set<String>
+    }
 }
 
 /// Observes every entry of every cluster, and checks the rules that must hold at all times.
@@ -54,8 +59,6 @@ final class Ledger {
     /// The IDs of the items that a promotion, a detachment or a restore may have given a second primary.
     private(set) var forkedItems: Set<String> = []
     private(set) var detachedItems: Set<String> = []
-    /// The cluster whose delivery last changed an item, by name.
-    private(set) var lastSenders: [Key: SimulatedCluster] = [:]
 
     /// Every content that an item has had as a primary.
     private var histories: [Key: [String]] = [:]
@@ -65,7 +68,7 @@ final class Ledger {
     private var positions: [[Key]: Int] = [:]
     /// For each value, the values of its item that its writer knew.
     private var ancestors: [String: Set<String>] = [:]
-    private var revokedKeys: Set<String> = []
+    private var acceptedLosses: [Key: [Difference]] = [:]
     private var historyIDs: [Key: UInt64] = [:]
     private var sessions: [Key: UInt64] = [:]
 
@@ -77,11 +80,23 @@ final class Ledger {
         violations.append(violation)
     }
 
-    private func report(_ rule: Violation.Rule, _ text: String, _ knownFault: KnownFault? = nil) {
-        report(Violation(rule: rule, text: text, knownFault: knownFault))
+    private func report(_ rule: Violation.Rule, _ text: String) { report(Violation(rule: rule, text: text)) }
+
+    /// Records the losses that the operator of `cluster` accepts for its reconciliation with `region`.
+    func recordPlan(_ differences: [Difference], in cluster: SimulatedCluster, with region: String) {
+        network.scheduler.log(
+            "plan in \(cluster.name) with \(region): \(differences.map { "\($0.text) \($0.effects)" })")
+        acceptedLosses[Key(cluster, region), default: []] += differences
     }
 
-    func recordFork(of cluster: SimulatedCluster) {
+    private func isPlanned(_ effect: Difference.Effect, of item: Item, by entry: Entry) -> Bool {
+        guard let sender = entry.sender else { return false }
+        return [Key(sender, entry.cluster.region), Key(entry.cluster, sender.region)].contains { key in
+            acceptedLosses[key]?.contains { $0.name.contains(item.name) && $0.effects.contains(effect) } == true
+        }
+    }
+
+    private func recordFork(of cluster: SimulatedCluster) {
         forkedItems.formUnion(cluster.view.items.values.map(\.id) + [Self.accounts])
     }
 
@@ -110,6 +125,9 @@ final class Ledger {
         checkSession(of: entry, outcome)
         try checkQueue(after: entry)
         try checkNewHistory(after: entry)
+        if cause.kind == .succession, outcome == .done { try checkSuccession(after: entry) }
+        // A repair would hide a mistake of the deliveries.
+        if cause.isRepair, forkedItems.isEmpty { report(.equalRegions, "\(cluster.name) must repair a replica") }
         if cause.beginsHandover, outcome == .done { checkDrain(of: cluster) }
         guard cluster.view != entry.before else { return }
         lastChangeAt = network.scheduler.milliseconds
@@ -123,26 +141,16 @@ final class Ledger {
                 checkWriter(of: old, in: entry)
                 recordDeletion(of: old, in: entry)
                 try checkLoss(of: old, in: entry)
+                checkReversion(of: old, in: entry)
             }
             if let new {
+                if cause.kind == .recovery { forkedItems.insert(new.id) }
                 remember(new, in: cluster)
                 checkRole(of: new, after: entry)
                 if old?.id != new.id { checkReturn(of: new, in: entry) }
                 if !new.isPrimary, old?.content != new.content { checkOrder(of: new, after: entry) }
             }
-            if old?.content != new?.content || sender != nil && new?.origin != nil {
-                lastSenders[Key(cluster, name)] = sender
-            }
         }
-    }
-
-    func stalePracticeData(named name: String, in cluster: SimulatedCluster) -> KnownFault? {
-        lastSenders[Key(cluster, name)]?.isPracticeCopy == true ? .standbyStaysStaleAfterPracticeCopy : nil
-    }
-
-    /// Whether the entry is the first in which a restored cluster changes this replica.
-    private func isFirstAfterRestore(_ entry: Entry, for item: Item) -> Bool {
-        entry.sender?.isRestored == true && lastSenders[Key(entry.cluster, item.name)] !== entry.sender
     }
 
     private func log(_ entry: Entry, _ text: String) {
@@ -216,11 +224,28 @@ final class Ledger {
         if !isCurrent { report(.sessions, "\(cluster.name) accepts an ended session of \(sender.name)") }
         if sender.isRestored, !sender.resumedRegions.contains(cluster.region) {
             report(.copyChangesNothing, "\(sender.name) delivers to \(cluster.name) before it is resumed")
-        } else if sender.isPracticeCopy, let original = network[sender.region], network.canReach(cluster, original) {
-            report(
-                .succession, "\(cluster.name) follows \(sender.name) while \(original.name) answers",
-                .practiceCopyTakesOverStandby)
         }
+    }
+
+    private func checkSuccession(after entry: Entry) throws {
+        let cluster = entry.cluster
+        guard
+            let successor = network.clusters.first(where: {
+                $0.region == entry.cause.region && $0.timeline == entry.cause.acceptedTimeline
+            })
+        else { return }
+        log(entry, "accepts \(successor.name)")
+        coverage.insert(entry.cause.kind.rawValue)
+        recordFork(of: successor)
+        if successor.isRestored, successor.resumedRegions.isEmpty {
+            report(.succession, "\(cluster.name) accepts \(successor.name) without its operator's word")
+        }
+        guard successor.isPracticeCopy, let original = network[successor.region],
+            try original.store.timeline().isActive,
+            try cluster.store.succession(ofRegion: original.region).predecessors.last?.timeline == original.timeline,
+            network.wasReliable(between: cluster, and: original)
+        else { return }
+        report(.succession, "\(cluster.name) accepts \(successor.name) while \(original.name) answers")
     }
 
     // MARK: Items
@@ -229,7 +254,7 @@ final class Ledger {
         let cluster = entry.cluster
         let new = cluster.view[old]
         guard entry.cause.kind == .write else {
-            if let new, new.isPrimary, new.content != old.content {
+            if let new, new.isPrimary, new.content != old.content, entry.cause.kind != .recovery {
                 report(.oneWriter, "\(cluster.name) has \(new.summary) without a write")
             }
             if old.isPrimary, new?.isPrimary != true { cluster.knowledge.cededItems.insert(old.id) }
@@ -252,7 +277,9 @@ final class Ledger {
         guard cluster.view[old] == nil else { return }
         if entry.cause.kind == .write {
             expendableValues.formUnion(cluster.knowledge.values[old.id] ?? [])
-            cluster.knowledge.deletions[old.id] = Set(old.replicas.map(\.region) + [cluster.region])
+            cluster.knowledge.deletions[old.id] = Knowledge.Deletion(
+                rank: PromotionRank(promotionEpoch: old.epoch, region: cluster.region),
+                regions: Set(old.replicas.map(\.region) + [cluster.region]))
         } else {
             cluster.knowledge.deletions[old.id] = entry.sender?.knowledge.deletions[old.id]
         }
@@ -262,22 +289,16 @@ final class Ledger {
         let cluster = entry.cluster
         guard let old = entry.before[item] else { return }
         if old.origin != nil, item.origin != nil, item.epoch < old.epoch {
-            let isDetached = item.epoch == 0 && detachedItems.contains(item.id)
-            report(
-                .epochs, "\(item.id) in \(cluster.name) goes back from epoch \(old.epoch) to \(item.epoch)",
-                isFirstAfterRestore(entry, for: item)
-                    ? .restoreForgetsTakeover : isDetached ? .detachmentResetsEpoch : nil)
+            report(.epochs, "\(item.id) in \(cluster.name) goes back from epoch \(old.epoch) to \(item.epoch)")
         }
         guard item.isPrimary, !old.isPrimary else { return }
         let kind = entry.cause.kind
-        let hasJustRejoined = old.replication?.hasJustRejoined == true
         if kind == .promotion || kind == .handover, item.epoch <= old.epoch {
             report(
-                .epochs, "\(cluster.name) takes \(item.id) over from epoch \(old.epoch) with epoch \(item.epoch)",
-                hasJustRejoined ? .promotionAfterRejoinDetaches : nil)
+                .epochs, "\(cluster.name) takes \(item.id) over from epoch \(old.epoch) with epoch \(item.epoch)")
         }
         if kind == .promotion || kind == .detachment { forkedItems.insert(item.id) }
-        if kind == .detachment || old.origin == nil || hasJustRejoined { detachedItems.insert(item.id) }
+        if kind == .detachment || old.origin == nil { detachedItems.insert(item.id) }
         let primaries = network.production.filter { $0.view[item]?.isPrimary == true }
         if primaries.count > 1, !forkedItems.contains(item.id) {
             report(.oneWriter, "\(item.id) has the primaries \(primaries.map(\.name))")
@@ -291,8 +312,7 @@ final class Ledger {
             last != item.content
         {
             report(
-                .switchOver, "\(cluster.name) takes over \(item.summary), but \(source.name) had \(last)",
-                stalePracticeData(named: item.name, in: cluster))
+                .switchOver, "\(cluster.name) takes over \(item.summary), but \(source.name) had \(last)")
         }
     }
 
@@ -317,20 +337,29 @@ final class Ledger {
         for cluster in network.production where !lost.isEmpty { lost.subtract(try cluster.store.replacedValues()) }
         guard !lost.isEmpty else { return }
         report(
-            .noUnlistedLoss, "\(entry.cluster.name) drops the last copy of \(lost.sorted()) of \(old.id)",
-            isFirstAfterRestore(entry, for: old) ? .resumeDestroysNewerVersions : nil)
+            .noUnlistedLoss, "\(entry.cluster.name) drops the last copy of \(lost.sorted()) of \(old.id)")
+    }
+
+    /// A restored primary may replace a current value that it never knew only if a plan has said so.
+    private func checkReversion(of old: Item, in entry: Entry) {
+        guard let sender = entry.sender, let origin = old.origin, origin.region == sender.region,
+            origin.position != .unknown, let value = old.currentValue, !expendableValues.contains(value),
+            let new = entry.cluster.view[old], new.currentValue != value, new.epoch == old.epoch,
+            sender.knowledge.values[old.id]?.contains(value) != true, !isPlanned(.valueLost, of: old, by: entry)
+        else { return }
+        report(.noUnlistedLoss, "\(sender.name) reverts \(value) of \(old.id) in \(entry.cluster.name) without a plan")
     }
 
     /// A detached item is another one with the same ID, and may take the deleted one's name.
     private func checkReturn(of item: Item, in entry: Entry) {
         let cluster = entry.cluster
-        guard let regions = cluster.knowledge.deletions.removeValue(forKey: item.id), let sender = entry.sender,
-            regions.contains(sender.region), !detachedItems.contains(item.id)
+        guard let deletion = cluster.knowledge.deletions.removeValue(forKey: item.id), let sender = entry.sender,
+            deletion.regions.contains(sender.region), !detachedItems.contains(item.id),
+            !isPlanned(.deletionReverted, of: item, by: entry)
         else { return }
-        let fault: KnownFault = sender.isRestored ? .resumeRevivesDeletedItem : .takeoverRevivesDeletedItem
-        report(
-            .staysRevoked, "\(sender.name) brings the deleted \(item.id) back to \(cluster.name)",
-            forkedItems.contains(item.id) && sender.knowledge.deletions[item.id] == nil ? fault : nil)
+        // A third region follows a promotion even if it was ahead (regions.md R3).
+        if deletion.rank.region != cluster.region, let rank = item.origin?.rank, rank > deletion.rank { return }
+        report(.staysRevoked, "\(sender.name) brings the deleted \(item.id) back to \(cluster.name)")
     }
 
     // MARK: Accounts
@@ -338,11 +367,6 @@ final class Ledger {
     private func checkAccounts(after entry: Entry) {
         let cluster = entry.cluster
         let (old, new) = (entry.before, cluster.view)
-
-        if entry.cause.kind == .rejoin, old.home != new.home, new.accountSyncState == nil {
-            cluster.knowledge.hasRejoinedEarly = true
-        }
-        if new.accountSyncState == .follows { cluster.knowledge.hasRejoinedEarly = false }
         guard old.activeKeys != new.activeKeys || old.home != new.home else { return }
         log(
             entry,
@@ -356,8 +380,7 @@ final class Ledger {
         }
         if entry.cause.kind == .write, let home = old.home, home.region != cluster.region || old.fenceTarget != nil {
             report(
-                .oneWriter, "\(cluster.name) changes accounts that are fenced or have another home",
-                cluster.knowledge.hasRejoinedEarly ? .earlyRejoinLeavesAccountWritable : nil)
+                .oneWriter, "\(cluster.name) changes accounts that are fenced or have another home")
         }
         checkRevocations(after: entry)
     }
@@ -365,17 +388,11 @@ final class Ledger {
     private func checkRevocations(after entry: Entry) {
         let cluster = entry.cluster
         let (old, new) = (entry.before.activeKeys, cluster.view.activeKeys)
-        let author = "\((entry.sender ?? cluster).name) at epoch \(cluster.view.home?.promotionEpoch ?? 0)"
-        for key in new.subtracting(old).sorted() {
-            guard let revoker = cluster.knowledge.revocations.removeValue(forKey: key) else { continue }
-            // The sender may have revoked the key itself after it had sent it.
-            let isUnaware = author != revoker && [nil, author].contains(entry.sender?.knowledge.revocations[key])
-            let fault: KnownFault = entry.sender?.isRestored == true ? .resumeRevivesKey : .takeoverRevivesKey
-            report(
-                .staysRevoked, "\(author) revives \(key) in \(cluster.name), which \(revoker) had revoked",
-                forkedItems.contains(Self.accounts) && isUnaware && key.hasPrefix("USER") ? fault : nil)
+        for key in new.intersection(cluster.knowledge.revokedKeys).sorted() {
+            report(.staysRevoked, "\((entry.sender ?? cluster).name) revives \(key) in \(cluster.name)")
         }
-        if entry.sender == nil, !cluster.isPracticeCopy { revokedKeys.formUnion(old.subtracting(new)) }
-        for key in old.subtracting(new).intersection(revokedKeys) { cluster.knowledge.revocations[key] = author }
+        // A key may also vanish because a new home has never had it, which is no revocation.
+        let revoked = entry.sender?.knowledge.revokedKeys ?? (entry.cause.kind == .recovery ? [] : old)
+        cluster.knowledge.revokedKeys.formUnion(old.subtracting(new).intersection(revoked))
     }
 }

@@ -20,8 +20,6 @@ struct Violation: Hashable, CustomStringConvertible {
 
     let rule: Rule
     let text: String
-    /// Set only if the ledger has seen that fault's cause.
-    var knownFault: KnownFault?
 
-    var description: String { "\(rule.rawValue): \(text)" + (knownFault.map { " (\($0))" } ?? "") }
+    var description: String { "\(rule.rawValue): \(text)" }
 }

@@ -11,12 +11,16 @@ import Requests
 
 /// The operator's commands. They run through `RegionHandler` beside everything else, so an election may interrupt them.
 extension RegionWorld {
-    private func run(
+    func run(
         _ command: String, _ region: String, in cluster: SimulatedCluster,
         _ body: @escaping @Sendable (RegionHandler) async throws -> Void
     ) {
-        scheduler.log("operator in \(cluster.name): \(command) \(region)")
+        let line = "operator in \(cluster.name): \(command) \(region)"
+        // The operator waits for a command before repeating it, except for a switch-over.
+        guard runningCommands.insert(line).inserted || command == "switch-over" else { return }
+        scheduler.log(line)
         let task = scheduler.spawn {
+            defer { self.runningCommands.remove(line) }
             do {
                 try await body(cluster.handler)
                 self.record(command, "\(region) has ended in \(cluster.name)")
@@ -29,11 +33,13 @@ extension RegionWorld {
 
     /// Runs the commands that the cluster's findings print for it.
     func followAdvice(in cluster: SimulatedCluster, mayRejoin: Bool = true) throws {
+        guard try cluster.store.timeline().isActive else { return resume(cluster) }
         for advice in try cluster.findings().map(\.advice).sorted() {
             let words = advice.split(separator: " ").map(String.init)
-            guard words.starts(with: ["conclave", "region"]), words.last == "DIRECTORY" else { continue }
+            guard words.first == "conclave", words.last == "DIRECTORY" else { continue }
             switch words[2] {
-            case "resume": resume(words[3], in: cluster)
+            case "resume": resume(cluster)
+            case "promote" where mayRejoin: promote(cluster, from: words[4])
             case "rejoin" where mayRejoin: rejoin(words[3], in: cluster)
             case "switch-over": switchOver(cluster, to: words[4])
             default: continue
@@ -135,6 +141,7 @@ extension RegionWorld {
                     try cluster.store.value(of: $0, in: parameter.id)
                 }
             }
+            self.ledger.recordPlan(plan.differences, in: cluster, with: region)
             do {
                 try await handler.rejoin(
                     region, keepingHistory: keepsHistory, plan: RegionHandler.id(ofPlan: plan.digest))
@@ -144,52 +151,5 @@ extension RegionWorld {
             self.ledger.expendableValues.formUnion(named)
             if promotesBack { self.promote(cluster, from: region) }
         }
-    }
-
-    // MARK: Restore
-
-    func saveSnapshot(of cluster: SimulatedCluster) throws {
-        guard features.contains(.restores) || features.contains(.practiceCopies) else { return }
-        record("snapshot", "of \(cluster.name)")
-        snapshots[cluster.region] = try cluster.saveSnapshot(to: "\(directory)/snapshot-\(nextNumber())")
-    }
-
-    func destroyAndRestore(_ cluster: SimulatedCluster) throws {
-        cluster.stop()
-        record("restore", "of \(cluster.name) as \(try restore(cluster.region).name)")
-    }
-
-    /// Restores a copy beside its original and follows the copy's advice, or ends such a rehearsal.
-    func rehearseRestore(of original: SimulatedCluster) throws {
-        guard !network.clusters.contains(where: { $0.isPracticeCopy && $0.isRunning }) else {
-            return try endRehearsal()
-        }
-        let copy = try restore(original.region, isPracticeCopy: true)
-        record("practiceCopy", "of \(original.name) as \(copy.name)")
-        if scheduler.chance(70) { try followAdvice(in: copy) }
-    }
-
-    /// Stops the practice copy. A resumed one has locked its original out, so the regions are paired again.
-    func endRehearsal() throws {
-        guard let copy = network.clusters.first(where: { $0.isPracticeCopy && $0.isRunning }) else { return }
-        scheduler.log("the rehearsal with \(copy.name) ends")
-        copy.stop()
-        guard !copy.resumedRegions.isEmpty else { return }
-        scheduler.run(milliseconds: SimulatedNetwork.delayMillisecondsMax + 100)
-        try pairAll()
-    }
-
-    private func restore(_ region: String, isPracticeCopy: Bool = false) throws -> SimulatedCluster {
-        // Certificates are dated in seconds, and no real restore is faster.
-        scheduler.run(milliseconds: 1_000)
-        let cluster = try addCluster(region, isPracticeCopy: isPracticeCopy)
-        cluster.elect()
-        return cluster
-    }
-
-    private func resume(_ region: String, in cluster: SimulatedCluster) {
-        cluster.resumedRegions.insert(region)
-        if cluster.isPracticeCopy { ledger.recordFork(of: cluster) }
-        run("resume", region, in: cluster) { try await $0.setPaused(false, region) }
     }
 }

@@ -29,14 +29,12 @@ final class RegionWorld: @unchecked Sendable {
         var violations: [Violation]
         var coverage: Set<String>
         var trace: [String]
-
-        var unexpected: [Violation] { violations.filter { $0.knownFault == nil } }
     }
 
     static let regions = ["a", "b", "c"]
     private static let stepCount = 300
-    /// How long nothing may change at the end. Above the replicator's backoff, and a rule's first retry.
-    private static let stallMilliseconds: Int64 = 12_000
+    /// How long nothing may change at the end. Above a resume's timeouts, and a rule's first retry.
+    private static let stallMilliseconds: Int64 = 70_000
 
     let scheduler: Scheduler
     let network: SimulatedNetwork
@@ -46,16 +44,17 @@ final class RegionWorld: @unchecked Sendable {
     let directory: String
     var snapshots: [String: SimulatedCluster.Snapshot] = [:]
     var commands: [Task<Void, Never>] = []
+    var runningCommands: Set<String> = []
     var coverage: Set<String> = []
     private var clockErrors: [String: Int64] = [:]
     private var lastNumber = 0
 
-    /// Runs a seed up to its first unexpected violation, on the calling thread.
+    /// Runs a seed up to its first violation, on the calling thread.
     static func run(seed: UInt64) throws -> Report {
         let world = try RegionWorld(seed: seed)
         defer { world.tearDown() }
         try world.setUp()
-        var isSound: Bool { world.ledger.violations.allSatisfy { $0.knownFault != nil } }
+        var isSound: Bool { world.ledger.violations.isEmpty }
         for _ in 0..<stepCount where isSound { try world.step() }
         if isSound { try world.settle() }
         if isSound { try world.checkReplay() }
@@ -139,7 +138,7 @@ final class RegionWorld: @unchecked Sendable {
     }
 
     /// Stores what `conclave region add` stores on both sides.
-    func pairAll() throws {
+    private func pairAll() throws {
         func canDial(_ caller: SimulatedCluster, _ listener: SimulatedCluster) -> Bool {
             !features.contains(.oneWayLink) || (caller.region, listener.region) != ("a", "b")
         }
@@ -191,6 +190,7 @@ final class RegionWorld: @unchecked Sendable {
     private func elect(in cluster: SimulatedCluster) {
         record("election", "in \(cluster.name)")
         cluster.elect()
+        for region in Self.regions { network.recordDisturbance(between: cluster.region, and: region) }
         // Proposes what `StandbyGate` and `ReadinessReporter` do on a node that has started.
         cluster.commit(Command(StandbyRotationCommand.requestTakeoverCheck))
         cluster.commit(Command(ReadinessCommand(region: otherRegion(than: cluster), json: Array("{}".utf8))))
@@ -199,6 +199,7 @@ final class RegionWorld: @unchecked Sendable {
     func cut(_ region: String, from other: String) {
         record("cut", "\(region) from \(other)")
         network.cuts.insert([region, other])
+        network.recordDisturbance(between: region, and: other)
         scheduler.after(scheduler.draw(200...SimulatedNetwork.delayMillisecondsMax)) {
             self.network.cuts.remove([region, other])
         }
@@ -211,7 +212,7 @@ final class RegionWorld: @unchecked Sendable {
         scheduler.log("the faults end")
         network.enabledFaults = []
         scheduler.run(milliseconds: SimulatedNetwork.delayMillisecondsMax)
-        try endRehearsal()
+        endRehearsal()
         let start = scheduler.milliseconds
         var remaining: [Violation]
         repeat {
@@ -224,9 +225,8 @@ final class RegionWorld: @unchecked Sendable {
             remaining += try ledger.differences()
             let quietMilliseconds = scheduler.milliseconds - ledger.lastChangeAt
             if remaining.isEmpty, quietMilliseconds > 500 { break }
-            if remaining.allSatisfy({ $0.knownFault != nil }), quietMilliseconds > 2_000 { break }
             scheduler.run(milliseconds: 1_000)
-        } while scheduler.milliseconds < min(max(start, ledger.lastChangeAt) + Self.stallMilliseconds, start + 60_000)
+        } while scheduler.milliseconds < min(max(start, ledger.lastChangeAt) + Self.stallMilliseconds, start + 150_000)
         remaining.forEach(ledger.report)
     }
 
@@ -261,11 +261,21 @@ final class RegionWorld: @unchecked Sendable {
         for cluster in network.production {
             let store = try SimulatedCluster.makeStore(
                 at: "\(directory)/replay-\(cluster.name)", region: cluster.region, keyring: cluster.store.keyring)
-            try store.environment.write { txn in
-                for (index, mutation) in zip(UInt64(1)..., cluster.log.entries) {
-                    _ = try store.apply(mutation, at: index, in: &txn)
+            var appliedCount = 0
+            func apply(through count: Int) throws {
+                try store.environment.write { txn in
+                    for index in appliedCount..<count {
+                        _ = try store.apply(cluster.log.entries[index], at: UInt64(index + 1), in: &txn)
+                    }
                 }
+                appliedCount = count
             }
+            let timeline = try cluster.store.timeline()
+            for (fork, id) in zip(timeline.ancestors, timeline.ancestors.dropFirst().map(\.timeline) + [timeline.id]) {
+                try apply(through: Int(fork.index))
+                try store.separateFromOriginal(timelineID: id)
+            }
+            try apply(through: cluster.log.entries.count)
             if try store.committedStateHash() != cluster.store.committedStateHash() {
                 ledger.report(Violation(rule: .deterministicApply, text: "a replay of \(cluster.name) differs"))
             }

@@ -40,6 +40,7 @@ final class SimulatedCluster: @unchecked Sendable {
     let log: SimulatedLog
     let certificate: Certificate
     let context: LocalClusterContext
+    let timeline: TimelineID
     let isRestored: Bool
     /// Whether the cluster was restored beside its living original.
     var isPracticeCopy = false
@@ -73,7 +74,11 @@ final class SimulatedCluster: @unchecked Sendable {
         knowledge = snapshot?.knowledge ?? Knowledge()
         let keyring = snapshot?.keyring ?? .forTesting(clusterID: String(repeating: region, count: 32))
         let store = try Self.makeStore(at: "\(directory)/\(name)", region: region, keyring: keyring)
-        if let snapshot { _ = try store.install(snapshot: snapshot.path) }
+        timeline = snapshot == nil ? .founding : TimelineID(rawValue: scheduler.random.next())
+        if let snapshot {
+            _ = try store.install(snapshot: snapshot.path)
+            try store.separateFromOriginal(timelineID: timeline)
+        }
         log = SimulatedLog(store: store, entries: snapshot?.entries ?? [], scheduler: scheduler, logger: Self.logger)
 
         let clock: StateHandle.Clock = { scheduler.wallTime.adding(milliseconds: clockError) }

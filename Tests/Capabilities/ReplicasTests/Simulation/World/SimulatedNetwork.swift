@@ -34,6 +34,7 @@ final class SimulatedNetwork: @unchecked Sendable {
     private(set) var senders: [UInt64: SimulatedCluster] = [:]
     /// The faults and the kinds of frames that have occurred.
     private(set) var coverage: Set<String> = []
+    private var lastDisturbances: [Set<String>: Int64] = [:]
 
     init(scheduler: Scheduler) { self.scheduler = scheduler }
 
@@ -44,6 +45,15 @@ final class SimulatedNetwork: @unchecked Sendable {
 
     func canReach(_ one: SimulatedCluster, _ other: SimulatedCluster) -> Bool {
         one.isRunning && other.isRunning && !cuts.contains([one.region, other.region])
+    }
+
+    func recordDisturbance(between region: String, and other: String) {
+        lastDisturbances[[region, other]] = scheduler.milliseconds
+    }
+
+    /// Whether no fault has kept one from hearing the other, for as long as a region looks for an original.
+    func wasReliable(between one: SimulatedCluster, and other: SimulatedCluster) -> Bool {
+        lastDisturbances[[one.region, other.region]].map { scheduler.milliseconds - $0 > 8_000 } ?? true
     }
 
     func connect(_ caller: SimulatedCluster, to address: NodeAddress, of region: RegionRecord) throws(RegionLinkFailure)
@@ -62,7 +72,10 @@ final class SimulatedNetwork: @unchecked Sendable {
             senders[delivery.session] = sender
             words.append("\(delivery.kind)")
         }
-        if let fault { words.append(fault.rawValue) }
+        if let fault {
+            words.append(fault.rawValue)
+            recordDisturbance(between: sender.region, and: receiver.region)
+        }
         coverage.formUnion(words)
         scheduler.log("\(sender.name) > \(receiver.name) \(words.joined(separator: " "))")
     }
