@@ -62,6 +62,8 @@ extension StateStore {
                     SecretKey(account: remoteDigest.account, name: remoteDigest.secret.name), in: txn),
                 case .replica(let origin)? = try replication(of: record.number, in: txn), origin.region == region,
                 !origin.isOrphaned, !record.areValuesWithheld,
+                // Only a copy gives a replica its position.
+                try origin.position.index != .max || timeline(ofRegion: region, in: txn) == nil,
                 case .usable(let key) = try replicaKey(of: record, in: txn)
             else { return .incomplete }
             var content = try copyContent(of: record, in: txn) { _ in false }

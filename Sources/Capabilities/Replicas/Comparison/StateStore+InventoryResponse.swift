@@ -53,12 +53,13 @@ extension StateStore {
         }
     }
 
-    /// Returns the keys of the unconfirmed items that this region does not keep as replaced.
+    /// Returns the keys of the unconfirmed items that this region has neither as replaced nor as a tombstone.
     private func keysNeverSeenDeleted(among rows: [InventoryRequest.Row]) throws -> Set<[UInt8]> {
         var secretKeys: Set<[UInt8]> = []
         var parameterKeys: [ParameterID: [UInt8]] = [:]
         try environment.read { txn in
             for row in rows {
+                if let resource = row.unconfirmed, try tombstone(of: resource, in: txn) != nil { continue }
                 if case .parameter(let id, _)? = row.unconfirmed { parameterKeys[id] = row.key }
                 if let (key, reference) = row.unconfirmed?.secret,
                     try replacedSecrets(reference, of: key.account, in: txn).isEmpty

@@ -47,8 +47,11 @@ package struct CopyHeaderBuilder {
 
     package init(to region: String, of store: StateStore, in txn: borrowing ReadTransaction) throws {
         self.region = region
-        let level = min(try store.level(in: txn), try store.level(ofRegion: region, in: txn) ?? .v0_1)
-        timeline = level >= .v0_11 ? try store.timeline(in: txn).id : nil
+        // A greeting stores the region's timeline before its level.
+        let isSupported =
+            try min(store.level(in: txn), store.level(ofRegion: region, in: txn) ?? .v0_1) >= .v0_11
+            || store.timeline(ofRegion: region, in: txn) != nil
+        timeline = isSupported ? try store.timeline(in: txn).id : nil
     }
 
     package func header(for row: DeliveryRow, _ replication: SecretReplication?) -> CopyHeader? {

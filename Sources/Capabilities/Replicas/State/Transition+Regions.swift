@@ -190,17 +190,13 @@ extension Transition {
         record.remoteHistoryID = historyID
         try save(record, in: &txn)
         if RegionFaultInjector.isPlanted(.newHistoryIgnored) { return .done }
-        for number in try replicatedNumbers(with: name, in: txn) {
-            guard let row = try replicationRow(number, in: txn) else { continue }
-            for replica in row.replication.replicas where replica.region == name {
-                try enqueueDelivery(replica, of: row.resource, in: &txn)
-            }
-        }
-        if mutation.level >= .v0_11 {
+        try enqueueAllReplicas(in: name, &txn)
+        // A restore of this cluster forgets the history ID, so the timeline must show one of that region.
+        if mutation.level >= .v0_11, try wasRefounded || store.timeline(ofRegion: name, in: txn)?.parent != nil {
             // A restore of that region may have lost a primary, or a takeover that has not reached this region.
             let numbers = try replicatedNumbers(in: txn) {
                 $0.isReplica(of: name)
-                    || wasRefounded && $0.origin?.otherReplicas.contains { $0.region == name } == true
+                    || $0.origin?.otherReplicas.contains { $0.region == name } == true
             }
             for number in numbers {
                 if let row = try replicationRow(number, in: txn) { try verifyPrimary(of: row.resource, in: &txn) }
@@ -216,6 +212,15 @@ extension Transition {
         return .done
     }
 
+    mutating func enqueueAllReplicas(in name: String, _ txn: inout WriteTransaction) throws {
+        for number in try replicatedNumbers(with: name, in: txn) {
+            guard let row = try replicationRow(number, in: txn) else { continue }
+            for replica in row.replication.replicas where replica.region == name {
+                try enqueueDelivery(replica, of: row.resource, in: &txn)
+            }
+        }
+    }
+
     /// Resets all sessions and history IDs when the cluster is refounded, since its record of deliveries in either
     /// direction may be out of date.
     ///
@@ -227,7 +232,14 @@ extension Transition {
             record.localHistoryID = 0
             record.remoteHistoryID = 0
             if isRestored, !RegionFaultInjector.isPlanted(.restoreDoesNotPause) { record.isPaused = true }
+            // The survivor of a lost quorum may lack changes that the region has. If not, the hold ends by itself.
+            let regionLevel = try store.level(ofRegion: record.region.name, in: txn) ?? .v0_1
+            let needsComparison = !isRestored && !record.isPaused && min(mutation.level, regionLevel) >= .v0_11
+            if needsComparison { record.isPaused = true }
             try save(record, in: &txn)
+            if needsComparison {
+                try save(.approved(.keepRestored, losses: [Difference]().digest), of: record.region.name, in: &txn)
+            }
             guard isRestored, mutation.level >= .v0_6 else { continue }
             // Checks each replica with its primary, which may have removed the replica since the snapshot and would not
             // report that again.

@@ -53,10 +53,16 @@ extension Finding {
                     "Make it independent, and then keep or delete it: \(command)"
                 )
             case .ahead:
-                (cause + "This one is newer.", "conclave region promote --from \(region) --data-dir DIRECTORY")
+                (
+                    cause
+                        + "This one is newer. The fix takes over all primaries of \(region), and the accounts if it is "
+                        + "their home, and shows its plan first. To make only this one writable instead: \(command)",
+                    "conclave region promote --from \(region) --data-dir DIRECTORY"
+                )
             case .behind:
                 (
-                    cause + "This one is older, so run the command on a node of \(region).",
+                    cause + "This one is older, so run the command on a node of \(region). It takes over all "
+                        + "primaries of this region; the finding there also has a fix for this one alone.",
                     "conclave region promote --from \(scope.region) --data-dir ITS_DIRECTORY"
                 )
             }

@@ -106,6 +106,23 @@ struct ReplicaRecoveryTests {
         #expect(try recoverableValues(in: b) == ["v2", "v3"])
     }
 
+    @Test("an upgrade gives an unchanged replica its position, and keeps no retired value")
+    func stampsAfterUpgrade() throws {
+        try a.apply(.setLevel(.v0_10, region: "b"))
+        try b.apply(.setMembers(RegionMembership(lastRemovalAt: a.fixture.now), region: "a"))
+        _ = try a.put("s", "v2")
+        try TestDelivery.all(from: a, to: b)
+        for (one, other) in [(a, b), (b, a)] {
+            try one.fixture.apply(Command(SuccessionCommand.recordTimeline(region: other.region, .founding)))
+        }
+        let position = TimelinePosition(timeline: .founding, index: a.fixture.index)
+        try TestDelivery.all(from: a, to: b)
+        #expect(try b.replication("s")?.origin?.position == position)
+        for id in ["v3", "v4"] { _ = try a.put("s", id, value: id) }
+        try TestDelivery.all(from: a, to: b)
+        #expect(try recoverableValues(in: b) == ["v3", "v4"])
+    }
+
     @Test("a version that lost its ID can be restored as a secret")
     func restoresDisplacedVersion() throws {
         let restored = try fork(a)
@@ -197,6 +214,7 @@ struct ReplicaRecoveryTests {
     @Test("what a former primary has deleted returns only with its rejoin")
     func holdsDeletedSecret() throws {
         try delete(in: a)
+        a.fixture.now = a.fixture.now.adding(days: 400)
         try b.apply(.takeOver(.of("s")))
         try deliver(between: b, a)
         #expect(try a.content("s") == nil && a.store.takenOverCountByRegion() == ["b": [.secret: 1]])

@@ -12,6 +12,8 @@ extension Transition {
         case .recordTimeline(_, let timeline):
             guard succession.timeline == nil else { throw StoreFailure.expired }
             succession.accept(timeline)
+            // Gives a position to the replicas that were last delivered before both regions had timelines.
+            try enqueueAllReplicas(in: region, &txn)
         case .acceptSuccessor(_, let timeline, let replacedID, let members, let endpoints):
             guard succession.timeline?.id == replacedID else { throw StoreFailure.expired }
             succession.predecessors.append(

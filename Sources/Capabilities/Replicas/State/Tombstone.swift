@@ -1,0 +1,124 @@
+internal import ByteCodec
+internal import Crypto
+package import LMDB
+internal import State
+
+/// Records that a replicated resource was removed here. Since ``FeatureLevel/v0_11``.
+///
+/// Its key is `period | hash of the resource`. Later removals prune it once the next period has ended.
+struct Tombstone {
+    /// The rank of the primary under which the resource was removed.
+    var rank: PromotionRank
+    var resourceNumber: UInt64
+
+    fileprivate static func keyPrefix(period: Int64) -> ShortBytes {
+        var key = RecoveryRow.tombstone.key()
+        key.write(UInt32(clamping: period))
+        return key
+    }
+
+    fileprivate static func key(of resource: ReplicatedResource, after prefix: ShortBytes) -> ShortBytes {
+        var identity = [resource.kind.rawValue]
+        identity.write(resource)
+        var key = prefix
+        key.write(SHA256.hash(identity.span.bytes))
+        return key
+    }
+}
+
+extension StateStore {
+    func tombstone(of resource: ReplicatedResource, in txn: borrowing some Transaction & ~Copyable) throws -> Tombstone?
+    {
+        for key in try tombstoneKeys(of: resource, in: txn).reversed() {
+            let rows = try recoveryRows(key, in: txn) { reader throws(DecodingFailure) in
+                Tombstone(
+                    rank: PromotionRank(promotionEpoch: try reader.number(), region: try reader.regionName()),
+                    resourceNumber: try reader.number())
+            }
+            if let tombstone = rows.first { return tombstone }
+        }
+        return nil
+    }
+
+    /// Returns the resource's key in each period that has tombstones, oldest first.
+    fileprivate func tombstoneKeys(of resource: ReplicatedResource, in txn: borrowing some Transaction & ~Copyable)
+        throws -> [ShortBytes]
+    {
+        let prefix = RecoveryRow.tombstone.key()
+        var keys: [ShortBytes] = []
+        var start: Start<[UInt8]>? = .edge
+        while let from = start.take() {
+            try tables.regions.raw.forEach(prefix: prefix.span.bytes, from: from, in: txn) { key, _ in
+                let period = Array(key.array.dropLast(Digest.byteCount))
+                keys.append(Tombstone.key(of: resource, after: ShortBytes { $0.write(raw: period) }))
+                start = .after(period + [UInt8](repeating: .max, count: Digest.byteCount))
+                return .stop
+            }
+        }
+        return keys
+    }
+}
+
+/// Keeps a second primary from bringing back a deleted resource (regions.md R21).
+extension Transition {
+    private static let periodMilliseconds: Int64 = 90 * 86_400_000
+    /// More than each removal adds, so that expired tombstones dwindle.
+    private static let prunedCountMax = 2
+
+    private var currentPeriod: Int64 { mutation.at.millisecondsSince1970 / Self.periodMilliseconds }
+
+    /// Call this before the resource's replication row is deleted.
+    mutating func saveTombstone(of resource: LocalResource, in txn: inout WriteTransaction) throws {
+        guard mutation.level >= .v0_11, let replication = try store.replication(of: resource.number, in: txn),
+            !replication.isDetached, replication.primaryRegion == nil || replication.promotionEpoch > 0
+        else { return }
+        let region = replication.primaryRegion ?? store.scope.region
+        let key = Tombstone.key(of: resource.id, after: Tombstone.keyPrefix(period: currentPeriod))
+        try saveRecoveryRow(key, in: &txn) {
+            $0.write(replication.promotionEpoch)
+            $0.write(region)
+            $0.write(resource.number)
+        }
+        try pruneTombstones(in: &txn)
+    }
+
+    mutating func deleteTombstones(of resource: ReplicatedResource, in txn: inout WriteTransaction) throws {
+        for key in try store.tombstoneKeys(of: resource, in: txn) { try deleteRegionRows(key, in: &txn) }
+    }
+
+    /// Called before a delivery creates a replica.
+    ///
+    /// - Returns: The delivery's result, or nil if the replica may be created.
+    package mutating func refuseIfDeleted(
+        _ resource: ReplicatedResource, claim: PrimaryClaim, in txn: inout WriteTransaction
+    ) throws -> DeliveryResult? {
+        guard mutation.level >= .v0_11, let tombstone = try store.tombstone(of: resource, in: txn),
+            case let rank = tombstone.rank, rank.region != claim.origin.region,
+            max(rank.promotionEpoch, claim.origin.promotionEpoch) > 0
+        else { return nil }
+        // A new request may come from an independent resource, unless its region has yet to learn of the takeover.
+        if !claim.isEstablished {
+            guard
+                case .primaryDeleted? = try store.deliveryRow(
+                    to: claim.origin.region, tombstone.resourceNumber, in: txn)?.kind
+            else { return nil }
+        }
+        let wasPrimary = rank.region == store.scope.region
+        if claim.origin.rank < rank { return wasPrimary ? .takenOver : .nameTaken }
+        guard wasPrimary else { return nil }
+        try holdUntilRejoin(resource, claim: claim, in: &txn)
+        return .superseded
+    }
+
+    private mutating func pruneTombstones(in txn: inout WriteTransaction) throws {
+        let prefix = RecoveryRow.tombstone.key()
+        let firstLiveKey = Tombstone.keyPrefix(period: currentPeriod - 1).array
+        var expiredKeys: [[UInt8]] = []
+        try tables.regions.raw.forEach(prefix: prefix.span.bytes, in: txn) { key, _ in
+            guard key.array.lexicographicallyPrecedes(firstLiveKey) else { return .stop }
+            expiredKeys.append(key.array)
+            return expiredKeys.count < Self.prunedCountMax ? .continue : .stop
+        }
+        for key in expiredKeys { try delete(tables.regions, key: key.span.bytes, in: &txn) }
+    }
+}
