@@ -22,7 +22,7 @@ from support.copies import command_output, replace_seal
 from support.findings import wait_for_finding
 from support.keys import SHORT
 from support.marks import LONG
-from support.node import Node
+from support.node import Node, new_token
 from support.operator import conclave, refusal
 from support.snapshots import schedule, wait_until_shipped
 from support.undo import moment, undo_arguments
@@ -126,11 +126,17 @@ def test_a_moment_after_the_leaders_clock_was_set_back_is_exact(backup: Backup) 
     assert "clock jumped" in backup.try_restore("--at", then).stderr
 
 
-def test_a_versions_own_date_selects_it(backup: Backup) -> None:
-    write_and_ship(backup, "db")
-    created = backup.original.client().get_secret_value(SecretId="db")["CreatedDate"]
+def test_a_versions_own_date_selects_it_among_concurrent_writes(backup: Backup) -> None:
+    node = backup.original
+    names = [f"s/{number:02}" for number in range(16)]
+    members = [{"Name": name, "SecretString": name, "ClientRequestToken": new_token()} for name in names]
+    with node.connect() as connection:
+        connection.send(b"".join(node.sign("CreateSecret", each).render() for each in members))
+        assert all(connection.read_answer().status == 200 for _ in names)
+    wait_until_shipped(node)
+    created = max(node.client().get_secret_value(SecretId=name)["CreatedDate"] for name in names)
     done = backup.try_restore("--at", created.isoformat(), "--format", "json")
-    assert json.loads(done.stdout)["secrets"] == 1 and "clock" not in done.stderr
+    assert json.loads(done.stdout)["secrets"] == len(names) and "clock" not in done.stderr
 
 
 def test_a_copys_timeline_needs_a_choice_until_the_copy_is_the_successor(backup: Backup) -> None:

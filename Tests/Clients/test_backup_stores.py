@@ -139,6 +139,18 @@ def test_unreadable_old_files_do_not_stop_shipping(bucket: Backup, store: Store,
     assert bucket.restored_contents("latest").keys() == set("abc")
 
 
+def test_a_new_leader_retries_the_comparison_with_its_log(bucket: Backup, store: Store, proxy: S3Proxy) -> None:
+    node = bucket.original
+    node.stop()
+    segments = keys(store, bucket, "-log-")
+    refuse("GetObject", segments, proxy, error(500, "InternalError"))
+    node.start()
+    wait_for(lambda: "InternalError" in schedule(node).get("lag", {}).get("failure", ""), 30, "a failed read")
+    assert keys(store, bucket, "-log-") == segments
+    # A lasting failure does not stop shipping either.
+    write(bucket, "b")
+
+
 def test_a_restore_waits_out_throttling_of_every_kind_of_request(bucket: Backup, store: Store, proxy: S3Proxy) -> None:
     bucket.original.kill()
     end = bucket.listing()["ranges"][-1]["to"]

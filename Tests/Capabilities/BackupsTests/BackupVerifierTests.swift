@@ -13,9 +13,10 @@ struct BackupVerifierTests {
         stored.files.append(ChangeFile(name: keyring.text(in: stored.schedule), byteCount: 90))
     }
 
-    private func findings(_ stored: StoredTimeline) -> [String] {
+    private func findings(_ stored: StoredTimeline, keptCount: Int = 2) -> [String] {
         BackupVerifier.findings(
-            of: stored.timeline, listing: stored.snapshots, in: DirectoryStore(address: "/backups"),
+            of: stored.timeline, listing: stored.snapshots, keptCount: keptCount,
+            in: DirectoryStore(address: "/backups"),
             at: StoredTimeline.time(100)
         ).map(\.code)
     }
@@ -46,6 +47,23 @@ struct BackupVerifierTests {
         if isCut { stored.files[2].byteCount = 0 } else { stored.files.remove(at: 2) }
         #expect(findings(stored) == ["backup-incomplete"])
         #expect(BackupCatalog(of: stored).ranges.map(\.range.end) == [50, 80].map(StoredTimeline.time))
+    }
+
+    @Test func aDeletedSnapshotIsAFindingUnlessItWasPruned() {
+        var stored = stored
+        stored.save(40, at: 80)
+        stored.snapshots.removeFirst()
+        #expect(findings(stored) == ["backup-incomplete"])
+        #expect(findings(stored, keptCount: 1).isEmpty)
+    }
+
+    @Test func aNodeListsACutSegmentOnlyUntilItIsShippedAgain() {
+        var stored = stored
+        stored.files[3].byteCount = 1
+        #expect(ChangeFile.namesForReplay(of: stored.files).contains(stored.files[3].name))
+        stored.ship(31...45, at: 75)
+        let timeline = Timeline(stored.schedule, names: ChangeFile.namesForReplay(of: stored.files))
+        #expect(timeline.chain(after: 10).map(\.lastIndex) == [20, 30, 45])
     }
 
     @Test func aRestoreAvoidsACutSnapshot() {

@@ -45,6 +45,13 @@ struct TimelineChoiceTests {
         #expect(BackupCatalog(of: original, copy).snapshot() == nil)
     }
 
+    @Test(arguments: [ClusterTimeline.Role.copy, .successor])
+    func aClusterThatStoredOnlyItsLabelDoesNotCount(role: ClusterTimeline.Role) {
+        var lost = StoredTimeline(from: 100, to: 200, index: 30, label(role, 1, fork: 20))
+        (lost.snapshots, lost.files) = ([], [lost.files[0]])
+        #expect(BackupCatalog(of: original, lost).snapshot() == original.snapshots[0].name)
+    }
+
     @Test func aReturningOriginalIsNeverTheLatest() {
         let successor = StoredTimeline(from: 100, to: 200, index: 30, label(.successor, 1, fork: 20))
         var returned = original

@@ -21,7 +21,7 @@ struct BackupCatalog: Sendable {
     let snapshots: [String]
     /// The snapshots that have the size with which they were saved, as far as that is known.
     let intactSnapshots: Set<String>
-    /// One for each schedule that has any file, by their start.
+    /// One for each schedule that has a snapshot or changes, by their start.
     private(set) var timelines: [Timeline]
 
     /// - Parameter cluster: A cluster ID, or nil to include all clusters.
@@ -61,6 +61,7 @@ struct BackupCatalog: Sendable {
         let timelines = Set(snapshots.map(SnapshotName.init)).union(filesBySchedule.keys).compactMap(\.self)
             .sorted { ($0.start, $0.prefix) < ($1.start, $1.prefix) }
             .map { Timeline($0, files: filesBySchedule[$0] ?? []) }
+            .filter { $0.lastIndex != nil || snapshots.contains(where: $0.schedule.isInSchedule) }
         for timeline in timelines { timeline.sortByLog(&snapshots) }
         self.snapshots = snapshots
         self.timelines = timelines

@@ -7,6 +7,25 @@ extension BackupReplay {
     /// How many of the last segments before a moment are examined for clocks that disagreed.
     private static let examinedSegmentCount = 4
 
+    /// Finds a write that was under way at `time`, and has exactly that date. A version's `CreatedDate` precedes its
+    /// commit, and must still select that version. The search ends at the first write that began later.
+    func lastWrite(dated time: Timestamp, after index: UInt64, in names: ArraySlice<SegmentName>, schema: Schema) async
+        -> UInt64?
+    {
+        let latestCommit = time.adding(milliseconds: CommitTimes.skewTolerance)
+        var lastIndex: UInt64?
+        for name in names {
+            guard let segment = try? await download(name).get() else { break }
+            for entry in segment.entries where entry.index > index {
+                let date = entry.mutation(with: backup.keyring, schema: schema)?.timeToConfirm
+                guard date ?? time <= time, segment.commitTimes?.mark(of: entry.index)?.time ?? time <= latestCommit
+                else { return lastIndex }
+                if date == time { lastIndex = entry.index }
+            }
+        }
+        return lastIndex
+    }
+
     /// Prints a warning if clocks disagreed or jumped around a restored time.
     func warnOfClocks(at point: RestorePoint, schema: Schema) async {
         guard case .time(let time) = point else { return }

@@ -128,6 +128,15 @@ struct BackupReplay: Sendable {
             try await apply(
                 segments(after: try store.committedIndex(), upTo: time), to: store,
                 until: .time(time, lastIndex: period.lastIndex), observer, reserve, progress)
+            let reachedIndex = try store.committedIndex()
+            let nextSegments = timeline.chain(after: reachedIndex).prefix(2)
+            if let index = await lastWrite(dated: time, after: reachedIndex, in: nextSegments, schema: store.schema),
+                index <= period.lastIndex
+            {
+                try await apply(
+                    nextSegments.prefix { $0.firstIndex <= index }, to: store, until: .index(index), observer, reserve,
+                    progress)
+            }
             return time
         }
         let chain = chainIncludingDamage(after: startIndex)

@@ -21,6 +21,20 @@ struct ChangeFile: Sendable {
         return Int(name[dot...].dropFirst()).map { (name[..<dot], $0) }
     }
 
+    /// Returns the names for a reader that gets no sizes. Of the damaged files, it keeps only the segments that were not
+    /// shipped again, so that a replay that needs one names it.
+    static func namesForReplay(of files: [ChangeFile]) -> [String] {
+        var names = files.filter { !$0.isDamaged }.map(\.name)
+        for schedule in Set(files.filter(\.isDamaged).compactMap { SnapshotName(of: $0.name) }) {
+            let timeline = Timeline(schedule, files: files)
+            for segment in timeline.damagedSegments
+            where timeline.chain(after: segment.firstIndex - 1).last?.lastIndex ?? 0 < segment.lastIndex {
+                names.append(segment.text(in: schedule))
+            }
+        }
+        return names
+    }
+
     static func sizeSuffix(_ byteCount: Int?) -> String { byteCount.map { ".\($0)" } ?? "" }
 }
 

@@ -76,7 +76,11 @@ extension Applier.Entry {
         mutation(with: keyring, schema: schema).map { Self.isCausedByReads($0.command.value, schema: schema) } ?? false
     }
 
-    private static func isCausedByReads(_ command: any StateCommand, schema: Schema) -> Bool {
-        command is AnchorTrailCommand || command.effects(in: schema).commit == .accessDates
+    static func isCausedByReads(_ command: any StateCommand, schema: Schema) -> Bool {
+        if case .changeIdentities(let change)? = command as? AccountCommand {
+            // Only the last uses of keys and roles are not shared.
+            return !change.rows.contains { ChangeIdentities.isShared($0.key) }
+        }
+        return command is AnchorTrailCommand || command.effects(in: schema).commit == .accessDates
     }
 }

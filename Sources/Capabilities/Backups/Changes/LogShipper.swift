@@ -74,17 +74,20 @@ struct LogShipper: LeaderTask {
                 continue
             }
             do {
-                if cursor?.schedule != schedule || status.current.isStoreChanged {
+                let needsListing = cursor?.schedule != schedule || status.current.isStoreChanged
+                if needsListing {
                     status.update(schedule) { ($0.chain, $0.newestBase, $0.isStoreChanged) = (nil, nil, false) }
                     cursor = nil
-                    cursor = try await openTimeline(schedule, startingAt: startIndex, with: state)
+                    cursor = try await openTimeline(
+                        schedule, startingAt: startIndex, mayRetry: retryDelay < Self.retryDelays.upperBound,
+                        with: state)
                 }
                 if var current = cursor {
                     defer { cursor = current }
                     try await ship(&current, with: state)
                 }
                 // After a failure the store may return with other content, for example after a mount.
-                if retryDelay > Self.retryDelays.lowerBound { status.storeDidChange() }
+                if !needsListing, retryDelay > Self.retryDelays.lowerBound { status.storeDidChange() }
                 retryDelay = Self.retryDelays.lowerBound
                 await state.sleep(Self.pollInterval)
             } catch {
@@ -102,8 +105,11 @@ struct LogShipper: LeaderTask {
 
     /// Finds where the stored timeline ends.
     ///
+    /// - Parameter mayRetry: Whether to throw if the last segment is unreadable for a reason that may pass.
     /// - Returns: Nil if it has entries that this cluster lacks, after starting a new one.
-    private func openTimeline(_ schedule: SnapshotName, startingAt startIndex: UInt64, with state: StateHandle)
+    private func openTimeline(
+        _ schedule: SnapshotName, startingAt startIndex: UInt64, mayRetry: Bool, with state: StateHandle
+    )
         async throws -> Cursor?
     {
         let snapshotStore = try snapshots.requireSnapshotStore()
@@ -112,7 +118,7 @@ struct LogShipper: LeaderTask {
         let timeline = try await Timeline(schedule, in: snapshotStore) { $0.dropLast().last?.index ?? 0 }
         // After the listing, so that this node has all that an earlier leader has shipped.
         try await state.catchUpUnlessStalled()
-        let comparison = try await compareWithLog(timeline, in: snapshotStore)
+        let comparison = try await compareWithLog(timeline, in: snapshotStore, mayRetry: mayRetry)
         guard comparison != .different else {
             logger.warning("the store has changes that this cluster lacks; they stay, and a new timeline starts")
             _ = try await state.proposeAndWait(.backups(.startTimeline))
@@ -143,11 +149,20 @@ struct LogShipper: LeaderTask {
 
     /// Compares the timeline's last segment with the log. They differ if the nodes were started from older copies of
     /// their disks.
-    private func compareWithLog(_ timeline: Timeline, in reader: any BackupReader) async throws -> Comparison {
+    private func compareWithLog(_ timeline: Timeline, in reader: any BackupReader, mayRetry: Bool) async throws
+        -> Comparison
+    {
         guard timeline.lastIndex ?? 0 <= (try store.committedIndex()) else { return .different }
         guard let name = timeline.segments.last?.text(in: timeline.schedule) else { return .equal }
-        let file = try? await withDeadline(.now + Self.readTimeout, orThrow: CancellationError()) {
-            try await reader.readChangeFile(name)
+        let timeout = StoreAccessFailure(
+            description: "reading '\(reader.address(ofChangeFile: name))' timed out", isRetryable: true)
+        var file: [UInt8]?
+        do {
+            file = try await withDeadline(.now + Self.readTimeout, orThrow: timeout) {
+                try await reader.readChangeFile(name)
+            }
+        } catch {
+            if mayRetry, (error as? StoreAccessFailure)?.isRetryable == true { throw error }
         }
         guard let file,
             let stored = (try? LogSegment(opening: file, ofChangeFile: name, with: store.keyring))?.entries.last,

@@ -78,7 +78,8 @@ enum BackupReadRequest: AdminRequest {
                 while !stream.isEnded, case let chunk = try input.read(256 << 10), !chunk.isEmpty { stream.send(chunk) }
             })
         case .listChangeFiles(let prefix, let start):
-            return .init(json: try await store.listChangeFiles(try validatedFileName(prefix), after: start).map(\.name))
+            let files = try await store.listChangeFiles(try validatedFileName(prefix), after: start)
+            return .init(json: ChangeFile.namesForReplay(of: files))
         case .readChangeFile(let name):
             do {
                 let content = try await store.readChangeFile(try validatedFileName(name))

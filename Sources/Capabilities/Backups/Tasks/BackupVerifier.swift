@@ -67,7 +67,9 @@ final class BackupVerifier: Sendable {
             logger.warning("a file of the backup is missing or cut; the backup is being repaired")
             snapshots.shippingStatus.storeDidChange()
         }
-        let findings = Self.findings(of: timeline, listing: listing, in: store, at: WallClock.now)
+        let findings = Self.findings(
+            of: timeline, listing: listing, keptCount: Int(backups.schedule?.keptCount ?? 0), in: store,
+            at: WallClock.now)
         lastFindings.withLock { $0 = findings }
         snapshots.forgetStoredLabel()
         try await snapshots.storeLabel(in: schedule)
@@ -98,12 +100,20 @@ final class BackupVerifier: Sendable {
     }
 
     static func findings(
-        of timeline: Timeline, listing: [(name: String, byteCount: Int)], in reader: any BackupReader, at now: Timestamp
+        of timeline: Timeline, listing: [(name: String, byteCount: Int)], keptCount: Int, in reader: any BackupReader,
+        at now: Timestamp
     ) -> [Finding] {
         let damagedSnapshots = timeline.damagedSnapshots(in: listing)
         let damagedFiles =
             damagedSnapshots.map(reader.address(of:)) + timeline.damagedFiles.map(reader.address(ofChangeFile:))
         var losses = damagedFiles.map { "'\($0)' has the wrong size" }
+        // Pruning never leaves fewer snapshots than the schedule keeps.
+        if listing.count < keptCount {
+            let savedNames = Set(timeline.bases.map { timeline.schedule.fileName(at: $0.savedAt) })
+            losses += savedNames.subtracting(listing.map(\.name)).sorted().map {
+                "'\(reader.address(of: $0))' is missing"
+            }
+        }
         // A chain that has the last segment is not broken: the next snapshot has only overtaken the shipper.
         for chain in timeline.chains(snapshots: Set(listing.map(\.name)).subtracting(damagedSnapshots))
         where chain.lastIndex < timeline.segments.last?.lastIndex ?? 0 {

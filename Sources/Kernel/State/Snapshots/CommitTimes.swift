@@ -45,8 +45,6 @@ package struct CommitTimes: Equatable, Sendable {
     /// Whether an entry comes after `moment`. The proposer's time decides only without an exact commit time, and only
     /// if the upper bound does not contradict it.
     func isEntry(_ index: UInt64, proposedAt: Timestamp?, after moment: Timestamp) -> Bool {
-        // A version's `CreatedDate` precedes its commit, and must still select that version.
-        if proposedAt == moment { return false }
         guard let mark = mark(of: index) else { return proposedAt ?? moment > moment }
         if mark.isExact { return mark.time > moment }
         guard let proposedAt else { return false }

@@ -27,10 +27,6 @@ struct CommitTimesTests {
         }
     }
 
-    @Test func aWritesOwnDateSelectsIt() {
-        #expect(!times(areExact: true).isEntry(3, proposedAt: time(19), after: time(19)))
-    }
-
     @Test func anUpperBoundOverrulesOnlyADateThatIsAheadOfIt() {
         let bounds = times(areExact: false)
         #expect(!bounds.isEntry(3, proposedAt: time(12), after: time(13)))
