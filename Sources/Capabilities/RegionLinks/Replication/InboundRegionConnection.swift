@@ -24,6 +24,8 @@ final class InboundRegionConnection: Sendable {
 
     private let localCluster: LocalClusterContext
     private let certificate: Certificate
+    /// The inputs of the certificate's last successful verification, which is too costly to repeat for each request.
+    private let lastVerified = Mutex<(caPEM: String, second: Int64)?>(nil)
     /// The outbox that the caller fetches from, and the mode that it was made for; nil until it opens a session.
     private let outbox = Mutex<(source: any DeliverySource, mode: LinkMode)?>(nil)
     /// The caller's cluster. It has no rights until a greeting is judged.
@@ -69,9 +71,12 @@ final class InboundRegionConnection: Sendable {
                     try store.succession(ofRegion: record.region.name).isApproved(id, at: localCluster.clock())
                 else { return nil }
             }
-            try certificate.verify(
-                against: record.region.caCertificates, for: .clientAuthentication,
-                now: localCluster.clock().millisecondsSince1970 / 1_000)
+            let inputs = (caPEM: record.region.caPEM, second: localCluster.clock().millisecondsSince1970 / 1_000)
+            if lastVerified.withLock({ $0.map { $0 != inputs } ?? true }) {
+                try certificate.verify(
+                    against: record.region.caCertificates, for: .clientAuthentication, now: inputs.second)
+                lastVerified.withLock { $0 = inputs }
+            }
             return record
         } catch {
             return nil
