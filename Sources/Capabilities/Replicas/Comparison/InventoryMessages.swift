@@ -25,6 +25,8 @@ struct InventoryRequest: Equatable {
     var start: [UInt8]?
     var end: [UInt8]?
     var rows: [Row] = []
+    /// For a rejoin. The response omits the identities of an account that descend from this version.
+    var accountVersions: [AccountID: AccountVersion] = [:]
 }
 
 /// The rows of a page that differ in the responding region. Their attributes are digests.
@@ -75,11 +77,15 @@ extension InventoryRequest {
         var bytes = [purpose.rawValue, section.rawValue] + digestKey
         for key in [start, end] { bytes.write(optional: key) { $0.write(field: $1) } }
         bytes.write(list: rows) { $1.write(to: &$0) }
+        bytes.write(list: accountVersions.sorted { $0.key < $1.key }) {
+            $0.write($1.key)
+            $0.write($1.value)
+        }
         return bytes
     }
 
     static func read(from reader: inout ByteReader) throws(DecodingFailure) -> Self {
-        Self(
+        var request = Self(
             purpose: try reader.enumCase(), section: try reader.enumCase(),
             digestKey: try reader.bytes(digestKeyByteCount), start: try reader.flag() ? try reader.rowKey() : nil,
             end: try reader.flag() ? try reader.rowKey() : nil,
@@ -88,6 +94,11 @@ extension InventoryRequest {
                     key: try reader.rowKey(), digest: try reader.digest(), accessKeyIDs: try reader.keyIDs(),
                     account: try reader.account(), unconfirmed: try reader.optionalResource())
             })
+        for _ in 0..<(try reader.count(max: Inventory.pageRowCountMax)) {
+            let account = try reader.account()
+            request.accountVersions[account] = try reader.accountVersion()
+        }
+        return request
     }
 }
 

@@ -44,7 +44,11 @@ package struct RegionComparison: Sendable {
     package func nextRequest() throws -> [UInt8] {
         var request = request
         let digestKey = HMACKey(request.digestKey.span.bytes)
+        let accounts = purpose == .rejoin && request.section == .identities ? try store.accounts() : []
         try store.environment.read { txn in
+            for account in accounts.prefix(Inventory.pageRowCountMax) {
+                request.accountVersions[account] = try store.accountVersion(of: account, in: txn)
+            }
             var inventory = Inventory(request.section, of: store, sharedWith: peer, for: purpose)
             let page = try inventory.keys(after: request.start, through: nil, in: txn)
             request.end = page.end

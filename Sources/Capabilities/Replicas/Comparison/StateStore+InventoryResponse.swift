@@ -36,7 +36,9 @@ extension StateStore {
                 var answer = InventoryResponse.Row(
                     key: key, row: row.entry.map { .shared($0.withDigestedAttributes(key: digestKey)) } ?? row)
                 if request.section == .rootKeys || request.section == .identities {
-                    guard try inventory.home(of: account, in: txn) == primary else { continue }
+                    guard try inventory.home(of: account, in: txn) == primary,
+                        try !includes(request.accountVersions[account], of: account, in: txn)
+                    else { continue }
                     answer.accountVersion = try accountVersion(of: account, in: txn)
                     for id in listed?.accessKeyIDs ?? [] where try isAccessKeyRevoked(id, of: account, in: txn) {
                         answer.revokedKeyIDs.append(id)
