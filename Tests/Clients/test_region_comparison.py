@@ -40,7 +40,7 @@ def parameter_value(node: Node) -> str:
 
 
 @contextmanager
-def forgotten_by(regions: Regions, node: Node) -> Iterator[None]:
+def forgotten_by(regions: Regions, node: Node, *, recovers: bool = False) -> Iterator[None]:
     """Delivers the block's changes, and then resets the node's disk to before them."""
     image = regions.directory / "image"
     regions.wait_until_delivered(regions.home)
@@ -52,6 +52,9 @@ def forgotten_by(regions: Regions, node: Node) -> Iterator[None]:
     node.kill()
     shutil.rmtree(node.data)
     image.rename(node.data)
+    if recovers:
+        done = conclave("cluster", "recover", "--accept-data-loss", "--data-dir", node.data)
+        assert done.returncode == 0, done.stderr
     regions.start(node)
 
 
@@ -119,4 +122,26 @@ def test_replica_that_missed_its_removal_is_a_finding_until_it_is_detached(regio
     (finding,) = wait_for(findings, 2 * ARRIVES_SECONDS, "the finding", every=1)
     command = finding["advice"].removeprefix(f"In {AWAY}: conclave ").replace("ITS_DIRECTORY", str(regions.away.data))
     assert conclave(*command.split()).returncode == 0
-    wait_for(lambda: not findings(), ARRIVES_SECONDS, "the finding's end", every=0.5)
+    wait_for(lambda: not findings(), 2 * ARRIVES_SECONDS, "the finding's end", every=0.5)
+
+
+def test_recovered_primary_that_lacks_nothing_resumes_by_itself(regions: Regions) -> None:
+    with forgotten_by(regions, regions.home, recovers=True):
+        pass
+    regions.home.client().put_secret_value(SecretId="app/db", SecretString="new")
+    wait_for_value(regions.away, "app/db", "new")
+
+
+def test_recovered_primary_that_lags_overwrites_nothing(regions: Regions) -> None:
+    home = regions.home
+    with forgotten_by(regions, home, recovers=True):
+        home.client().put_secret_value(SecretId="app/db", SecretString="new")
+
+    def asks_operator() -> bool:
+        return any("no plan" in finding["text"] for finding in findings_with_code(home, "region-resume-needed"))
+
+    wait_for(asks_operator, ARRIVES_SECONDS, "the finding", every=0.5)
+    assert secret_value(regions.away, "app/db") == "new"
+    done = conclave("operator", "resume", "--yes", "--data-dir", home.data)
+    assert done.returncode == 0, done.stderr
+    wait_for_value(home, "app/db", "new")

@@ -28,6 +28,9 @@ package struct ComparisonChannel: DeliveryChannel {
     private static let verificationInterval = Duration.seconds(86_400)
     /// The shortest delay before regions that differed are verified again, and the delay after a failure.
     private static let retryDelay = Duration.seconds(3)
+    private static let backoffFactorMax = 16
+    /// An unrequested verification waits for a shorter queue, which it may otherwise read once for each page.
+    private static let queueLengthMax = 5_000
     private static let progressInterval = Duration.seconds(2)
     /// The effects that need the operator's consent before a repair.
     private static let harmfulEffects: Set<Difference.Effect> = [.valueLost, .deletionReverted, .accessMayWiden]
@@ -42,6 +45,8 @@ package struct ComparisonChannel: DeliveryChannel {
     private var lastDifferingNumbers: Set<UInt64> = []
     /// The replicas with values that this region lacks, until their region has been told.
     private var divergedReplicas: ArraySlice<ReplicatedResource> = []
+    /// Doubles while verifications find the same differences.
+    private var backoffFactor = 1
     private var needsNewSession = false
 
     private var store: StateStore { localCluster.store }
@@ -92,6 +97,10 @@ package struct ComparisonChannel: DeliveryChannel {
             guard record.isOpen || purpose == .verification && now >= nextVerificationAt,
                 try purpose != .verification || isDelivering()
             else { continue }
+            guard try record.isOpen || store.backlog(of: region).count <= Self.queueLengthMax else {
+                nextVerificationAt = now + Self.retryDelay
+                continue
+            }
             var random = localCluster.runtime.makeRandomGenerator()
             return Run(
                 comparison: RegionComparison(of: store, with: region, for: purpose, using: &random), record: record,
@@ -135,14 +144,19 @@ package struct ComparisonChannel: DeliveryChannel {
         let purpose = run.comparison.purpose
         var differences = try run.comparison.differences()
         let duration = now - run.startedAt
-        let delay = differences.isEmpty ? Self.verificationInterval : max(Self.retryDelay, duration * 5)
+        let areEqual = differences.isEmpty
         if purpose == .verification { differences = try await repair(differences, foundBy: run) }
-        if try differences != store.differences(from: region, for: purpose, answering: run.record.request) {
+        let isNew = try differences != store.differences(from: region, for: purpose, answering: run.record.request)
+        if isNew {
             for page in ComparisonPage.split(differences, runID: run.id, answering: run.record.request) {
                 try await propose(.storePage(region: region, purpose, page))
             }
         }
-        if purpose == .verification { nextVerificationAt = now + delay }
+        if purpose == .verification {
+            backoffFactor = isNew || differences.isEmpty ? 1 : min(backoffFactor * 2, Self.backoffFactorMax)
+            nextVerificationAt =
+                now + (areEqual ? Self.verificationInterval : max(Self.retryDelay, duration * 5) * backoffFactor)
+        }
         task.recordSuccess()
     }
 

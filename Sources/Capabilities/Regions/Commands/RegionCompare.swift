@@ -66,7 +66,7 @@ struct ComparisonReport: Codable, Sendable {
         guard !differences.isEmpty else { return "Region \(region) equals this one, apart from queued changes.\n" }
         return
             "Region \(region) differs from this one.\(isRepairable ? " A repair overwrites it; values stay recoverable there." : "")\n"
-            + differences.text()
+            + differences.text(itemsMax: .max)
             + (differences.contains(where: \.isOrphan)
                 ? "\nReplicas without a primary stay as they are; 'conclave status' shows their fix.\n" : "\n")
             + (isRepairable ? "This is plan \(plan).\n" : "")

@@ -1,6 +1,7 @@
 import ByteCodec
 import Keyring
 import LMDB
+import MemoryLog
 import Testing
 
 @testable import Crypto
@@ -35,6 +36,10 @@ struct RegionComparisonTests {
     ) async throws {
         let primary = try await TestRegion("us-east-1")
         let standby = try await TestRegion("eu-west-1")
+        for region in [primary, standby] {
+            region.log.raise(to: .newest)
+            await eventually("the level has risen") { try region.store.level() == .newest }
+        }
         let (dialer, listener) = primaryDials ? (primary, standby) : (standby, primary)
         try await dialer.add(listener, try await listener.token(), canBeDialled: false)
         let leaders = [primary, standby].map { region in Task { await region.lead() } }
@@ -160,6 +165,12 @@ struct RegionComparisonTests {
                 #expect(answer == InventoryResponse().encode())
             }
         }
+    }
+
+    @Test func planNamesEverythingThatItsConsentCovers() {
+        let all = (0..<30).map { Difference(type: "user", name: "\($0)", change: .deleted, effects: [.accessMayWiden]) }
+        let text = ComparisonReport(region: "eu-west-1", differences: all, plan: "").text
+        #expect(all.allSatisfy { text.contains($0.text) })
     }
 
     @Test func longResultCountsOnlyOnceAllPagesOfOneRunAreStored() async throws {

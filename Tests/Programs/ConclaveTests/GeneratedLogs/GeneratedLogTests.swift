@@ -6,6 +6,7 @@ import SeededRandom
 import Synchronization
 import Testing
 
+@testable import Replicas
 @testable import State
 @testable import StateSupport
 
@@ -31,6 +32,19 @@ struct GeneratedLogTests {
     func everyCommandIsGeneratedAndTakesEffect(seed: UInt64) throws {
         let missing = try log(seed).coverage.missing
         #expect(missing.isEmpty, "propose these in Generators/, in a state in which they change a row")
+    }
+
+    @Test(arguments: seeds)
+    func everyRowHasAComparisonRule(seed: UInt64) throws {
+        var unmatched: Set<String> = []
+        for row in try log(seed).checkpoints.flatMap(\.rows) {
+            let table = try #require(GeneratedLog.schema.table(named: row.table))
+            let rules = StateComparison.rules(for: table, in: GeneratedLog.schema)
+            if !rules.contains(where: { row.key.starts(with: $0.keyPrefix) }) {
+                unmatched.insert(RowSummary(unknownRow: [], at: row.key, of: row.table).name)
+            }
+        }
+        #expect(unmatched.isEmpty, "add a ComparisonRule to the capability's StateDescription")
     }
 
     @Test func absentRefusedAndIneffectiveCommandsAreMissing() throws {

@@ -21,18 +21,6 @@ struct StateComparisonTests {
         #expect(Set((ComparisonRule.builtIn + schema.comparisonRules).map(\.table)) == Set(schema.tables.map(\.name)))
     }
 
-    @Test func everyRowThatACommandWritesHasARule() throws {
-        var unmatched: Set<String> = []
-        for row in try LogGenerator.generateLog(seed: 1).checkpoints.flatMap(\.rows) {
-            let table = try #require(GeneratedLog.schema.table(named: row.table))
-            let rules = StateComparison.rules(for: table, in: GeneratedLog.schema)
-            if !rules.contains(where: { row.key.starts(with: $0.keyPrefix) }) {
-                unmatched.insert(RowSummary(unknownRow: [], at: row.key, of: row.table).name)
-            }
-        }
-        #expect(unmatched.isEmpty, "add a ComparisonRule to the capability's StateDescription")
-    }
-
     @Test(arguments: ["cluster", "regions", "signIn", "notifications"])
     func rowWithoutARuleIsListedInEitherState(table: String) throws {
         let plain = try StoreFixture(schema: GeneratedLog.schema)

@@ -41,9 +41,14 @@ extension LogGenerator {
 
         let proposeComparison = proposer(of: ComparisonCommand.self)
         let purpose = pick(ComparisonPurpose.allCases)
-        let difference = Difference(type: "secret", name: uniqueName(), change: .changed, effects: [.valueLost])
-        let page = ComparisonPage.split([difference], runID: 1, answering: 1)[0]
-        try proposeComparison(80, .request(region: peer, purpose, acceptedPlan: maybe([difference].digest)))
+        let changes: [Difference.Change] = [
+            .created, .deleted, .changed, .activated, .deactivated, .rotated, .replaced, .rotating,
+        ]
+        let differences = changes.map {
+            Difference(type: "secret", name: uniqueName(), change: $0, effects: [.valueLost])
+        }
+        let page = ComparisonPage.split(differences, runID: 1, answering: 1)[0]
+        try proposeComparison(80, .request(region: peer, purpose, acceptedPlan: maybe(differences.digest)))
         try proposeComparison(80, .setProgress(region: peer, purpose, pageCount: 1))
         try proposeComparison(80, .storePage(region: peer, purpose, page))
         try proposeComparison(80, .repair(region: peer, resourceNumbers: numbers))
