@@ -72,7 +72,7 @@ def test_a_restore_declares_a_succession_only_if_asked() -> None:
     def commands(**restore: object) -> list | None:
         return steps(render({"restore": {"from": "/a/", **restore}})).get("succession", {}).get("commands")
 
-    resume = ["operator", "resume", "--yes", "--no-wait"]
+    resume = ["operator", "resume", "--yes", "--once", "--no-wait"]
     assert commands() is None
     assert commands(successor=True) == [resume]
     assert commands(successor=True, at="2026-01-31T12:00:00Z") == [[*resume, "--keep-restored"]]

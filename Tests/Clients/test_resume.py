@@ -299,6 +299,67 @@ def test_the_newest_of_two_standbys_wins(tmp_path: Path, lagging: str) -> None:
             wait_for_values(node, "new", "3")
 
 
+@pytest.mark.parametrize("has_backup", [True, False])
+def test_a_second_loss_keeps_the_writes_of_the_first_successor(regions: Regions, has_backup: bool) -> None:
+    """Those writes are either only in its backup, or only in the standby."""
+    home = regions.home
+    write(home, "db", "1")
+    with missing_from_backup(regions):
+        write(home, "db", "2")
+    (snapshot,) = regions.directory.glob("snapshot*")
+    command_output(home, *(("rotation", "resume") if has_backup else ("operator", "resume", "--yes")))
+    write(home, "db", "3")
+    if has_backup:
+        snapshot = regions.directory / "second"
+        command_output(home, "operator", "snapshot", "save", snapshot)
+    else:
+        wait_for_values(regions.away, "db", "3")
+    regions.restore(home, snapshot)
+    (plan,) = resume(home, "--yes")["regions"]
+    assert item_names(plan["lost" if has_backup else "taken"]) == ["db"]
+    for node in regions.nodes:
+        wait_for_values(node, "db", "3")
+
+
+def test_a_replica_from_before_the_upgrade_is_taken_only_if_it_is_newer(tmp_path: Path) -> None:
+    with standbys(tmp_path, away_binary=previous_executable("--last")) as regions:
+        home, away = regions.home, regions.away
+        for name in ("ahead", "behind", "removed"):
+            write(home, name, "1")
+        regions.wait_until_delivered(home)
+        command_output(home, "operator", "snapshot", "save", tmp_path / "early")
+        write(home, "ahead", "2")
+        regions.wait_until_delivered(home)
+        away.kill()
+        home.client().put_resource_policy(SecretId="behind", ResourcePolicy=DENY)
+        delete(home, "removed")
+        command_output(home, "operator", "snapshot", "save", tmp_path / "late")
+        regions.restore(home, tmp_path / "late")
+        assert resume(home, "--dry-run")["regions"][0]["state"] == "unreachable"
+        away.binary = home.binary
+        regions.start(away)
+        wait_for(lambda: resume(home, "--dry-run")["regions"][0]["state"] == "compared", 60, "the upgrade")
+        assert resume(home, "--dry-run")["regions"][0]["taken"] == []
+        regions.restore(home, tmp_path / "early")
+        assert item_names(resume(home, "--yes")["regions"][0]["taken"]) == ["ahead"]
+
+
+def test_a_job_does_not_repeat_a_refused_succession(regions: Regions, tmp_path: Path) -> None:
+    home = regions.home
+    command_output(home, "operator", "snapshot", "save", tmp_path / "snapshot")
+    copy = Node(tmp_path / "copy")
+    command_output(
+        copy, "operator", "snapshot", "restore", tmp_path / "snapshot", "--seal-key-file", home.data / "seal.key"
+    )
+    shutil.copy(home.data / "seal.key", copy.data)
+    regions.nodes.append(copy)
+    regions.start(copy)
+    assert "still answers" in run(copy, "operator", "resume", "--yes", "--once").stderr
+    home.kill()
+    assert "without --once" in run(copy, "operator", "resume", "--yes", "--once").stderr
+    assert resume(copy, "--dry-run")["is_copy"]
+
+
 def test_two_total_losses_take_three_commands_each(regions: Regions, tmp_path: Path) -> None:
     def rotate(**members: str) -> None:
         version = home.client().rotate_secret(SecretId="db", **members)["VersionId"]

@@ -73,7 +73,7 @@ and only then switches it on again.
 {{- if .Values.restore.successor }}
 {{- /* A restore to an earlier time must not take back from a standby what it was meant to undo. */}}
 - name: succession
-  commands: [[operator, resume, --yes, --no-wait{{ if not (has (include "conclave.restorePoint" .) (list "" "latest")) }}, --keep-restored{{ end }}]]
+  commands: [[operator, resume, --yes, --once, --no-wait{{ if not (has (include "conclave.restorePoint" .) (list "" "latest")) }}, --keep-restored{{ end }}]]
 {{- end }}
 - name: sign-in
 {{- with .Values.signIn }}

@@ -26,6 +26,9 @@ struct OperatorResume: AsyncParsableCommand {
     var yes = false
     @Flag(help: "Take nothing newer from other regions, as after a restore to an earlier time. They go back to it.")
     var keepRestored = false
+    @Flag(
+        help: "For a job that retries: fail once a region has refused, and do nothing once rotations are resumed.")
+    var once = false
     @OptionGroup var rotation: RotationResumeOptions
     @OptionGroup var node: LocalNodeOptions
 
@@ -52,6 +55,12 @@ struct OperatorResume: AsyncParsableCommand {
     func run() async throws {
         let isText = node.format == .text
         let plan = try send(confirming: nil)
+        if once, let region = plan.rejectedBy {
+            throw CommandFailure(
+                description: "region \(region) has refused this cluster, since another one serves in its place; "
+                    + "if that one is gone for good, run 'conclave operator resume' without --once")
+        }
+        if once, !plan.isCopy, !plan.resumesRotations { return node.printSuccess("This cluster is already resumed.") }
         if isText {
             FileHandles.print(plan.text)
         } else if !yes || !plan.hasChanges {

@@ -10,6 +10,8 @@ extension RegionHandler {
     private static let resumePollInterval = Duration.milliseconds(100)
     /// How long a command waits for a region from which nothing arrives. The leader keeps trying.
     private static let resumeStallTimeout = Duration.seconds(20)
+    /// How long a restored node may take to finish its upgrade, and a region to dial it.
+    private static let levelTimeout = Duration.seconds(6)
     private static let takeoverCheckTimeout = Duration.seconds(5)
 
     package func resumePlan(takingNewer: Bool = true) async throws -> ResumePlan {
@@ -81,8 +83,9 @@ extension RegionHandler {
         let store = localCluster.store
         var plan = ResumePlan(
             isCopy: try !store.timeline().isActive, regions: [], resumesRotations: try store.areRotationsPaused())
+        plan.rejectedBy = try store.timeline().rejectedBy
         for region in regions {
-            switch try await localCluster.compare(with: region, for: .resume) {
+            switch try await compare(with: region, policy) {
             case .unreachable: plan.regions.append(.init(region: region, state: .unreachable))
             case .unsupported: plan.regions.append(.init(region: region, state: .olderRelease))
             case .compared(let differences):
@@ -96,6 +99,26 @@ extension RegionHandler {
             }
         }
         return plan
+    }
+
+    /// Learns both feature levels first, since the stored ones are as old as the backup.
+    private func compare(with region: String, _ policy: ResumeHold.Policy) async throws -> ComparisonResult {
+        let store = localCluster.store
+        guard try await wait(for: Self.levelTimeout, until: { try store.level() >= .v0_11 }) else {
+            return .unsupported
+        }
+        if try !store.canCompare(with: region), let remote = try store.region(region)?.region {
+            let dialer = RegionDialer(localCluster: localCluster, region: remote, group: group)
+            if remote.endpoints.isEmpty {
+                _ = try await wait(for: Self.levelTimeout) { try store.canCompare(with: region) }
+            } else if let greeting = try? await dialer.connect().greeting {
+                try await localCluster.updateLevel(greeting.level, ofRegion: region)
+            } else if policy != .leaveOrphans {
+                // `conclave region resume` goes on with a warning, as scripts for release 0.10.0 expect.
+                return .unreachable
+            }
+        }
+        return try await localCluster.compare(with: region, for: .resume)
     }
 
     private func execute(_ plan: ResumePlan, _ policy: ResumeHold.Policy) async throws -> ResumePlan {

@@ -6,13 +6,14 @@ extension ResumeHold {
     func finding(for region: String) -> Finding {
         let cause =
             switch self {
-            case .awaitingOperator(let problem): problem ?? "It may have changes that the backup lacked."
+            case .awaitingOperator(let problem): problem ?? "It may have changes that this cluster lacks."
             case .approved: "It resumes by itself once it has answered, if that loses nothing more than was accepted."
             }
         return Finding(
             ReplicasFindingCode.regionPaused, subject: "region \(region)",
-            text: "The region has got no changes since a restore paused it, and grows stale. " + cause,
+            text: "The region has got no changes since a restore or recovery paused it, and grows stale. " + cause,
             advice: isApproved
-                ? "Bring back the region's nodes or the network." : "conclave operator resume --data-dir DIRECTORY")
+                ? "Bring back the region's nodes or the network. If it runs release 0.10.0, then repeat the resume."
+                : "conclave operator resume --data-dir DIRECTORY")
     }
 }

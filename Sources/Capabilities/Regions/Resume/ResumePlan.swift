@@ -26,6 +26,8 @@ package struct ResumePlan: Codable, Sendable {
     var plan = ""
     /// Whether the cluster is yet to become the successor.
     package var isCopy: Bool
+    /// The region that has refused an earlier succession, or reported a successor.
+    var rejectedBy: String?
     package var regions: [PausedRegion]
     /// The options of the backup schedule that the restore has dropped.
     var backupSchedule: String?
@@ -53,6 +55,7 @@ package struct ResumePlan: Codable, Sendable {
             text += "This cluster will take the place of the original. Go on only if that is gone for good: "
             text += "otherwise both change the same passwords.\n"
         }
+        if let rejectedBy { text += "Region \(rejectedBy) last reported another cluster in this place.\n" }
         text += regions.map(\.text).joined()
         if let backupSchedule { text += "Backups will resume, with the schedule \(backupSchedule).\n" }
         if resumesRotations { text += "Rotations, functions, scheduled deletions and notifications will resume.\n" }

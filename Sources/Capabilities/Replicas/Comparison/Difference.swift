@@ -69,6 +69,8 @@ package struct Difference: Codable, Equatable, Sendable {
     package var account: AccountID?
     /// Between regions, for an identity or a user's key: the version of its account in the other region.
     package var accountVersion: AccountVersion?
+    /// For an item in a resume: the position that the other region's replica holds.
+    package var position: TimelinePosition?
 
     package init(
         type: String, name: String, owner: String? = nil, change: Change, attributes: [String]? = nil,
@@ -162,6 +164,7 @@ extension Difference {
         bytes.write(optionalResource: resource)
         bytes.write(optional: account) { $0.write($1) }
         bytes.write(optional: accountVersion) { $0.write($1) }
+        bytes.write(optional: position) { $0.write($1) }
     }
 
     package init(reading reader: inout ByteReader) throws(DecodingFailure) {
@@ -175,6 +178,7 @@ extension Difference {
         resource = try reader.optionalResource()
         account = try reader.flag() ? try reader.account() : nil
         accountVersion = try reader.flag() ? try reader.accountVersion() : nil
+        position = try reader.flag() ? try reader.timelinePosition() : nil
     }
 }
 

@@ -172,6 +172,7 @@ package struct RegionComparison: Sendable {
             let isNew = timeline.parent.map { replica.requestIndex > $0.index } ?? true
             return replica.isUnconfirmed && isNew && !replica.isRuleReplica ? nil : difference
         }
+        difference.position = remote.position
         let isAncestor = remote.position.map(timeline.includes) == true
         if item.isRemovalQueued {
             // This region's own deletion is no reason to take the item back.

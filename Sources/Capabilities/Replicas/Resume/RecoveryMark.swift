@@ -35,6 +35,14 @@ extension RecoveryMark {
     }
 }
 
+extension ClusterTimeline {
+    /// The last index that this timeline shares with another. One that is no ancestor is taken to be a sibling, such as
+    /// a successor that was lost before it saved a backup.
+    package func forkIndex(from other: TimelineID) -> UInt64 {
+        (ancestors.first { $0.timeline == other } ?? parent)?.index ?? 0
+    }
+}
+
 /// What a restored cluster has under the name of another region's replica.
 package enum RestoredItemState: Equatable {
     case absent
@@ -45,7 +53,12 @@ package enum RestoredItemState: Equatable {
 }
 
 extension StateStore {
-    package func restoredState(of resource: ReplicatedResource, in txn: borrowing some Transaction & ~Copyable) throws
+    /// - Parameter position: The replica's. A change here counts from the fork of its timeline, which may be several
+    ///   restores ago.
+    package func restoredState(
+        of resource: ReplicatedResource, forReplicaAt position: TimelinePosition,
+        in txn: borrowing some Transaction & ~Copyable
+    ) throws
         -> RestoredItemState
     {
         guard let (number, changeIndex) = try lastChange(of: resource, in: txn) else { return .absent }
@@ -57,12 +70,12 @@ extension StateStore {
                 return .replaceable(recoveredAt: mark.position == .unknown ? nil : mark.position)
             }
         }
-        guard let fork = try timeline(in: txn).parent, changeIndex <= fork.index else { return .protected }
+        guard changeIndex <= (try timeline(in: txn).forkIndex(from: position.timeline)) else { return .protected }
         return .replaceable(recoveredAt: nil)
     }
 
     /// Finds the item with the resource's name, whatever its suffix.
-    func lastChange(of resource: ReplicatedResource, in txn: borrowing some Transaction & ~Copyable) throws
+    package func lastChange(of resource: ReplicatedResource, in txn: borrowing some Transaction & ~Copyable) throws
         -> (number: UInt64, changeIndex: UInt64)?
     {
         switch resource {

@@ -63,11 +63,15 @@ extension StateStore {
     }
 
     package func resumeHold(of region: String, in txn: borrowing some Transaction & ~Copyable) throws -> ResumeHold? {
-        guard try self.region(region, in: txn)?.isPaused == true else { return nil }
+        guard let record = try self.region(region, in: txn), record.isPaused else { return nil }
+        let timeline = try timeline(in: txn)
         // Ignores the row in a copy, since it may be an approval that was given to the original.
-        guard try timeline(in: txn).isActive else { return .awaitingOperator(problem: nil) }
+        guard timeline.isActive else { return .awaitingOperator(problem: nil) }
         let key = StateKeys.resumeHold(of: region)
-        guard let row = try open(tables.regions, key: key.span.bytes, in: txn) else { return nil }
+        guard let row = try open(tables.regions, key: key.span.bytes, in: txn) else {
+            // A succession below `FeatureLevel.v0_11` stores no hold. A fork resets the history ID until a delivery.
+            return timeline.parent != nil && record.remoteHistoryID == 0 ? .awaitingOperator(problem: nil) : nil
+        }
         return try decode(tables.regions) {
             try ByteReader.decode(row.span.bytes) { reader throws(DecodingFailure) in try ResumeHold(from: &reader) }
         }

@@ -15,7 +15,7 @@ extension Transition {
         _ resource: ReplicatedResource, from source: RecoverySource, isNew: Bool, in txn: borrowing WriteTransaction
     ) throws -> DeliveryResult? {
         guard try store.accountRevision(of: resource.account, in: txn) != nil else { return .noAccount }
-        switch try store.restoredState(of: resource, in: txn) {
+        switch try store.restoredState(of: resource, forReplicaAt: source.position, in: txn) {
         case .protected: return .nameTaken
         case .absent: return isNew ? nil : .nameTaken
         case .replaceable(let recoveredAt):

@@ -18,7 +18,7 @@ package struct ResumeChanges: Equatable, Sendable {
         throws
     {
         try store.environment.read { txn in
-            let removedNames = try store.namesAwaitingRemoval(from: region, in: txn)
+            let removals = try store.queuedRemovals(for: region, in: txn)
             func canTake(_ difference: Difference, in txn: borrowing ReadTransaction) throws -> Bool {
                 guard let resource = difference.resource else {
                     guard let account = difference.account, !difference.effects.contains(.noRootKey) else {
@@ -27,10 +27,8 @@ package struct ResumeChanges: Equatable, Sendable {
                     return try difference.owner?.hasSuffix(":root") == true
                         ? difference.change != .deleted : store.canTake(difference.accountVersion, of: account, in: txn)
                 }
-                // A deletion is never replayed, since the restore may have been made to revert it.
-                guard difference.change != .deleted else { return false }
-                let state = try store.restoredState(of: resource, in: txn)
-                return state == .absent ? !removedNames.contains(resource.nameKey) : state != .protected
+                return try store.canTakeItem(
+                    difference, from: region, removals: removals[resource.nameKey] ?? [], in: txn)
             }
             for difference in differences {
                 let isOrphan = difference.change == .created && difference.resource != nil
@@ -47,21 +45,44 @@ package struct ResumeChanges: Equatable, Sendable {
 }
 
 extension StateStore {
-    /// The names of the items that were deleted here since the restore.
-    fileprivate func namesAwaitingRemoval(from region: String, in txn: borrowing ReadTransaction) throws
-        -> Set<ResourceKey>
+    /// Whether the region's item is newer than the local one, and taking it reverts no local change.
+    ///
+    /// - Parameter removals: The queued removals of items with that name.
+    fileprivate func canTakeItem(
+        _ difference: Difference, from region: String, removals: [DeliveryRow], in txn: borrowing ReadTransaction
+    ) throws -> Bool {
+        // A final deletion is never replayed, since the restore may have been made to revert it.
+        guard let resource = difference.resource, difference.change != .deleted,
+            !removals.contains(where: { $0.resource == resource })
+        else { return false }
+        let position = difference.position ?? .unknown
+        let timeline = try timeline(in: txn)
+        guard let number = try lastChange(of: resource, in: txn)?.number else {
+            return removals.allSatisfy {
+                $0.resource.kind != resource.kind || $0.logIndex <= timeline.forkIndex(from: position.timeline)
+            }
+        }
+        guard try restoredState(of: resource, forReplicaAt: position, in: txn) != .protected else { return false }
+        if position.index != .max, timeline.descends(from: position.timeline) { return !timeline.includes(position) }
+        // The position proves nothing. The replica is newer if it has unknown versions, or had got all local changes.
+        let status = try replication(of: number, in: txn)?.replicas.first { $0.region == region }?.status
+        let isQueued = try deliveryRow(to: region, number, in: txn) != nil
+        return difference.versions != nil || status == .inSync && !isQueued
+    }
+
+    fileprivate func queuedRemovals(for region: String, in txn: borrowing ReadTransaction) throws
+        -> [ResourceKey: [DeliveryRow]]
     {
-        var names: Set<ResourceKey> = []
-        let forkIndex = try timeline(in: txn).parent?.index ?? 0
+        var removals: [ResourceKey: [DeliveryRow]] = [:]
         for kind in [ReplicatedResource.Kind.secret, .parameter] {
             try forEachDelivery(to: region, of: kind, in: txn) { _, row in
                 switch row.kind {
-                case .removed, .primaryDeleted: if row.logIndex > forkIndex { names.insert(row.resource.nameKey) }
+                case .removed, .primaryDeleted: removals[row.resource.nameKey, default: []].append(row)
                 default: break
                 }
                 return .continue
             }
         }
-        return names
+        return removals
     }
 }

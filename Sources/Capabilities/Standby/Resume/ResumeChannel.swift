@@ -84,7 +84,7 @@ struct ResumeChannel: DeliveryChannel {
             }[...]
         items = try store.environment.read { [store] txn in
             try changes.taken.compactMap(\.resource).map {
-                WantedItem(part: .init(resource: $0), isNew: try store.restoredState(of: $0, in: txn) == .absent)
+                WantedItem(part: .init(resource: $0), isNew: try store.lastChange(of: $0, in: txn) == nil)
             }[...]
         }
     }
@@ -113,7 +113,7 @@ struct ResumeChannel: DeliveryChannel {
 
     mutating func handleResponse(_ response: ByteBuffer) async throws {
         defer { response.wipe() }
-        guard accounts.isEmpty else { return try await accounts[accounts.startIndex].handleResponse(response) }
+        guard accounts.isEmpty else { return try await handleAccountResponse(response) }
         let entries = try RecoveryResponse(decoding: response.readableBytesSpan).entries
         guard !entries.isEmpty, entries.count <= items.count else { throw DecodingFailure.unknownValue }
         var received: [(recovery: ResumeCommand.Recovery, nextOffset: UInt8?)] = []
@@ -142,6 +142,17 @@ struct ResumeChannel: DeliveryChannel {
             } else if let nextOffset {
                 items.append(WantedItem(part: .init(resource: resource, offset: nextOffset), isNew: false))
             }
+        }
+    }
+
+    private mutating func handleAccountResponse(_ response: ByteBuffer) async throws {
+        do {
+            try await accounts[accounts.startIndex].handleResponse(response)
+        } catch is DeliveryResult {
+            guard let approval else { return }
+            try await finish(
+                approval,
+                problem: "An account's identities could not be taken from it. If that recurs, pass --keep-restored.")
         }
     }
 

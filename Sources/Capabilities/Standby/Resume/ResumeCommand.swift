@@ -99,6 +99,12 @@ extension ResumeCommand: StandbyStateCommand {
     }
 }
 
+extension ResumeCommand: DeliveryCommand {
+    package var deliveredChanges: [(resource: ReplicatedResource, attribution: ChangeAttribution?)] {
+        items.map { ($0.resource, nil) }
+    }
+}
+
 extension ReplicatedResource {
     /// Identifies the resource's name, whatever its suffix.
     var nameKey: ResourceKey {
