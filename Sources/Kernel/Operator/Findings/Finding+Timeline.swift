@@ -45,8 +45,8 @@ extension Finding {
                     ClusterFindingCode.clusterSuperseded,
                     text: "A successor has replaced this cluster, which refuses writes, and still serves old values to "
                         + "old access keys. The successor may lack its last writes." + (wayBack ?? ""),
-                    advice: "Point the clients at the successor. Save a snapshot here, from which 'snapshot "
-                        + "restore-secret' there takes what is missing. Then stop this cluster.")
+                    advice: "Point the clients at the successor. Copy what it lacks from here, as with 'conclave "
+                        + "secret copy', and repeat there what was revoked here. Then stop this cluster.")
             ]
         }
     }
