@@ -228,7 +228,8 @@ package struct RegionComparison: Sendable {
         }
         let (kept, discarded) = purpose == .rejoin ? (remote.row.entry, local) : (local, remote.row.entry)
         if request.section == .rootKeys {
-            guard kept != nil || discarded?.isStandalone == false else { return }
+            let isSharedAndActive = discarded.map { !$0.isStandalone && $0.summary.accessKeys.values.contains(true) }
+            guard kept != nil || isSharedAndActive == true else { return }
             return rootKeys.add(kept: kept?.summary, discarded: discarded?.summary, in: account)
         }
         if purpose == .resume { remoteVersions[account] = remote.accountVersion }
