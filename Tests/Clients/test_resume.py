@@ -179,6 +179,27 @@ def test_takes_policies_tags_and_identities_and_revives_no_key(regions: Regions)
     wait_until_green(regions)
 
 
+def test_a_write_after_the_dry_run_voids_its_plan(regions: Regions) -> None:
+    home = regions.home
+    name = user(home, "secretsmanager:ListSecrets").credentials["UserName"]
+    with missing_from_backup(regions):
+        home.client(service="iam").delete_user_policy(UserName=name, PolicyName="work")
+    plan = resume(home, "--dry-run")["plan"]
+    user(home)
+    assert "the plan has changed" in run(home, "operator", "resume", "--yes", "--plan", plan).stderr
+    done = run(home, "operator", "resume", "--yes")
+    assert name in done.stdout.split("NOT taken")[1] and "repeat the revocations" in done.stderr
+
+
+def test_a_resume_after_a_promotion_advises_the_rejoin(regions: Regions) -> None:
+    write(regions.home, "db", "1")
+    with missing_from_backup(regions):
+        pass
+    regions.region_command(regions.away, "promote", "--from", HOME, "--accept-data-loss")
+    plan = command_output(regions.home, "operator", "resume", "--dry-run")
+    assert f"conclave region rejoin {AWAY}" in plan and "Nothing is lost" not in plan
+
+
 def test_takes_items_that_exceed_one_message(regions: Regions) -> None:
     home = regions.home
     secrets = {f"label{number}": str(number).ljust(65_000, "x") for number in range(18)}

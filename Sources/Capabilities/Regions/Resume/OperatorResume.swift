@@ -11,8 +11,10 @@ struct OperatorResume: AsyncParsableCommand {
         discussion: """
             A restored cluster is a copy: it serves clients, but does not replicate, rotate, save backups or notify. This \
             command compares it with its paired regions, shows a plan, and asks once. It takes the secrets, parameters \
-            and identities that a region has newer, unless they were changed here since the restore. It then resumes \
-            regions, backups, rotations and notifications. Run it again if it was interrupted.
+            and identities that a region has newer, unless they were changed here since the restore. Final deletions \
+            of items are only listed. It then resumes regions, backups, rotations and notifications. Run it again if it was interrupted.
+
+            With --strict, every warning gives status 1.
 
             Never run it in a rehearsal. A paired region refuses it while the original answers.
 
@@ -29,6 +31,9 @@ struct OperatorResume: AsyncParsableCommand {
     @Flag(
         help: "For a job that retries: fail once a region has refused, and do nothing once rotations are resumed.")
     var once = false
+    @Option(
+        name: .customLong("plan"), help: ArgumentHelp("Proceed only if the plan still has this id.", valueName: "id"))
+    var approvedID: String?
     @OptionGroup var rotation: RotationResumeOptions
     @OptionGroup var node: LocalNodeOptions
 
@@ -62,14 +67,14 @@ struct OperatorResume: AsyncParsableCommand {
         }
         if once, !plan.isCopy, !plan.resumesRotations { return node.printSuccess("This cluster is already resumed.") }
         if isText {
-            FileHandles.print(plan.text)
+            FileHandles.print(plan.text + (plan.hasChanges ? "This is plan \(plan.plan).\n" : ""))
         } else if !yes || !plan.hasChanges {
             FileHandles.print(JSONText.line(Output(plan: plan, isDone: !plan.hasChanges)))
         }
         guard plan.hasChanges, !dryRun else { return }
         if !yes { try confirm() }
 
-        let result = try send(confirming: plan.plan)
+        let result = try send(confirming: approvedID?.trimmed ?? plan.plan)
         if isText { FileHandles.print(result.resultText) }
         // Rotations wait for a region that needs another decision, since it may have a newer password.
         let report = result.resumesRotations && result.failure == nil ? try await rotation.resume(on: node) : nil

@@ -54,6 +54,7 @@ package struct ResumePlan: Codable, Sendable {
         if isCopy {
             text += "This cluster will take the place of the original. Go on only if that is gone for good: "
             text += "otherwise both change the same passwords.\n"
+            if !regions.isEmpty { text += "A region that still reaches the original will refuse this.\n" }
         }
         if let rejectedBy { text += "Region \(rejectedBy) last reported another cluster in this place.\n" }
         text += regions.map(\.text).joined()
@@ -70,8 +71,13 @@ package struct ResumePlan: Codable, Sendable {
         return text + (backupSchedule == nil ? "" : "Backups are resumed.\n")
     }
 
-    /// One clause for each region that was not compared, or that the leader will resume later.
+    /// What is left for the operator to do, as clauses.
     var warnings: [String] {
+        linkWarnings + regions.compactMap(\.takeoverWarning) + regions.compactMap(\.wideningWarning)
+    }
+
+    /// One clause for each region that was not compared, or that the leader will resume later.
+    private var linkWarnings: [String] {
         regions.compactMap { region in
             if region.state == .olderRelease {
                 return "region \(region.region) was not compared, because an upgrade is not finished here or there; "
@@ -97,14 +103,27 @@ extension ResumePlan.PausedRegion {
     fileprivate var text: String {
         switch state {
         case .unreachable:
-            "Region \(region) does not answer. It stays paused until a comparison shows that it has nothing newer.\n"
+            "Region \(region) does not answer this cluster. It stays paused until a comparison shows that it has nothing newer.\n"
         case .olderRelease:
             "Region \(region) cannot be compared, because an upgrade is not finished here or there. Its replicas and "
                 + "accounts will go back to the restored time: newer values and revocations may be lost.\n"
         case .compared:
-            "Region \(region) will be resumed.\(taken.isEmpty && lost.isEmpty ? " Nothing is lost." : "")\n"
-                + takenText + lostText + notes.text(itemsMax: .max)
+            "Region \(region) will be resumed.\((taken + lost + notes).isEmpty ? " Nothing is lost." : "")\n"
+                + takenText + lostText + notes.text(itemsMax: .max) + (takeoverWarning.map { "Note: \($0).\n" } ?? "")
         }
+    }
+
+    fileprivate var takeoverWarning: String? {
+        guard notes.contains(where: { $0.effects.contains(.primaryDiffers) }) else { return nil }
+        return "region \(region) no longer follows this one for some items; if it has taken over, keep clients away "
+            + "from this cluster, and run 'conclave region rejoin \(region)' after the resume"
+    }
+
+    fileprivate var wideningWarning: String? {
+        let count = lost.count { $0.effects.contains(.accessMayWiden) || $0.effects.contains(.deletionReverted) }
+        guard count > 0 else { return nil }
+        return "changes of region \(region) that were reverted, and may have narrowed access: \(count); "
+            + "repeat the revocations that the plan lists"
     }
 
     private var takenText: String {
@@ -118,6 +137,11 @@ extension ResumePlan.PausedRegion {
     private var lostText: String {
         guard !lost.isEmpty else { return "" }
         return "These changes of \(region) are NOT taken. Its values stay recoverable there.\n"
-            + lost.text(itemsMax: .max)
+            + lost.text(itemsMax: .max) + """
+                'deleted' means that only this cluster has it. Final deletions are never taken. Nor is an item that was also \
+                changed here, or any identity of an account whose identities were. Repeat those changes here, or restore \
+                again and resume before anything is written.
+
+                """
     }
 }

@@ -41,6 +41,9 @@ package struct ResumeChanges: Equatable, Sendable {
                 }
             }
         }
+        let takenRootKeys = taken.filter { $0.change == .created && $0.owner?.hasSuffix(":root") == true }
+        let accountsWithKey = Set(takenRootKeys.map(\.account))
+        notes.removeAll { $0.effects == [.noRootKey] && accountsWithKey.contains($0.account) }
     }
 }
 

@@ -105,7 +105,7 @@ struct ResumeChannel: DeliveryChannel {
             case .unreadable: "is unreadable there, because its KMS key was disabled or changed"
             case .noAccount: "has no account here"
             case .tierFull: "has no room in its tier"
-            default: "needs an enabled KMS key here, with the alias of its key there"
+            default: "needs an enabled KMS key here, with the alias that its description there shows"
             }
         return "Items that could not be taken from it: \(failures.count). \(resource.arn(in: store.scope)) \(cause). "
             + "Fix the cause, or go without them with --keep-restored."
