@@ -55,6 +55,10 @@ struct ShippedSchemaTests {
                 (AccessRequestCommand.self, [43]),
                 (NotificationCommand.self, [45]),
                 (UnrotatedValueCommand.self, [46]),
+                (TimelineCommand.self, [50]),
+                (SuccessionCommand.self, [51]),
+                (ComparisonCommand.self, [52]),
+                (ResumeCommand.self, [54]),
             ], in: schema.commandDecoders)
     }
 
@@ -77,6 +81,7 @@ struct ShippedSchemaTests {
                 (StandbyFailure.self, [41]),
                 (SwitchOverFailure.self, [42]),
                 (AccessRequestFailure.self, [43]),
+                (TimelineFailure.self, [50]),
             ], in: schema.refusalDecoders)
         let own: [StoreFailure] = [
             .accountNotFound, .accountAlreadyExists, .accessKeyInOtherAccount, .expired, .cluster(.lastNode),
