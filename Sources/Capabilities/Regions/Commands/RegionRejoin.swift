@@ -98,6 +98,12 @@ struct RegionRejoin: RegionPlan, Sendable {
 
     var text: String {
         (isEmpty ? emptyPlanText : planText) + differencesText + deletedText + unmatchedRulesText + pausedText
+            + doneText
+    }
+
+    private var doneText: String {
+        guard isDone, !isEmpty, isPaused != true else { return "" }
+        return "This region has rejoined \(region), which now sends its changes.\n"
     }
 
     /// Lists every difference, since the operator's consent covers only what the plan names.
