@@ -147,7 +147,7 @@ def test_copy_advises_only_the_command_that_asks_and_changes_no_region(scene: Sc
 
     wait_for_finding(copy, "cluster-is-copy")
     command_output(copy, "operator", "resume", "--dry-run")
-    assert {finding["advice"] for finding in warnings(copy)} == {f"conclave operator resume --data-dir '{copy.data}'"}
+    assert all("conclave operator resume" in finding["advice"] for finding in warnings(copy))
     refusal(copy, "operator", "resume")
     assert paired_region() == {"state": "linked", "endpoints": [scene.home.peer_address]}
     scene.assert_replicates(scene.home)

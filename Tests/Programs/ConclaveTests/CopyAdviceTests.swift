@@ -13,6 +13,8 @@ struct CopyAdviceTests {
         "provider-", "sign-in-", "role-", "deny-", "seal-", "secret-", "expiry-", "parameter-", "account-", "backup-",
         "chart-", "notification",
     ]
+    private static let resumeAdvice =
+        "In a rehearsal, nothing. If the original is gone for good: conclave operator resume --data-dir DIRECTORY"
 
     private func advice(for code: String, as role: ClusterTimeline.Role) -> String? {
         [Finding(existingCode: code, severity: .warning, text: "", advice: "usual")].withSafeAdvice(for: role).first?
@@ -28,7 +30,7 @@ struct CopyAdviceTests {
             let isLocal = Self.localPrefixes.contains { code.hasPrefix($0) } && !namesSharedCommand
             #expect(advice(for: code, as: .original) == "usual" && advice(for: code, as: .successor) == "usual")
             #expect(
-                advice(for: code, as: .copy) == (isLocal ? "usual" : "conclave operator resume --data-dir DIRECTORY"),
+                advice(for: code, as: .copy) == (isLocal ? "usual" : Self.resumeAdvice),
                 "\(code)")
             #expect(advice(for: code, as: .superseded) == (isLocal ? "usual" : nil), "\(code)")
         }

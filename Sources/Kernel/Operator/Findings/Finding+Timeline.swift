@@ -2,7 +2,8 @@ package import State
 
 extension Finding {
     /// Asks the operator whether the original is gone, before it changes anything.
-    fileprivate static let resumeAdvice = "conclave operator resume --data-dir DIRECTORY"
+    fileprivate static let resumeAdvice =
+        "In a rehearsal, nothing. If the original is gone for good: conclave operator resume --data-dir DIRECTORY"
 
     /// Whether the usual fix for a code acts on something that a copy shares with its original: other regions, the
     /// sources of values, or the backup.
@@ -32,8 +33,7 @@ extension Finding {
                 Finding(
                     ClusterFindingCode.clusterIsCopy,
                     text: "This cluster is a restored copy. It serves its own clients, but does not replicate, rotate "
-                        + "or notify. If this is a rehearsal, leave it so. Resume it only if the original is gone for "
-                        + "good." + (refusal ?? ""),
+                        + "or notify." + (refusal ?? ""),
                     advice: resumeAdvice)
             ]
         case .superseded:
