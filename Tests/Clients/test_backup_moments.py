@@ -144,7 +144,7 @@ def test_a_copys_timeline_needs_a_choice_until_the_copy_is_the_successor(backup:
     backup.original.kill()
     fork_index = json.loads(seals.stdout_of(backup.try_restore("--at", "latest", "--format", "json")))["index"]
     copy = backup.copies[-1].start(options=["--snapshot-directory", backup.place, *SHORT])
-    schedule(copy, "--every", "1d")
+    assert "stays a restored copy" in seals.operator(copy, "snapshot", "schedule", "--every", "1d").stderr
     wait_until_shipped(copy)
     then = put(copy, "practice")
     put(copy, "later")

@@ -70,6 +70,7 @@ struct BackupVerifierTests {
         var stored = stored
         stored.save(30, at: 61)
         stored.snapshots[1].byteCount = 5
+        #expect(BackupCatalog(of: stored).listedSnapshots.map(\.damaged) == [true, nil])
         for seconds: Int64? in [65, nil] {
             #expect(BackupCatalog(of: stored).snapshot(at: seconds) == stored.snapshots[0].name)
         }

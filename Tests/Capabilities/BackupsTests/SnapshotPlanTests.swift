@@ -8,7 +8,10 @@ struct SnapshotPlanTests {
     private static let start = Timestamp(millisecondsSince1970: 1_700_000_000_000)
 
     /// Returns the work due at `hour` for an hourly schedule, after applying `events`, which are keyed by hour.
-    private func next(_ events: KeyValuePairs<Double, BackupCommand>, at hour: Double, leadingSince: Double = 0)
+    private func next(
+        _ events: KeyValuePairs<Double, BackupCommand>, at hour: Double, leadingSince: Double = 0,
+        mayRepeatDrill: Bool = false
+    )
         -> BackupJob?
     {
         func time(_ hour: Double) -> Timestamp {
@@ -17,13 +20,23 @@ struct SnapshotPlanTests {
         var record = BackupRecord()
         record.apply(by: .setSchedule(BackupSchedule(intervalSeconds: 3_600, keptCount: 2)), at: Self.start)
         for (hour, command) in events { record.apply(by: command, at: time(hour)) }
-        return SnapshotPlan.nextJob(record, at: time(hour), leadingSince: time(leadingSince))
+        return SnapshotPlan.nextJob(
+            record, at: time(hour), leadingSince: time(leadingSince), mayRepeatDrill: mayRepeatDrill)
     }
 
     @Test func aScheduleBeginsWithASnapshotAndItsProof() {
         #expect(next([:], at: 0) == .save)
         #expect(next([0: .succeeded(.save)], at: 0) == .drill)
         #expect(next([0: .succeeded(.save), 0: .succeeded(.drill)], at: 0.9) == nil)
+    }
+
+    @Test func aFailedDrillIsRepeatedOnTheSnapshotThatReplacesTheBadOne() {
+        let replaced: KeyValuePairs<Double, BackupCommand> = [
+            0: .succeeded(.drill), 0.1: .failed(.drill, "why"), 0.11: .succeeded(.save),
+        ]
+        #expect(next(replaced, at: 0.2, mayRepeatDrill: true) == .drill)
+        #expect(next(replaced, at: 0.2) == nil)
+        #expect(next([0: .succeeded(.save), 0.1: .failed(.drill, "why")], at: 0.2, mayRepeatDrill: true) == nil)
     }
 
     @Test func aSnapshotIsSavedEachTimeAndProvedOnceADay() {

@@ -21,6 +21,8 @@ struct BackupCatalog: Sendable {
     let snapshots: [String]
     /// The snapshots that have the size with which they were saved, as far as that is known.
     let intactSnapshots: Set<String>
+    /// What `snapshot list` shows, by the dates in the names.
+    let listedSnapshots: [ListSnapshots.Snapshot]
     /// One for each schedule that has a snapshot or changes, by their start.
     private(set) var timelines: [Timeline]
 
@@ -56,7 +58,8 @@ struct BackupCatalog: Sendable {
 
     init(_ reader: any BackupReader, listing: [(name: String, byteCount: Int)], files: [ChangeFile]) {
         self.reader = reader
-        var snapshots = ListSnapshots.snapshots(in: listing).map(\.file)
+        var listed = ListSnapshots.snapshots(in: listing)
+        var snapshots = listed.map(\.file)
         let filesBySchedule = Dictionary(grouping: files) { SnapshotName(of: $0.name) }
         let timelines = Set(snapshots.map(SnapshotName.init)).union(filesBySchedule.keys).compactMap(\.self)
             .sorted { ($0.start, $0.prefix) < ($1.start, $1.prefix) }
@@ -66,6 +69,8 @@ struct BackupCatalog: Sendable {
         self.snapshots = snapshots
         self.timelines = timelines
         intactSnapshots = Set(snapshots).subtracting(timelines.flatMap { $0.damagedSnapshots(in: listing) })
+        for place in listed.indices where !intactSnapshots.contains(listed[place].file) { listed[place].damaged = true }
+        listedSnapshots = listed
     }
 
     /// Oldest first.

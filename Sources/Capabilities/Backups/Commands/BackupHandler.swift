@@ -22,6 +22,7 @@ struct BackupHandler: Sendable {
             let record = try snapshots.store.backups()
             var status = BackupStatus(record, lag: try await clusterMember.refreshView().backupLag)
             status.scheduleBeforeRestore = try snapshots.store.scheduleBeforeRestore()
+            if try snapshots.store.timeline().role == .copy { status.isCopy = true }
             if record.schedule != nil {
                 do { try await snapshots.check(record) } catch { status.nodeProblem = "\(error)" }
             }

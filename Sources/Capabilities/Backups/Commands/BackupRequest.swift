@@ -73,6 +73,8 @@ struct BackupStatus: Codable, Sendable {
     var nodeProblem: String?
     /// The schedule that a restore has dropped, until one is set or disabled.
     var scheduleBeforeRestore: BackupSchedule?
+    /// True on a restored cluster that is not the successor; otherwise nil.
+    var isCopy: Bool?
 
     init(_ record: BackupRecord, lag: BackupLag?) {
         func seconds(_ time: Timestamp?) -> Int64? { time.map { $0.millisecondsSince1970 / 1_000 } }

@@ -13,6 +13,8 @@ struct ListSnapshots: AdminQuery {
         let file: String
         let savedAt: String
         let bytes: Int
+        /// True if the file does not have the size with which it was saved; otherwise nil.
+        var damaged: Bool?
 
         /// Orders snapshots across all schedules. Also serves as the page token.
         fileprivate var sortKey: String { savedAt + file }
@@ -40,26 +42,18 @@ struct ListSnapshots: AdminQuery {
         guard let store = try node.capability((any SnapshotStoreOwner).self).snapshotStore else {
             return Answer(directory: nil)
         }
-        let remainingSnapshots = try await Self.allSnapshots(in: store, of: node.store.keyring.clusterID).filter {
-            entry in
+        let catalog = try await BackupCatalog(store, cluster: node.store.keyring.clusterID)
+        let remainingSnapshots = catalog.listedSnapshots.filter { entry in
             nextToken.map { entry.sortKey < $0 } ?? true
         }
         let page = Array(remainingSnapshots.prefix(Self.snapshotsPerPage))
         return Answer(
             directory: store.address, snapshots: page,
-            ranges: nextToken == nil
-                ? try await BackupCatalog(store, cluster: node.store.keyring.clusterID).restorableRanges : nil,
+            ranges: nextToken == nil ? catalog.restorableRanges : nil,
             nextToken: remainingSnapshots.count > page.count ? page.last?.sortKey : nil)
     }
 
     func send(_ node: AdminClient) throws -> Answer { try node.query(self) }
-
-    /// Lists the snapshots in the store, newest first.
-    ///
-    /// - Parameter cluster: A cluster ID, or nil to include all clusters.
-    static func allSnapshots(in store: any BackupReader, of cluster: String?) async throws -> [Snapshot] {
-        snapshots(in: try await store.list(SnapshotName.commonPrefix(cluster: cluster)))
-    }
 
     /// Returns the snapshots among the listed files, newest first.
     static func snapshots(in listing: [(name: String, byteCount: Int)]) -> [Snapshot] {
@@ -96,9 +90,10 @@ extension SnapshotCommands {
 
         private func list(_ address: String) async throws -> ListSnapshots.Answer {
             let store = try SnapshotSource(text: address, s3: s3).store(scratchDirectory: ".")
+            let catalog = try await BackupCatalog(store, cluster: nil)
             return ListSnapshots.Answer(
-                directory: store.address, snapshots: try await ListSnapshots.allSnapshots(in: store, of: nil),
-                ranges: try await BackupCatalog(store, cluster: nil).restorableRanges)
+                directory: store.address, snapshots: catalog.listedSnapshots,
+                ranges: catalog.restorableRanges)
         }
 
         private func listFromNode() async throws -> ListSnapshots.Answer {
@@ -119,7 +114,12 @@ extension SnapshotCommands {
             guard !listing.snapshots.isEmpty else {
                 return "'\(directory)' has no scheduled snapshot\(address == nil ? " of this cluster" : "").\n"
             }
-            let rows = listing.snapshots.map { [$0.savedAt, "\($0.bytes)", "\(directory)/\($0.file)".asOneLine] }
+            let rows = listing.snapshots.map {
+                [
+                    $0.savedAt, "\($0.bytes)",
+                    "\(directory)/\($0.file)".asOneLine + ($0.damaged == true ? " (damaged)" : ""),
+                ]
+            }
             let ranges = (listing.ranges ?? []).reversed().map { range in
                 [range.from, range.to, (range.timeline + (range.role.map { " (\($0))" } ?? "")).asOneLine]
             }

@@ -138,7 +138,8 @@ extension SnapshotCommands {
                 openHint + RotationCapability.pauseNotice(dataDirectory: "'\(directory.path)'") + "\n"
                 + Self.pausedRegionsNotice(on: regions)
                 + (restored.scheduleCommand.map {
-                    "Nothing is backed up until it is resumed, or until you run: \($0) --data-dir '\(directory.path)'\n"
+                    "Nothing is backed up until it is resumed, so after a real loss resume it before clients write. "
+                        + "That also does what '\($0)' did.\n"
                 } ?? "")
             FileHandles.print(
                 (restored.undone?.text ?? "")

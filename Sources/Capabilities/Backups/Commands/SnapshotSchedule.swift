@@ -49,7 +49,13 @@ extension SnapshotCommands {
             }
             if interval != nil || isContinuous != nil { try changeSchedule() }
             let answer = try node.sendRequest(BackupRequest.status)
-            FileHandles.print(node.format == .json ? answer.text + "\n" : try answer.decoded(BackupStatus.self).text)
+            let status = try answer.decoded(BackupStatus.self)
+            if interval != nil, status.isCopy == true {
+                FileHandles.printToStandardError(
+                    "Warning: this cluster stays a restored copy. If it shares the original's place for backups, a restore "
+                        + "must then name a snapshot. If the original is gone, run 'conclave operator resume'.")
+            }
+            FileHandles.print(node.format == .json ? answer.text + "\n" : status.text)
         }
 
         private func changeSchedule() throws {

@@ -13,9 +13,11 @@ enum SnapshotPlan {
     /// - Parameter leadingSince: When this node became the leader. Earlier failures are retried immediately, since this
     ///   node or its settings may not have the fault.
     /// - Parameter needsSnapshot: Whether the continuous backup needs a snapshot ahead of the schedule.
+    /// - Parameter mayRepeatDrill: Whether a failed drill is repeated early, once a newer snapshot exists.
     /// - Returns: Nil if no job is due.
     static func nextJob(
-        _ backups: BackupRecord, at now: Timestamp, leadingSince: Timestamp, needsSnapshot: Bool = false
+        _ backups: BackupRecord, at now: Timestamp, leadingSince: Timestamp, needsSnapshot: Bool = false,
+        mayRepeatDrill: Bool = false
     ) -> BackupJob? {
         guard let schedule = backups.schedule else { return nil }
         func isDue(_ work: BackupJob, every seconds: Int64, retryingAfter retrySeconds: Int64? = nil) -> Bool {
@@ -25,6 +27,12 @@ enum SnapshotPlan {
         }
         // A snapshot's name has its time in seconds. Changes are at risk meanwhile, so a failure is retried early.
         if needsSnapshot, isDue(.save, every: 1, retryingAfter: 30) { return .save }
+        // The minute leaves time for the failure to be reported.
+        if mayRepeatDrill, let failedAt = backups.drillProgress.failure?.at,
+            backups.saveProgress.lastSuccessAt ?? failedAt > failedAt, hasElapsed(60, since: failedAt, at: now)
+        {
+            return .drill
+        }
         // The test restore has priority: if a snapshot takes as long as its interval, the next save is always due.
         if backups.saveProgress.lastSuccessAt != nil, isDue(.drill, every: testRestoreIntervalSeconds) { return .drill }
         return isDue(.save, every: Int64(schedule.intervalSeconds)) ? .save : nil

@@ -20,6 +20,8 @@ struct SnapshotTask: LeaderTask {
     func run(with state: StateHandle) async {
         var leadingSince = WallClock.now
         var nextEarlySnapshotAt = ContinuousClock.now
+        // Limits repeats, since each failed drill causes a snapshot.
+        var nextDrillRepeatAt = ContinuousClock.now
         // No job starts until this is committed. Otherwise the last one would still look due, and repeated saves would
         // push out all older snapshots.
         var pendingResult: (command: BackupCommand, at: Timestamp)?
@@ -38,10 +40,12 @@ struct SnapshotTask: LeaderTask {
             guard clock.verdict(on: now) == .confirmed,
                 let work = SnapshotPlan.nextJob(
                     backups, at: now, leadingSince: leadingSince,
-                    needsSnapshot: .now >= nextEarlySnapshotAt && needsSnapshot(backups))
+                    needsSnapshot: .now >= nextEarlySnapshotAt && needsSnapshot(backups),
+                    mayRepeatDrill: .now >= nextDrillRepeatAt)
             else { return Self.pollInterval }
             let startedAt = ContinuousClock.now
             pendingResult = (try await perform(work, backups, at: now), now)
+            if work == .drill, backups.drillProgress.failure != nil { nextDrillRepeatAt = .now + .seconds(3_600) }
             // If the store is slower than the writes, gaps recur. Snapshots then take at most a quarter of the time.
             if work == .save { nextEarlySnapshotAt = .now + (.now - startedAt) * 3 }
             return .zero
