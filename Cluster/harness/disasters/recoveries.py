@@ -25,6 +25,12 @@ def resume_cluster(world: World, site: Site, options: Sequence[str] = (), interr
             # The command compares three times as often as its dry run.
             results.append(site.operate(*command, "--yes", interruption=near_end(interrupt, 3 * results[0].seconds)))
         results.append(_with_functions(world, site, [*command, "--yes"]))
+        if results[-1].status:
+            # A delivery or a rotation may rightly have changed the first plan.
+            world.say(f"  the first attempt fails: {results[-1].summary}")
+            results.append(_with_functions(world, site, [*command, "--yes"]))
+    if results[-1].status:
+        world.report([Violation(Check.COMMAND_REFUSED, "resume", results[-1].summary)], site)
     for result in results[1:]:
         world.coverage.command_ran("resume", result.status)
     for row in (row for result in results for row in result.json.get("regions", [])):
