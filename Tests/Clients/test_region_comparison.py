@@ -7,9 +7,13 @@ import shutil
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
+from pathlib import Path
 
 import pytest
 
+from harness.network import free_ports
+from support.cluster import Cluster
+from support.copies import command_output
 from support.findings import findings_with_code
 from support.identities import document
 from support.marks import LONG
@@ -17,7 +21,7 @@ from support.node import Node
 from support.operator import conclave
 from support.regions import ARRIVES_SECONDS, AWAY, Regions
 from support.standby import secret_value, standby, wait_for_value  # noqa: F401
-from support.switch_over import switch_over
+from support.switch_over import save_snapshot, switch_over
 from support.waiting import wait_for
 
 pytestmark = [pytest.mark.about("replicas"), LONG]
@@ -40,7 +44,7 @@ def parameter_value(node: Node) -> str:
 
 
 @contextmanager
-def forgotten_by(regions: Regions, node: Node, *, recovers: bool = False) -> Iterator[None]:
+def forgotten_by(regions: Regions, node: Node) -> Iterator[None]:
     """Delivers the block's changes, and then resets the node's disk to before them."""
     image = regions.directory / "image"
     regions.wait_until_delivered(regions.home)
@@ -52,9 +56,6 @@ def forgotten_by(regions: Regions, node: Node, *, recovers: bool = False) -> Ite
     node.kill()
     shutil.rmtree(node.data)
     image.rename(node.data)
-    if recovers:
-        done = conclave("cluster", "recover", "--accept-data-loss", "--data-dir", node.data)
-        assert done.returncode == 0, done.stderr
     regions.start(node)
 
 
@@ -125,23 +126,57 @@ def test_replica_that_missed_its_removal_is_a_finding_until_it_is_detached(regio
     wait_for(lambda: not findings(), 2 * ARRIVES_SECONDS, "the finding's end", every=0.5)
 
 
-def test_recovered_primary_that_lacks_nothing_resumes_by_itself(regions: Regions) -> None:
-    with forgotten_by(regions, regions.home, recovers=True):
-        pass
-    regions.home.client().put_secret_value(SecretId="app/db", SecretString="new")
-    wait_for_value(regions.away, "app/db", "new")
-
-
-def test_recovered_primary_that_lags_overwrites_nothing(regions: Regions) -> None:
-    home = regions.home
-    with forgotten_by(regions, home, recovers=True):
-        home.client().put_secret_value(SecretId="app/db", SecretString="new")
+@pytest.mark.parametrize("lags", [False, True])
+def test_recovered_primary_resumes_by_itself_unless_it_lags(tmp_path: Path, request, lags: bool) -> None:
+    cluster = Cluster(tmp_path)
+    request.addfinalizer(cluster.end)
+    leader = cluster.start(3).leader()
+    survivor = next(node for node in cluster.nodes if node is not leader)
+    away = Node(tmp_path / "away", region=AWAY, peer_address=f"127.0.0.1:{free_ports(1)[0]}")
+    request.addfinalizer(away.end)
+    away.account = leader.account
+    away.init("--peer-listen", away.peer_address)
+    away.start()
+    token = tmp_path / "token"
+    token.touch(0o600)
+    token.write_text(command_output(away, "region", "token", "create"))
+    command_output(leader, "region", "add", AWAY, "--endpoint", away.peer_address, "--token-file", token)
+    leader.client().create_secret(Name="db", SecretString="old", AddReplicaRegions=[{"Region": AWAY}])
+    for node in (away, survivor):
+        wait_for_value(node, "db", "old")
+    survivor.stop()
+    if lags:
+        leader.client().put_secret_value(SecretId="db", SecretString="new")
+        wait_for_value(away, "db", "new")
+    for node in cluster.nodes:
+        if node is not survivor:
+            node.kill()
+    command_output(survivor, "cluster", "recover", "--accept-data-loss")
+    survivor.start(same_port=True)
 
     def asks_operator() -> bool:
-        return any("no plan" in finding["text"] for finding in findings_with_code(home, "region-resume-needed"))
+        return any("no plan" in finding["text"] for finding in findings_with_code(survivor, "region-paused"))
 
-    wait_for(asks_operator, ARRIVES_SECONDS, "the finding", every=0.5)
-    assert secret_value(regions.away, "app/db") == "new"
-    done = conclave("operator", "resume", "--yes", "--data-dir", home.data)
-    assert done.returncode == 0, done.stderr
-    wait_for_value(home, "app/db", "new")
+    if lags:
+        wait_for(asks_operator, 2 * ARRIVES_SECONDS, "the finding", every=0.5)
+        assert secret_value(away, "db") == "new"
+        command_output(survivor, "operator", "resume", "--yes")
+        wait_for_value(survivor, "db", "new")
+    survivor.client().put_secret_value(SecretId="db", SecretString="newest")
+    wait_for_value(away, "db", "newest")
+
+
+def test_plan_of_a_resume_says_if_no_root_key_remains(regions: Regions) -> None:
+    home = regions.home
+    account = "000000000042"
+    created = json.loads(command_output(home, "operator", "account", "create", account, "--format", "json"))
+    regions.wait_until_delivered(home)
+    snapshot = save_snapshot(home, regions.directory / "snapshot")
+    command_output(home, "operator", "account", "root-key", account)
+    command_output(home, "operator", "account", "root-key", account, "--disable", created["access_key_id"])
+    regions.wait_until_delivered(home)
+    regions.restore(home, snapshot)
+
+    assert "keep no root key" in command_output(home, "operator", "resume", "--dry-run", "--keep-restored")
+    plan = command_output(home, "operator", "resume", "--dry-run")
+    assert "keep no root key" not in plan and created["access_key_id"] in plan
