@@ -206,7 +206,9 @@ def test_returning_original_is_fenced_and_can_take_over_again(scene: Scene, dial
     resume(original)
     if dialer == AWAY:
         # A cluster that cannot dial is compared only once it is accepted, so the first plan could not list anything.
-        wait_for_finding(original, "region-resume-needed")
+        wait_for(
+            lambda: "no plan has listed" in wait_for_finding(original, "region-paused")["text"], 30, "the comparison"
+        )
         resume(original)
     scene.assert_replicates(original)
     wait_for_finding(successor, "cluster-superseded")
