@@ -174,6 +174,8 @@ struct AccountRecoveryTests {
         try a.fixture.apply(.createAccount, account: other)
         try a.store.separateFromOriginal()
         #expect(try !canTake(other))
+        try a.fixture.apply(.putAccessKey(PutAccessKey(id: "NEW", wrappedSecret: [1], isActive: true)), account: other)
+        #expect(try !canTake(other))
         try a.apply(.settleAccounts(region: "b", a.store.pendingAccounts(for: "b")))
         #expect(try canTake(other) && !canTake(account))
     }

@@ -60,10 +60,10 @@ extension StateStore {
         let timeline = try timeline(in: txn)
         guard let local = try accountVersion(of: account, in: txn) else {
             if let version, version.position.index > 0 { return try !includes(version, of: account, in: txn) }
-            // Neither side has recorded a change, so only the backup's queue shows whether this one is ahead.
+            // Neither side has recorded a change, so only the queue shows whether this one may be ahead.
             return try !regionRows(prefix: PendingAccount.keyPrefix, in: txn).contains { _, row in
                 let pending = try decode(tables.regions) { try PendingAccount(decoding: row.span.bytes) }
-                return pending.account == account && pending.logIndex <= timeline.parent?.index ?? 0
+                return pending.account == account
             }
         }
         guard let version, try !includes(version, of: account, in: txn) else { return false }
