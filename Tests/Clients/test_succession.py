@@ -200,6 +200,7 @@ def test_returning_original_is_fenced_and_can_take_over_again(scene: Scene, dial
     assert "has accepted a successor" in refusal(original, "rotation", "resume")
     scene.away.kill()
     assert "stays superseded" in refusal(original, "rotation", "resume")
+    assert "SuccessionDeclared" not in command_output(original, "audit", "search", "--since", "1h")
     scene.away.start()
 
     command_output(scene.away, *override(finding["text"]))
@@ -212,6 +213,29 @@ def test_returning_original_is_fenced_and_can_take_over_again(scene: Scene, dial
         resume(original)
     scene.assert_replicates(original)
     wait_for_finding(successor, "cluster-superseded")
+
+
+@LONG
+def test_restored_standby_does_not_fence_a_primary_that_has_returned(scene: Scene) -> None:
+    scene.start()
+    original, mistake = scene.home, scene.restore(scene.home)
+    original.kill()
+    resume(mistake)
+    snapshot = scene.save(scene.away)
+    mistake.kill()
+    approval = override(wait_for_finding(original.start(), "cluster-superseded")["text"])
+    command_output(scene.away, *approval)
+    resume(original)
+
+    scene.away.kill()
+    scene.addresses[3] = scene.away.peer_address
+    scene.away = scene.restore(scene.away, snapshot)
+    resume(scene.away)
+    command_output(original, "region", "list")
+    put(original, "still writable")
+    assert approval[-1] in scene.away.log.read_text()
+    command_output(scene.away, *approval)
+    scene.assert_replicates(original)
 
 
 @LONG

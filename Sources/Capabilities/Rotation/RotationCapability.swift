@@ -92,7 +92,8 @@ extension RotationCapability {
         """
         Rotations are paused, and no function runs, because this cluster was restored from a snapshot. Scheduled deletions wait too. When it \
         takes the place of the original for good, run on one of its nodes: conclave operator resume --data-dir \(dataDirectory)
-        To leave its regions and backups paused, run instead: conclave rotation resume --data-dir \(dataDirectory)
+        In a rehearsal, run neither that nor 'conclave rotation resume --data-dir \(dataDirectory)': both change \
+        the original's passwords.
         """
     }
 }

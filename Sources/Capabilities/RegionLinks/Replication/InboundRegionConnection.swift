@@ -116,8 +116,7 @@ final class InboundRegionConnection: Sendable {
             await store(greeting, of: caller)
         }
         guard let caller = try localCluster.store.region(region) else { throw RegionRefusal.unavailable }
-        let hasClaimed = greeting.introduction?.claimsRegion == true
-        var introduction = try localCluster.introduction(to: caller, judging: hasClaimed ? judged : nil)
+        var introduction = try localCluster.introduction(to: caller, judging: judged)
         guard caller.isCurrentNode(certificate) else {
             // Tells a node that may be stolen nothing about this cluster's nodes.
             introduction?.members = RegionMembership()

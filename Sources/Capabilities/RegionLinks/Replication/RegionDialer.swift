@@ -59,7 +59,7 @@ package struct RegionDialer: Sendable {
             localCluster: localCluster, group: group, region: region.name, certificate: link.certificate,
             introduction: greeting.introduction, reportedMembers: greeting.members
         ).judge()
-        if let introduction = greeting.introduction, introduction.claimsRegion,
+        if let introduction = greeting.introduction,
             remote.verdict != .accepted || introduction.timeline.role != .original
         {
             _ = try await link.greet(with: localCluster.greetingRequest(to: currentRecord(), judging: remote))

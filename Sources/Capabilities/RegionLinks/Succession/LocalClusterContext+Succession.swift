@@ -25,6 +25,9 @@ extension LocalClusterContext {
         try await handle.catchUp()
         guard try store.level() >= .v0_11 else { return [] }
         let before = try store.timeline()
+        if before.role == .superseded, let name = before.rejectedBy, let region = try store.region(name)?.region {
+            try await requireApproval(of: before.id, by: region, on: group)
+        }
         if !before.isActive {
             try await handle.proposeAndWait(Command(TimelineCommand.declareSuccession)).throwIfRefused()
         }
@@ -50,6 +53,22 @@ extension LocalClusterContext {
         throw RegionAdminFailure(
             description: "region \(region) \(reason) run 'conclave region resume \(store.scope.region) "
                 + "--accept-timeline \(timeline.id)' in \(region), and then repeat this command")
+    }
+
+    /// Keeps a superseded cluster fenced until the region that reported its successor has approved its return.
+    private func requireApproval(of id: TimelineID, by region: Region, on group: any EventLoopGroup) async throws {
+        _ = try? await RegionDialer(localCluster: self, region: region, group: group).connect()
+        let deadline = runtime.now + Self.verdictTimeout
+        while try !store.succession(ofRegion: region.name).hasApprovedReturn {
+            guard region.endpoints.isEmpty, runtime.now < deadline else {
+                throw RegionAdminFailure(
+                    description: "this cluster stays superseded, because region \(region.name) has accepted a "
+                        + "successor; to return to it, first run 'conclave region resume \(store.scope.region) "
+                        + "--accept-timeline \(id)' there, or if that region and the successor are both lost, "
+                        + "'conclave region remove \(region.name)' here")
+            }
+            try await runtime.sleep(for: Outbox.pollInterval)
+        }
     }
 
     private func waitForVerdicts(on group: any EventLoopGroup) async throws {
@@ -90,10 +109,11 @@ extension LocalClusterContext {
         var introduction = ClusterIntroduction(
             timeline: timeline, claimsRegion: timeline.claimsRegion(towards: record), members: try membership(),
             endpoints: try record.configuredEndpoints.local ?? endpoints())
+        guard let remote, let id = remote.timeline else { return introduction }
+        let succession = try store.succession(ofRegion: record.region.name)
+        let verdict = remote.verdict ?? (succession.isApproved(id, at: clock()) ? .approved : nil)
         // A copy takes every claim at face value, so an acceptance is reported only once it is stored.
-        if let remote, let verdict = remote.verdict, let id = remote.timeline,
-            try verdict != .accepted || store.timeline(ofRegion: record.region.name)?.id == id
-        {
+        if let verdict, verdict != .accepted || succession.timeline?.id == id, !remote.isVerdictWithheld {
             introduction.judgement = .init(verdict: verdict, timeline: id)
         }
         return introduction

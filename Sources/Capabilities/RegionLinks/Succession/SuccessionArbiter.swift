@@ -12,6 +12,8 @@ struct RemoteCluster: Equatable, Sendable {
     var timeline: TimelineID?
     /// Nil for a copy, which claims nothing.
     var verdict: SuccessionVerdict?
+    /// Whether the verdict only limits the cluster's rights here, and is not reported to it.
+    var isVerdictWithheld = false
 }
 
 /// Decides whether the sender of a greeting is the cluster that serves a paired region. The rules are the same
@@ -43,7 +45,21 @@ struct SuccessionArbiter: Sendable {
         {
             try await propose(.recordVerdict(region: region, judgement.verdict, on: judgement.timeline))
         }
-        return RemoteCluster(timeline: senderID, verdict: verdict)
+        return RemoteCluster(
+            timeline: senderID, verdict: verdict, isVerdictWithheld: try verdict.map(mustWithhold) ?? false)
+    }
+
+    /// Only a claim gets a verdict. Nor may a restored record fence a cluster that could have returned since the backup:
+    /// the record counts once the incumbent has begun a session, which sets the history ID.
+    private func mustWithhold(_ verdict: SuccessionVerdict) throws -> Bool {
+        guard let introduction, introduction.claimsRegion else { return true }
+        guard verdict == .superseded, introduction.timeline.role == .successor,
+            try store.region(region)?.localHistoryID == 0
+        else { return false }
+        localCluster.logger.warning(
+            "a region's cluster is superseded in the restored state; if it serves that region, accept its timeline",
+            metadata: ["region": "\(region)", "timeline": "\(introduction.timeline.id)"])
+        return true
     }
 
     private func verdict(isCaughtUp: Bool) async throws -> SuccessionVerdict? {

@@ -37,6 +37,8 @@ package struct RegionSuccession: Equatable, Sendable {
     package var lastAnswerIndex: UInt64 = 0
     /// This cluster's own timeline, once the region has accepted its succession.
     package var acceptedLocalTimeline: TimelineID?
+    /// Whether the region has approved this cluster's return since it last stepped down.
+    package var hasApprovedReturn = false
 
     /// Whether the accepted cluster has replaced the one with this timeline.
     package func supersedes(_ id: TimelineID) -> Bool {
@@ -72,6 +74,7 @@ package struct RegionSuccession: Equatable, Sendable {
         writer.write(isChallenged)
         writer.write(lastAnswerIndex)
         writer.write(optional: acceptedLocalTimeline) { $0.write($1) }
+        writer.write(hasApprovedReturn)
     }
 }
 
@@ -89,6 +92,7 @@ extension RegionSuccession {
         isChallenged = try reader.flag()
         lastAnswerIndex = try reader.number()
         acceptedLocalTimeline = try reader.flag() ? try reader.timelineID() : nil
+        hasApprovedReturn = try reader.flag()
     }
 }
 
@@ -99,6 +103,8 @@ package enum SuccessionVerdict: UInt8, Sendable {
     case refused = 2
     /// Another cluster has replaced it.
     case superseded = 3
+    /// For a cluster that has not claimed yet: the region would accept its claim.
+    case approved = 4
 
     package init(from reader: inout ByteReader) throws(DecodingFailure) {
         guard let verdict = Self(rawValue: try reader.number()) else { throw .unknownValue }

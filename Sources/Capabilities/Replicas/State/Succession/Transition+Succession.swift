@@ -32,6 +32,9 @@ extension Transition {
             succession.isChallenged = isChallenged
             if !isChallenged { succession.lastAnswerIndex = index }
         case .setSteppedDown(_, let hasSteppedDown): succession.hasSteppedDown = hasSteppedDown
+        case .recordVerdict(_, .approved, let id):
+            guard try store.timeline(in: txn).id == id else { return }
+            succession.hasApprovedReturn = true
         case .recordVerdict(_, let verdict, let id):
             let timeline = try store.timeline(in: txn)
             guard timeline.id == id, timeline.claimsRegion(towards: record) else { return }
@@ -50,6 +53,7 @@ extension Transition {
         for name in try store.regions(in: txn).map(\.region.name) {
             var succession = try store.succession(ofRegion: name, in: txn)
             succession.acceptedLocalTimeline = nil
+            succession.hasApprovedReturn = false
             try save(succession, ofRegion: name, in: &txn)
         }
     }

@@ -19,7 +19,9 @@ extension LogGenerator {
                 members: RegionMembership(lastRemovalAt: now), endpoints: []))
         try proposer(of: TimelineCommand.self)(40, .forkAfterRecovery(commitIndex: store.committedIndex()))
         try propose(
-            70, .recordVerdict(region: region, pick([.accepted, .refused, .superseded]), on: store.timeline().id))
+            70,
+            .recordVerdict(
+                region: region, pick([.accepted, .refused, .superseded, .approved]), on: store.timeline().id))
         // A cluster that stayed superseded would refuse the commands of most other generators.
         try submit(Command(TimelineCommand.declareSuccession))
     }
