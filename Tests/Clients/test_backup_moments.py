@@ -171,6 +171,14 @@ def test_a_copys_timeline_needs_a_choice_until_the_copy_is_the_successor(backup:
     wait_until_shipped(copy)
     assert backup.restored_contents("latest") == {"db": "later"}
 
+    # This leaves the files of a successor that was lost during its first snapshot.
+    copy.kill()
+    for pattern in ("*.snapshot", "base-*"):
+        for file in Path(backup.place).rglob(f"{listed['timeline']}-{pattern}"):
+            file.unlink()
+    done = backup.try_restore("--at", "latest")
+    assert names[-1] in seals.stdout_of(done) and "cannot be restored" in done.stderr
+
 
 def test_a_wrong_seal_is_told_only_the_seals_that_open_the_moment(backup: Backup, tmp_path: Path) -> None:
     node = backup.original

@@ -75,8 +75,12 @@ def test_snapshots_are_uploaded_in_parts_read_back_drilled_and_pruned(saver: Sav
     assert all("content-md5" in part for part in parts), "a bucket with Object Lock demands it"
     assert len([request for request in requests if is_download(request)]) >= 2
 
-    node_listing = snapshot("list", "--data-dir", saver.node.data)
-    assert node_listing == snapshot("list", saver.url, *saver.proxy.flags)
+    def common_listing() -> dict | None:
+        listing = snapshot("list", "--data-dir", saver.node.data)
+        return listing if listing == snapshot("list", saver.url, *saver.proxy.flags) else None
+
+    # A segment may be shipped between the two commands.
+    node_listing = wait_for(common_listing, 30, "the node and the command to list the same")
     assert (node_listing["directory"], node_listing["snapshots"][0]["bytes"]) == (saver.url, len(content))
     report = json.loads(drill(saver.node).stdout)
     assert report.pop("entries") > 0

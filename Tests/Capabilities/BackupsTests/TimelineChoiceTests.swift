@@ -45,11 +45,15 @@ struct TimelineChoiceTests {
         #expect(BackupCatalog(of: original, copy).snapshot() == nil)
     }
 
-    @Test(arguments: [ClusterTimeline.Role.copy, .successor])
-    func aClusterThatStoredOnlyItsLabelDoesNotCount(role: ClusterTimeline.Role) {
+    @Test(arguments: [ClusterTimeline.Role.copy, .successor], [false, true])
+    func aClusterThatWasLostBeforeItsFirstSnapshotDoesNotCount(role: ClusterTimeline.Role, hasShipped: Bool) {
         var lost = StoredTimeline(from: 100, to: 200, index: 30, label(role, 1, fork: 20))
         (lost.snapshots, lost.files) = ([], [lost.files[0]])
-        #expect(BackupCatalog(of: original, lost).snapshot() == original.snapshots[0].name)
+        if hasShipped { lost.ship(31...40, at: 200) }
+        let catalog = BackupCatalog(of: original, lost)
+        #expect(catalog.snapshot() == original.snapshots[0].name)
+        let isWarned = catalog.unrestorableChangesWarning(after: original.schedule) != nil
+        #expect(isWarned == (hasShipped && role == .successor))
     }
 
     @Test func aReturningOriginalIsNeverTheLatest() {

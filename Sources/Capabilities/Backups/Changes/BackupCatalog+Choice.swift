@@ -11,7 +11,9 @@ extension BackupCatalog {
     var latestTimeline: Timeline? {
         let clusters = Set(snapshots.map { SnapshotName(of: $0)?.cluster })
         guard clusters.count == 1 else { return nil }
-        let all = timelines.filter { clusters.contains($0.schedule.cluster) && !isContinuedWhole($0) }
+        let all = timelines.filter {
+            clusters.contains($0.schedule.cluster) && !isContinuedWhole($0) && !lacksFirstSnapshot($0)
+        }
         let copies = all.filter(isCopy)
         if copies.count == all.count { return latestByDate(of: copies) }
         guard let latest = latestByDate(of: all.filter { !isCopy($0) && $0.label.role != .superseded }),
@@ -63,8 +65,24 @@ extension BackupCatalog {
 
     func newestSnapshot(of timeline: Timeline) -> String? { snapshots.first(where: timeline.schedule.isInSchedule) }
 
+    /// Returns a warning if a cluster that followed this schedule's has shipped changes that no snapshot leads to.
+    func unrestorableChangesWarning(after schedule: SnapshotName) -> String? {
+        let later = timelines.filter { $0.schedule.cluster == schedule.cluster && $0.schedule.start > schedule.start }
+        return later.last { lacksFirstSnapshot($0) && !isCopy($0) }.map {
+            "Warning: the later timeline '\($0.name)' has no snapshot, so its changes up to \(end(of: $0).rfc3339) cannot be restored."
+        }
+    }
+
+    /// Whether a labelled cluster was lost before its first snapshot, so that there is nothing to choose.
+    private func lacksFirstSnapshot(_ timeline: Timeline) -> Bool {
+        timeline.label != .original && timeline.bases.isEmpty && newestSnapshot(of: timeline) == nil
+    }
+
     private func others(than timeline: Timeline) -> [Timeline] {
-        timelines.filter { $0.schedule != timeline.schedule && $0.schedule.cluster == timeline.schedule.cluster }
+        timelines.filter {
+            $0.schedule != timeline.schedule && $0.schedule.cluster == timeline.schedule.cluster
+                && !lacksFirstSnapshot($0)
+        }
     }
 
     /// False also for a copy that became the successor under a later schedule.

@@ -62,6 +62,10 @@ struct SnapshotSource {
             throw CommandFailure(
                 description: "there is no '\(text)'; 'conclave operator snapshot list' shows the snapshots")
         }
+        if point == .latest, let warning = catalog.unrestorableChangesWarning(after: schedule) {
+            progress.end()
+            FileHandles.printToStandardError(warning)
+        }
         return (catalog, snapshot, catalog.timeline(of: schedule))
     }
 
