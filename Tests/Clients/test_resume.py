@@ -345,11 +345,13 @@ def test_a_second_loss_keeps_the_writes_of_the_first_successor(regions: Regions,
 def test_a_replica_from_before_the_upgrade_is_taken_only_if_it_is_newer(tmp_path: Path) -> None:
     with standbys(tmp_path, away_binary=previous_executable("--last")) as regions:
         home, away = regions.home, regions.away
-        for name in ("ahead", "behind", "removed"):
+        for name in ("ahead", "behind", "removed", "tagged"):
             write(home, name, "1")
         regions.wait_until_delivered(home)
         command_output(home, "operator", "snapshot", "save", tmp_path / "early")
         write(home, "ahead", "2")
+        home.client().tag_resource(SecretId="tagged", Tags=TAGS)
+        home.client(service="ssm").add_tags_to_resource(ResourceType="Parameter", ResourceId="tagged", Tags=TAGS)
         regions.wait_until_delivered(home)
         away.kill()
         home.client().put_resource_policy(SecretId="behind", ResourcePolicy=DENY)
@@ -362,7 +364,7 @@ def test_a_replica_from_before_the_upgrade_is_taken_only_if_it_is_newer(tmp_path
         wait_for(lambda: resume(home, "--dry-run")["regions"][0]["state"] == "compared", 60, "the upgrade")
         assert resume(home, "--dry-run")["regions"][0]["taken"] == []
         regions.restore(home, tmp_path / "early")
-        assert item_names(resume(home, "--yes")["regions"][0]["taken"]) == ["ahead"]
+        assert item_names(resume(home, "--yes")["regions"][0]["taken"]) == ["ahead", "tagged"]
 
 
 def test_a_job_does_not_repeat_a_refused_succession(regions: Regions, tmp_path: Path) -> None:

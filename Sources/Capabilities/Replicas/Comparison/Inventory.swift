@@ -132,6 +132,7 @@ struct Inventory {
     /// Returns nil unless one of the two regions is the account's home, and the other follows it or is about to.
     func home(of account: AccountID, in txn: borrowing ReadTransaction) throws -> String? {
         guard let home = try store.accountsHome(in: txn) else { return nil }
+        if purpose == .resume, home.isSuperseded { return nil }
         if home.region == peer {
             return try home.isSuperseded || store.accountSyncState(of: account, in: txn) == .follows ? peer : nil
         }
@@ -145,6 +146,8 @@ struct Inventory {
     {
         let replica = replication.replicas.first { $0.region == peer }
         guard replication.primaryRegion == peer || replica != nil else { return .unshared }
+        // A resume overwrites no superseded primary. The plan of its rejoin names what that loses.
+        if purpose == .resume, replication.successor != nil { return .unshared }
         var entry = InventoryEntry(
             summary: summary, account: resource.account, primary: replication.primaryRegion ?? store.scope.region,
             resource: resource)
