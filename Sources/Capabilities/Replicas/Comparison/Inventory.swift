@@ -132,7 +132,7 @@ struct Inventory {
     /// Returns nil unless one of the two regions is the account's home, and the other follows it or is about to.
     func home(of account: AccountID, in txn: borrowing ReadTransaction) throws -> String? {
         guard let home = try store.accountsHome(in: txn) else { return nil }
-        if purpose == .resume, home.isSuperseded { return nil }
+        if purpose != .rejoin, home.isSuperseded { return nil }
         if home.region == peer {
             return try home.isSuperseded || store.accountSyncState(of: account, in: txn) == .follows ? peer : nil
         }

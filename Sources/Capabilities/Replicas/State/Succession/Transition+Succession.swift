@@ -13,7 +13,8 @@ extension Transition {
             guard succession.timeline == nil else { throw StoreFailure.expired }
             succession.accept(timeline)
             // Gives a position to the replicas that were last delivered before both regions had timelines.
-            try enqueueAllReplicas(in: region, &txn)
+            // After a restore, the resume needs the queue as the backup had it, and the first session queues all.
+            if !record.isPaused || record.remoteHistoryID != 0 { try enqueueAllReplicas(in: region, &txn) }
         case .acceptSuccessor(_, let timeline, let replacedID, let members, let endpoints):
             guard succession.timeline?.id == replacedID else { throw StoreFailure.expired }
             succession.predecessors.append(
