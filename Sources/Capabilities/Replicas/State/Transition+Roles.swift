@@ -91,7 +91,13 @@ extension Transition {
             try enqueueDelivery(claim.origin.region, .removed, of: resource, in: &txn)
             return true
         }
-        return relation(of: replication, to: claim, isSameResource: true) != .unrelated
+        guard relation(of: replication, to: claim, isSameResource: true) != .unrelated else { return false }
+        // The tombstone takes the replica's rank, and must outrank the former primary.
+        if mutation.level >= .v0_11, var origin = replication?.origin, claim.origin.rank > origin.rank {
+            (origin.region, origin.promotionEpoch) = (claim.origin.region, claim.origin.promotionEpoch)
+            try save(.replica(origin), of: resource, in: &txn)
+        }
+        return true
     }
 
     /// Makes a former primary independent, since the region that took over has removed it from its replicas.
@@ -159,7 +165,11 @@ extension Transition {
     /// Whether the claim comes from another primary of the same resource. It is enough that one side knows of their
     /// common past, since a restore or a lost delivery may have hidden it from the other (regions.md R1).
     private func isRival(_ claim: PrimaryClaim, of replication: SecretReplication?) -> Bool {
-        mutation.level >= .v0_11 && claim.conflictPolicy != .replace && replication?.isDetached != true
+        // A forced claim overwrites the local primary instead, unless requested replicas in third regions prevent that.
+        let overwrites =
+            claim.conflictPolicy == .replace
+            && replication?.requestedReplicas.contains { $0.region != claim.origin.region } != true
+        return mutation.level >= .v0_11 && !overwrites && replication?.isDetached != true
             && max(claim.origin.promotionEpoch, replication?.promotionEpoch ?? 0) > 0
             && (claim.isEstablished || replication?.replica(in: claim.origin.region)?.isEstablished == true)
     }

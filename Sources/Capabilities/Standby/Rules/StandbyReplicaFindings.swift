@@ -49,7 +49,8 @@ extension Finding {
             case .noPrimary:
                 (
                     "The replica has no primary in \(region) since a restore or a takeover. It is still readable, "
-                        + "gets no changes, and may be the last copy.",
+                        + "gets no changes, and may be the last copy. If \(region) was restored, finish its resume "
+                        + "first, which can take the replica back.",
                     "Make it independent, and then keep or delete it: \(command)"
                 )
             case .ahead:
