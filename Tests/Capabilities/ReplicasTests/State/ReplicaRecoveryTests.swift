@@ -147,6 +147,15 @@ struct ReplicaRecoveryTests {
         #expect(try a.replication("s")?.successor?.region == "b")
     }
 
+    @Test("a forced copy that cannot overwrite the former primary supersedes it")
+    func supersedesWhenForced() throws {
+        try a.apply(.addReplicas(.of("s"), ReplicaRequest([.init(region: "c")])))
+        try b.apply(.takeOver(.of("s")))
+        try b.apply(.addReplicas(.of("s"), ReplicaRequest([.init(region: "a")], isForced: true)))
+        try TestDelivery.all(from: b, to: a)
+        #expect(try a.replication("s")?.successor?.region == "b")
+    }
+
     @Test("a promotion right after a rejoin takes over")
     func promotesAfterRejoin() throws {
         try failOver(from: a, to: b)
@@ -209,6 +218,19 @@ struct ReplicaRecoveryTests {
         _ = try a.put("s", "v2")
         try TestDelivery.all(from: a, to: b)
         #expect(try b.content("s") == nil && a.replication("s")?.successor?.region == "b")
+    }
+
+    @Test("a third region refuses a former primary's copy after the successor's deletion")
+    func thirdRegionRefusesStaleCopy() throws {
+        try a.apply(.addReplicas(.of("s"), ReplicaRequest([.init(region: "c")])))
+        try TestDelivery.all(from: a, to: c)
+        let deletion = SecretCopy<ReplicaValue>(
+            account: StoreFixture.account, secret: .of("s"),
+            change: .primaryDeleted(TakeoverClaim(requestIndex: 9, promotionEpoch: 1)))
+        try c.apply(.deliver(from: "b", session: try TestDelivery(from: b, to: c).session, [deletion]))
+        _ = try a.put("s", "v2")
+        try TestDelivery.all(from: a, to: c)
+        #expect(try c.content("s") == nil)
     }
 
     @Test("what a former primary has deleted returns only with its rejoin")

@@ -21,6 +21,8 @@ struct Cause {
     /// The history ID that `region` has reported.
     var historyID: UInt64?
     var beginsHandover = false
+    /// The region whose verdict makes this cluster step down.
+    var rejectingRegion: String?
     var isRepair = false
     var acceptedTimeline: TimelineID?
 
@@ -62,6 +64,7 @@ struct Cause {
         case let command as ComparisonCommand: if case .repair = command { isRepair = true }
         case let command as ResumeCommand: if case .recover = command { kind = .recovery }
         case let command as SuccessionCommand:
+            if case .recordVerdict(let name, let verdict, _) = command, verdict != .accepted { rejectingRegion = name }
             guard case .acceptSuccessor(let name, let timeline, _, _, _) = command else { break }
             (kind, region, acceptedTimeline) = (.succession, name, timeline?.id)
         case let command as StandbyCommand:

@@ -69,9 +69,10 @@ extension Ledger {
     private func checkSinglePrimary(of item: Item) -> Violation? {
         let primaries = network.production.filter { $0.view[item]?.isPrimary == true }
         guard primaries.count > 1, !detachedItems.contains(item.id) else { return nil }
-        // Primaries exchange their epochs only if one has a replica, or its predecessor, in the other's region.
+        // Primaries exchange their epochs only if one has a replica, or its predecessor, in the other's region. A later
+        // request for a replica there is a name conflict, which `checkStatus` verifies.
         let haveContact = primaries.contains { one in
-            primaries.contains { one.view[item]?.replica(in: $0.region)?.isEstablished == true }
+            primaries.contains { one.knowledge.contacts[item.id]?.contains($0.region) == true }
         }
         guard haveContact || !forkedItems.contains(item.id) else { return nil }
         return Violation(rule: .oneWriter, text: "\(item.id) keeps the primaries \(primaries.map(\.name))")

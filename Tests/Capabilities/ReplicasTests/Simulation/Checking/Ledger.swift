@@ -14,6 +14,10 @@ struct Knowledge {
     var cededItems: Set<String> = []
     /// The IDs of the items that have been here with their primary elsewhere.
     var followedItems: Set<String> = []
+    /// By item ID: the regions that the primary has listed ever since they were in sync, or since it took over.
+    var contacts: [String: Set<String>] = [:]
+    /// The regions whose practice copy this cluster has accepted.
+    var mistakenSuccessions: Set<String> = []
     /// By item ID: the clients' deletions that have taken effect here.
     var deletions: [String: Deletion] = [:]
 
@@ -128,6 +132,7 @@ final class Ledger {
         if cause.kind == .succession, outcome == .done { try checkSuccession(after: entry) }
         // A repair would hide a mistake of the deliveries.
         if cause.isRepair, forkedItems.isEmpty { report(.equalRegions, "\(cluster.name) must repair a replica") }
+        if let region = cause.rejectingRegion { checkRejection(of: cluster, by: region) }
         if cause.beginsHandover, outcome == .done { checkDrain(of: cluster) }
         guard cluster.view != entry.before else { return }
         lastChangeAt = network.scheduler.milliseconds
@@ -162,6 +167,9 @@ final class Ledger {
     private func remember(_ item: Item, in cluster: SimulatedCluster) {
         let key = Key(cluster, item.id)
         if item.isPrimary, histories[key]?.last != item.content { histories[key, default: []].append(item.content) }
+        let contacts = cluster.knowledge.contacts[item.id] ?? []
+        cluster.knowledge.contacts[item.id] = Set(
+            item.replicas.filter { $0.status == .inSync || contacts.contains($0.region) }.map(\.region))
         if !item.isPrimary { cluster.knowledge.followedItems.insert(item.id) }
         storedContents[cluster.region, default: []].insert([item.id, item.content])
         let known = cluster.knowledge.values[item.id] ?? []
@@ -237,6 +245,7 @@ final class Ledger {
         log(entry, "accepts \(successor.name)")
         coverage.insert(entry.cause.kind.rawValue)
         recordFork(of: successor)
+        if successor.isPracticeCopy { cluster.knowledge.mistakenSuccessions.insert(successor.region) }
         if successor.isRestored, successor.resumedRegions.isEmpty {
             report(.succession, "\(cluster.name) accepts \(successor.name) without its operator's word")
         }
@@ -248,6 +257,14 @@ final class Ledger {
         report(.succession, "\(cluster.name) accepts \(successor.name) while \(original.name) answers")
     }
 
+    private func checkRejection(of cluster: SimulatedCluster, by region: String) {
+        let hasRival = network.clusters.contains {
+            $0.region == region && $0.knowledge.mistakenSuccessions.contains(cluster.region)
+        }
+        guard !cluster.isPracticeCopy, !hasRival else { return }
+        report(.succession, "\(region) rejects \(cluster.name), although it has accepted no other living cluster")
+    }
+
     // MARK: Items
 
     private func checkWriter(of old: Item, in entry: Entry) {
@@ -256,6 +273,12 @@ final class Ledger {
         guard entry.cause.kind == .write else {
             if let new, new.isPrimary, new.content != old.content, entry.cause.kind != .recovery {
                 report(.oneWriter, "\(cluster.name) has \(new.summary) without a write")
+            }
+            // Only a takeover makes an older value current again.
+            if entry.cause.kind == .recovery, new?.epoch == old.epoch, let taken = new?.currentValue,
+                let current = old.currentValue, taken != current, ancestors[current]?.contains(taken) == true
+            {
+                report(.noStepBack, "\(cluster.name) takes the older \(taken) in place of \(current) of \(old.id)")
             }
             if old.isPrimary, new?.isPrimary != true { cluster.knowledge.cededItems.insert(old.id) }
             return
@@ -297,6 +320,7 @@ final class Ledger {
             report(
                 .epochs, "\(cluster.name) takes \(item.id) over from epoch \(old.epoch) with epoch \(item.epoch)")
         }
+        cluster.knowledge.contacts[item.id] = Set(item.replicas.map(\.region))
         if kind == .promotion || kind == .detachment { forkedItems.insert(item.id) }
         if kind == .detachment || old.origin == nil { detachedItems.insert(item.id) }
         let primaries = network.production.filter { $0.view[item]?.isPrimary == true }

@@ -72,7 +72,7 @@ extension RegionWorld {
 
     private func raceFence(of source: SimulatedCluster, to target: String) {
         run("write until the fence for", target, in: source) { _ in
-            for _ in 0..<50 where source.view.fenceTarget == nil {
+            for _ in 0..<120 where source.view.fenceTarget == nil {
                 if try source.store.activeSwitchOver()?.report != nil { try self.callAsClient() }
                 try await self.scheduler.sleep(milliseconds: 25)
             }

@@ -15,7 +15,12 @@ extension RegionWorld {
 
     func destroyAndRestore(_ cluster: SimulatedCluster) throws {
         cluster.stop()
-        record("restore", "of \(cluster.name) as \(try restore(cluster.region).name)")
+        let restored = try restore(cluster.region)
+        record("restore", "of \(cluster.name) as \(restored.name)")
+        // Without a prompt resume, the cluster stays a copy for most of the remaining steps.
+        guard scheduler.chance(65) else { return }
+        resume(restored)
+        scheduler.run(milliseconds: 2_500)
     }
 
     /// Restores a copy beside its original, or ends such a rehearsal. The operator often resumes the copy by mistake.

@@ -21,7 +21,7 @@ final class RegionWorld: @unchecked Sendable {
         case secondStandby
         /// `a` cannot dial `b`, which therefore fetches its changes.
         case oneWayLink
-        /// Clients write in bursts just before a fence, and their deliveries are lost. Slow, so only one seed has it.
+        /// Clients write in bursts just before a fence, and their deliveries are lost. Slow, so few seeds have it.
         case fenceRaces
     }
 
@@ -75,7 +75,7 @@ final class RegionWorld: @unchecked Sendable {
             switch seed {
             case 1: [.elections, .switchOvers, .secondStandby]
             case 2: Feature.allCases.filter { $0 != .fenceRaces }
-            case 5: [.switchOvers, .secondStandby, .fenceRaces]
+            case _ where seed % 25 == 5: [.switchOvers, .secondStandby, .fenceRaces]
             default: Feature.allCases.filter { $0 != .fenceRaces && scheduler.chance($0 == .practiceCopies ? 15 : 50) }
             }
         scheduler.log("seed \(seed) with \(features.map { "\($0)" }.joined(separator: " "))")
