@@ -371,6 +371,7 @@ def test_a_job_does_not_repeat_a_refused_succession(regions: Regions, tmp_path: 
     home = regions.home
     command_output(home, "operator", "snapshot", "save", tmp_path / "snapshot")
     copy = Node(tmp_path / "copy")
+    copy.secret_access_key = home.secret_access_key
     command_output(
         copy, "operator", "snapshot", "restore", tmp_path / "snapshot", "--seal-key-file", home.data / "seal.key"
     )

@@ -124,10 +124,11 @@ extension RegionHandler {
     private func execute(_ plan: ResumePlan, _ policy: ResumeHold.Policy) async throws -> ResumePlan {
         let store = localCluster.store
         try await declareSuccession()
-        for region in plan.regions { try await approve(region, policy) }
         var result = plan
         result.heldRegions = []
+        // Resumes one region at a time, so that each comparison sees what was taken from the previous regions.
         for (index, region) in plan.regions.enumerated() {
+            try await approve(region, policy)
             if region.state == .compared { try await waitUntilResumed(region.region) }
             guard let hold = try store.resumeHold(of: region.region) else { continue }
             result.heldRegions?.append(region.region)

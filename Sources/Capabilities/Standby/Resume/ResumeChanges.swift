@@ -31,6 +31,12 @@ package struct ResumeChanges: Equatable, Sendable {
                     difference, from: region, removals: removals[resource.nameKey] ?? [], in: txn)
             }
             for difference in differences {
+                // Skips identities that were taken from a third region after the comparison.
+                if difference.isLoss, let version = difference.accountVersion, let account = difference.account,
+                    difference.owner?.hasSuffix(":root") != true, try store.includes(version, of: account, in: txn)
+                {
+                    continue
+                }
                 let isOrphan = difference.change == .created && difference.resource != nil
                 if !difference.isLoss || isOrphan && policy == .leaveOrphans {
                     notes.append(difference)
