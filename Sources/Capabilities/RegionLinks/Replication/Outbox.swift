@@ -328,7 +328,7 @@ package struct Outbox: Sendable {
         // A replica that arrived before its account stays pending, and is sent again.
         let blocked = try await settleUnlessBlocked(results.filter { $1 != .noAccount || !accountsOutbox.isBehind })
         let orphanCount = results.count { delivery, result in
-            guard result == .detached, case .resendRequested = delivery.copy.change else { return false }
+            guard result != .done, case .resendRequested = delivery.copy.change else { return false }
             return true
         }
         if orphanCount > 0 {

@@ -18,7 +18,7 @@ package struct DeliveryRow: Equatable {
         case behind(deliveredUpToValueNumber: UInt64)
         /// The region must remove its replica.
         case removed
-        /// Like `removed`, for a region that has not followed this region's takeover yet. Since ``FeatureLevel/v0_10``.
+        /// Like `removed`, for a region that may not follow this region's takeover. Since ``FeatureLevel/v0_10``.
         case primaryDeleted(TakeoverClaim)
         /// The local replica was promoted, and the region has its former primary. `requestIndex` is the log index at which
         /// the replica was requested; 0 means that the local secret is the former primary, and will not follow the

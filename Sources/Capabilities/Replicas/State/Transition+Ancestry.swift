@@ -10,6 +10,12 @@ package struct CopySource {
     /// Whether the local replica follows the sender's region, and holds changes from which the sender may not descend.
     /// What it holds must then stay recoverable (regions.md R11, R20).
     package fileprivate(set) var hasDiverged = false
+
+    /// Whether the sender is known to have had all that the local resource holds.
+    package func descends(from replication: SecretReplication?) -> Bool {
+        guard header != nil, let replication, replication.isReplica(of: region) else { return false }
+        return !hasDiverged && !replication.hasJustRejoined && replication.retainedUpToValueNumber == nil
+    }
 }
 
 extension TimelinePosition {

@@ -100,7 +100,8 @@ extension Transition {
                 // Reads the record again, since accepting the claim may have changed it.
                 let record = try find(key, in: txn)
             else { break }
-            try retainReplacedSecret(record, replacedBy: region, mayBeLastCopy: true, in: &txn)
+            try retainReplacedSecret(
+                record, replacedBy: region, mayBeLastCopy: !source.descends(from: replication), in: &txn)
         case .detached(let requestIndex):
             guard let localRecord, isSameSecret else { break }
             try detachReplica(of: localRecord.localResource, in: region, requestIndex: requestIndex, in: &txn)

@@ -66,9 +66,10 @@ extension Transition {
             guard let resource = matchingParameter?.resource,
                 try acceptDeletion(of: resource, by: claim.primaryClaim(from: source), in: &txn)
             else { break }
-            try retainReplaced(
-                resource, replacedBy: region, days: ReplacedParameter.divergedRecoveryWindowDays, isNameReused: false,
-                in: &txn)
+            let days =
+                source.descends(from: matchingParameter?.replication)
+                ? ReplacedParameter.removedRecoveryWindowDays : ReplacedParameter.divergedRecoveryWindowDays
+            try retainReplaced(resource, replacedBy: region, days: days, isNameReused: false, in: &txn)
         case .detached(let requestIndex):
             guard let matchingParameter else { break }
             try detachReplica(of: matchingParameter.resource, in: region, requestIndex: requestIndex, in: &txn)

@@ -154,9 +154,15 @@ extension Transition {
             let needsClaim =
                 try replica.conflictPolicy == .takeOver
                 && (replica.isRuleReplica || store.level(ofRegion: replica.region, in: txn) ?? .v0_1 >= .v0_10)
+            // A restore can make any replica's region a former primary again, which a plain removal would release.
+            let mayBeFormerPrimary =
+                try replication?.promotionEpoch != 0 && replica.isEstablished && replica.status != .failed(.nameTaken)
+                && min(mutation.level, store.level(ofRegion: replica.region, in: txn) ?? .v0_1) >= .v0_11
             let claim = TakeoverClaim(
                 requestIndex: replica.requestIndex, promotionEpoch: replication?.promotionEpoch ?? 0)
-            try enqueueDelivery(replica.region, needsClaim ? .primaryDeleted(claim) : .removed, of: resource, in: &txn)
+            try enqueueDelivery(
+                replica.region, needsClaim || mayBeFormerPrimary ? .primaryDeleted(claim) : .removed, of: resource,
+                in: &txn)
         }
         try delete(tables.replication, key: StateKeys.number(resource.number).span.bytes, in: &txn)
     }

@@ -322,6 +322,11 @@ final class Ledger {
         }
         cluster.knowledge.contacts[item.id] = Set(item.replicas.map(\.region))
         if kind == .promotion || kind == .detachment { forkedItems.insert(item.id) }
+        if old.origin == nil, entry.sender?.knowledge.deletions[item.id]?.regions.contains(cluster.region) == true,
+            !detachedItems.contains(item.id)
+        {
+            report(.staysRevoked, "the deletion of \(item.id) makes it a primary in \(cluster.name)")
+        }
         if kind == .detachment || old.origin == nil { detachedItems.insert(item.id) }
         let primaries = network.production.filter { $0.view[item]?.isPrimary == true }
         if primaries.count > 1, !forkedItems.contains(item.id) {
