@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import statistics
 import time
+import uuid
 from concurrent.futures import ThreadPoolExecutor, wait
 from contextlib import ExitStack
 from pathlib import Path
@@ -13,6 +14,7 @@ from support.node import resident_bytes
 
 from .clusters import LEADER
 from .compare import add_ratio
+from .load import cpu_seconds
 from .regions import REGION, Regions, background_writes, probe, write_costs
 from .table import Table, say
 
@@ -99,25 +101,29 @@ def measure_backfill(table: Table, regions: Regions, size: int) -> float:
 
 
 def measure_comparison(table: Table, regions: Regions, size: int) -> float:
-    """Returns the seconds that `region compare` takes. A write every few milliseconds shows whether it blocks."""
+    """Returns the processor seconds of `region compare`. Writes during a second one show whether it blocks."""
     say(f"a comparison of {size:,} secrets")
     pids = [*regions.home.pids, regions.away.pid]
     door = regions.home.door(LEADER)
+    before = cpu_seconds(pids)
+    regions.operate(regions.home_data, "compare", REGION)
+    processor_seconds = cpu_seconds(pids) - before
     memory, slowest_write = 0, 0.0
     with ThreadPoolExecutor(1) as pool, door.connect() as connection:
         began = time.monotonic()
         comparison = pool.submit(regions.operate, regions.home_data, "compare", REGION)
         while not wait([comparison], WRITE_PAUSE_SECONDS).done:
-            body = {"SecretId": "rule/000000", "Description": str(time.monotonic())}
-            request = door.sign("UpdateSecret", body).render()
             sent = time.monotonic()
-            assert "ARN" in connection.exchange(request).json
+            body = {"SecretId": "rule/000000", "ClientRequestToken": str(uuid.uuid4()), "Description": str(sent)}
+            request = door.sign("UpdateSecret", body).render()
+            answer = connection.exchange(request).json
+            assert "ARN" in answer, answer
             slowest_write = max(slowest_write, time.monotonic() - sent)
             memory = max(memory, *map(resident_bytes, pids))
         elapsed = time.monotonic() - began
         comparison.result()
     what = f"a comparison of {size:,} secrets"
-    table.add(f"standby: {what}, s", f"{elapsed:.1f}")
+    table.add(f"standby: {what}; elapsed / processor time, s", f"{elapsed:.1f} / {processor_seconds:.2f}")
     table.add(
         f"standby: peak memory of the largest node during {what}, MiB",
         f"{memory / 2**20:.0f}",
@@ -130,7 +136,7 @@ def measure_comparison(table: Table, regions: Regions, size: int) -> float:
         goal=f"< {WRITE_SECONDS_MAX * 1e3:.0f}",
         met=slowest_write < WRITE_SECONDS_MAX,
     )
-    return elapsed
+    return processor_seconds
 
 
 def measure_lag(table: Table, regions: Regions, count: int, seconds: int) -> None:
