@@ -180,3 +180,14 @@ def test_plan_of_a_resume_says_if_no_root_key_remains(regions: Regions) -> None:
     assert "keep no root key" in command_output(home, "operator", "resume", "--dry-run", "--keep-restored")
     plan = command_output(home, "operator", "resume", "--dry-run")
     assert "keep no root key" not in plan and created["access_key_id"] in plan
+
+
+def test_former_primary_is_no_difference_before_its_rejoin(regions: Regions) -> None:
+    home, away = regions.home, regions.away
+    regions.wait_until_delivered(home)
+    regions.cut()
+    regions.region_command(away, "promote", "--from", home.region, "--accept-data-loss")
+    away.client(service="iam").create_user(UserName="later")
+    regions.heal()
+    wait_for(lambda: findings_with_code(away, "region-not-rejoined"), 2 * ARRIVES_SECONDS, "the finding", every=0.5)
+    assert not regions.region_json(away, "compare", home.region)["differences"]
