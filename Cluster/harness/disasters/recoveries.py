@@ -25,7 +25,7 @@ def resume_cluster(world: World, site: Site, options: Sequence[str] = (), interr
             # The command compares three times as often as its dry run.
             results.append(site.operate(*command, "--yes", interruption=near_end(interrupt, 3 * results[0].seconds)))
         results.append(_with_functions(world, site, [*command, "--yes"]))
-        if results[-1].status:
+        if "the plan has changed" in results[-1].stderr:
             # A delivery or a rotation may rightly have changed the first plan.
             world.say(f"  the first attempt fails: {results[-1].summary}")
             results.append(_with_functions(world, site, [*command, "--yes"]))
@@ -36,7 +36,8 @@ def resume_cluster(world: World, site: Site, options: Sequence[str] = (), interr
     for row in (row for result in results for row in result.json.get("regions", [])):
         other = world.in_region(row["region"])
         _record_resume(world, site, other, row["lost"])
-        if taken := frozenset(named_losses(row["taken"])):
+        # Taking a change loses nothing, unless it replaces an item by another of the same name.
+        if taken := frozenset(named_losses([change for change in row["taken"] if change["change"] == "replaced"])):
             world.history.recoveries.append(Recovery("take", other.name, site.name, time.time(), taken))
     _await_effects(world, site)
     return results[-1]
