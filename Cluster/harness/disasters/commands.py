@@ -55,7 +55,7 @@ def promote(world: World, step: Step) -> str:
     site = world.serving(step.target)
     if world.are_linked(site, world.primary):
         raise NotApplicable("the primary works")
-    if site.region in world.superseded:
+    if site.region in world.superseded or "region-rejoin-needed" in site.finding_codes():
         raise NotApplicable(f"{site} has not rejoined")
     former, interrupt = world.primary, int(step["interrupt"])
     result, named = run_confirmed(world, site, "promote", ["region", "promote", "--from", former.region], interrupt)
