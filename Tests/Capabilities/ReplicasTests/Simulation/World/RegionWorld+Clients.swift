@@ -44,7 +44,7 @@ extension RegionWorld {
             VersionID("v\(number)"), (.string, bytes("v\(number)")),
             of: cluster.store.scope.arn(account: StoreFixture.account, secret), at: cluster.context.clock())
         var request = ReplicaRequest([.init(region: otherRegion(than: cluster))], isForced: scheduler.chance(30))
-        if request.isForced, scheduler.chance(70) { request.requester = [1] }
+        if request.isForced { request.requester = [1] }
         guard let record else {
             return .createSecret(
                 CreateSecret(secret: secret, version: version), replicas: name.hasPrefix("plain") ? request : nil)
