@@ -210,7 +210,7 @@ extension SnapshotCommands {
             } catch let refusal as ParameterRestoration.Refusal {
                 reason = refusal.description
             } catch StoreFailure.accessChanged {
-                reason = "its KMS key is deleted"
+                reason = "its KMS key is deleted, or was never in this cluster"
             } catch let failure as StoreFailure {
                 reason =
                     (failure.parameterRefusalText ?? "\(failure)")
