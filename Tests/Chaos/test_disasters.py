@@ -42,8 +42,12 @@ def run_disasters(*options, **environment):
     return output
 
 
-def test_short_seed_recovers_from_a_lost_primary():
-    output = run_disasters("--seed", SHORT_SEED, "--steps", SHORT_STEPS)
+def test_short_seed_recovers_from_a_lost_primary(tmp_path):
+    # Omits the practice restore that follows `settle`, since it mostly waits for the backup.
+    steps, settle, _ = str(generate(SHORT_SEED, SHORT_STEPS)).partition("settle\n")
+    script = tmp_path / "short-seed.steps"
+    script.write_text(steps + settle)
+    output = run_disasters("--replay", script)
     assert "destroy primary" in output and "$ conclave operator resume" in output, "choose another SHORT_SEED"
     assert "Ended early" not in output, output
 
