@@ -23,6 +23,8 @@ struct Cause {
     var beginsHandover = false
     /// The region whose verdict makes this cluster step down.
     var rejectingRegion: String?
+    /// The parameters of which the entry delivers only the tags.
+    var blockedNames: [String] = []
     var isRepair = false
     var acceptedTimeline: TimelineID?
 
@@ -53,7 +55,9 @@ struct Cause {
             }
         case let command as ParameterReplicaCommand:
             switch command {
-            case .deliver(_, let number, _): (kind, session) = (.delivery, number)
+            case .deliver(_, let number, let copies):
+                (kind, session) = (.delivery, number)
+                for copy in copies { if case .blocked = copy.change { blockedNames.append(copy.id.name.path) } }
             case .takeOver: kind = .promotion
             case .detach: kind = .detachment
             default: break

@@ -95,7 +95,9 @@ final class Ledger {
 
     private func isPlanned(_ effect: Difference.Effect, of item: Item, by entry: Entry) -> Bool {
         guard let sender = entry.sender else { return false }
-        return [Key(sender, entry.cluster.region), Key(entry.cluster, sender.region)].contains { key in
+        // The primary may have moved on since the receiver's own plan.
+        let keys = [Key(sender, entry.cluster.region)] + RegionWorld.regions.map { Key(entry.cluster, $0) }
+        return keys.contains { key in
             acceptedLosses[key]?.contains { $0.name.contains(item.name) && $0.effects.contains(effect) } == true
         }
     }
@@ -349,6 +351,8 @@ final class Ledger {
         guard let sender = entry.sender else {
             return report(.noStepBack, "\(item.id) changes in \(entry.cluster.name) without a delivery")
         }
+        // Tags may revoke access, so they overtake a value that cannot be delivered (regions.md R9).
+        if entry.cause.blockedNames.contains(item.name), entry.before[item]?.values == item.values { return }
         let pair = [Key(sender, item.id), Key(entry.cluster, item.id)]
         guard let position = histories[pair[0]]?[(positions[pair] ?? 0)...].firstIndex(of: item.content) else {
             return report(
@@ -386,6 +390,8 @@ final class Ledger {
             deletion.regions.contains(sender.region), !detachedItems.contains(item.id),
             !isPlanned(.deletionReverted, of: item, by: entry)
         else { return }
+        // Only a client's forced request replaces a region's own secret.
+        if entry.before.items[item.name]?.isPrimary == true { return }
         // A third region follows a promotion even if it was ahead (regions.md R3).
         if deletion.rank.region != cluster.region, let rank = item.origin?.rank, rank > deletion.rank { return }
         report(.staysRevoked, "\(sender.name) brings the deleted \(item.id) back to \(cluster.name)")
