@@ -17,7 +17,8 @@ struct RegionCompare: AsyncParsableCommand {
             Run it in the primary. What loses nothing is repaired at once; the rest is shown, and needs your consent. \
             Exit status 1 if differences remain.
 
-            Example: conclave region compare eu-west-1 --data-dir /var/lib/conclave
+            Example:
+              conclave region compare eu-west-1 --data-dir /var/lib/conclave
             """)
 
     @OptionGroup var node: LocalNodeOptions
