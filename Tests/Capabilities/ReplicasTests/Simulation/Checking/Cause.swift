@@ -25,6 +25,7 @@ struct Cause {
     var rejectingRegion: String?
     /// The parameters of which the entry delivers only the tags.
     var blockedNames: [String] = []
+    var isRootKeyChange = false
     var isRepair = false
     var acceptedTimeline: TimelineID?
 
@@ -33,6 +34,7 @@ struct Cause {
         case is SecretCommand, is ParameterCommand: kind = .write
         case let command as AccountCommand:
             // Each region's operator may change root keys.
+            if case .putAccessKey = command { isRootKeyChange = true }
             if case .changeIdentities = command { kind = .write }
         case let command as RegionCommand:
             switch command {

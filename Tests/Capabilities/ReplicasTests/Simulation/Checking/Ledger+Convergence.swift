@@ -126,7 +126,8 @@ extension Ledger {
     private func checkKeys(of cluster: SimulatedCluster) -> [Violation?] {
         guard let region = cluster.view.home?.region, let home = network[region], home.view.home?.region == region
         else { return [] }
-        return cluster.view.activeKeys.symmetricDifference(home.view.activeKeys).sorted().map { key in
+        let keys = cluster.view.activeKeys.symmetricDifference(home.view.activeKeys).subtracting(localRootKeys)
+        return keys.sorted().map { key in
             Violation(
                 rule: .equalRegions, text: "\(key) works in only one of \(cluster.name) and its home \(home.name)")
         }

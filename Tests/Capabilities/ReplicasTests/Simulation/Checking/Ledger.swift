@@ -63,6 +63,8 @@ final class Ledger {
     /// The IDs of the items that a promotion, a detachment or a restore may have given a second primary.
     private(set) var forkedItems: Set<String> = []
     private(set) var detachedItems: Set<String> = []
+    /// The root keys that were changed just after their region had handed the accounts over, which stays local.
+    private(set) var localRootKeys: Set<String> = []
 
     /// Every content that an item has had as a primary.
     private var histories: [Key: [String]] = [:]
@@ -247,6 +249,10 @@ final class Ledger {
         log(entry, "accepts \(successor.name)")
         coverage.insert(entry.cause.kind.rawValue)
         recordFork(of: successor)
+        // A predecessor's handover cannot arrive in its successor's session.
+        cluster.acceptedHandovers.removeAll {
+            Cause($0).session.flatMap { network.senders[$0] }?.region == successor.region
+        }
         if successor.isPracticeCopy { cluster.knowledge.mistakenSuccessions.insert(successor.region) }
         if successor.isRestored, successor.resumedRegions.isEmpty {
             report(.succession, "\(cluster.name) accepts \(successor.name) without its operator's word")
@@ -416,6 +422,9 @@ final class Ledger {
         if entry.cause.kind == .write, let home = old.home, home.region != cluster.region || old.fenceTarget != nil {
             report(
                 .oneWriter, "\(cluster.name) changes accounts that are fenced or have another home")
+        }
+        if entry.cause.isRootKeyChange, let home = old.home, home.region != cluster.region, !home.isSuperseded {
+            localRootKeys.formUnion(old.activeKeys.symmetricDifference(new.activeKeys))
         }
         checkRevocations(after: entry)
     }
