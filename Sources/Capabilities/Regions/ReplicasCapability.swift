@@ -21,7 +21,8 @@ package struct ReplicasCapability: Capability {
     package static var services: [Service] { [.adminQueries(ListRegions.self, CheckStandby.self)] }
     package static var auditActions: [any DocumentedAuditAction] { ReplicasAuditAction.allCases }
     package static var findingCodes: [any FindingCode] {
-        ReplicasFindingCode.allCases + StandbyFindingCode.allCases + StandbyGap.allCases + ComparisonFindingCode.allCases
+        ReplicasFindingCode.allCases + StandbyFindingCode.allCases + StandbyGap.allCases
+            + ComparisonFindingCode.allCases
     }
     package static var limits: [LimitSection] { ReplicasLimits.sections }
     package static var commands: [any ParsableCommand.Type] { [RegionCommands.self] }

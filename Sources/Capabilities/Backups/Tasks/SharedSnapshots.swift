@@ -156,9 +156,10 @@ final class SharedSnapshots: Sendable {
 
     func forgetStoredLabel() { storedLabel.withLock { $0 = nil } }
 
-    /// Makes the leader ship the entries up to `index` without delay. A failure shows when the caller waits for them.
+    /// Makes the leader ship the entries up to `index` without delay.
     func flush(through index: UInt64) async {
         guard member.lastView?.leader?.backup?.restorableIndex ?? 0 < index else { return }
+        // Error ignored: the caller waits for the entries, and reports a lagging backup.
         _ = try? await member.stateHandle.propose(.backups(.flush))
     }
 

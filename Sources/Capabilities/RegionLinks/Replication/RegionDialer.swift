@@ -79,6 +79,7 @@ package struct RegionDialer: Sendable {
         anyNode.members = RegionMembership()
         let credential = try await localCluster.credential()
         for endpoint in (succession.predecessors.last?.endpoints ?? []).merged(with: record.region.endpoints) {
+            // Error ignored: usually no cluster listens there any more, and the greeting is repeated.
             _ = try? await exchangeGreetings(
                 over: localCluster.runtime.connect(to: endpoint, of: anyNode, as: credential, on: group))
         }

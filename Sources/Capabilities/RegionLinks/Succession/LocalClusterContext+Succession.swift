@@ -57,6 +57,7 @@ extension LocalClusterContext {
 
     /// Keeps a superseded cluster fenced until the region that reported its successor has approved its return.
     private func requireApproval(of id: TimelineID, by region: Region, on group: any EventLoopGroup) async throws {
+        // Error ignored: without the approval, the check below fails.
         _ = try? await RegionDialer(localCluster: self, region: region, group: group).connect()
         let deadline = runtime.now + Self.verdictTimeout
         while try !store.succession(ofRegion: region.name).hasApprovedReturn {
@@ -74,6 +75,7 @@ extension LocalClusterContext {
     private func waitForVerdicts(on group: any EventLoopGroup) async throws {
         let deadline = runtime.now + Self.verdictTimeout
         for region in try regionsWithoutVerdict() where try !region.endpoints.isEmpty && store.timeline().isActive {
+            // Error ignored: the caller reports each region that has given no verdict.
             _ = try? await RegionDialer(localCluster: self, region: region, group: group).connect()
         }
         func willDial(_ region: Region) throws -> Bool {

@@ -162,6 +162,7 @@ struct SuccessionArbiter: Sendable {
             defer { tasks.cancelAll() }
             for endpoint in record.region.endpoints {
                 tasks.addTask {
+                    // Error ignored: a node that cannot be reached does not answer, which is the result.
                     guard let link = try? await runtime.connect(to: endpoint, of: record, as: credential, on: group),
                         let response = try? await link.greet(with: request)
                     else { return false }

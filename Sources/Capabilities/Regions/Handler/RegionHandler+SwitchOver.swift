@@ -68,8 +68,8 @@ extension RegionHandler {
             return SwitchOverStatus(to: target, .completed, SwitchOverScope())
         }
         if try store.canCompare(with: target) {
- _ = try await localCluster.requestComparison(with: target, for: .verification)
-}
+            _ = try await localCluster.requestComparison(with: target, for: .verification)
+        }
         try requireSuccess(
             try await localCluster.handle.proposeAndWait(.switchOver(.begin(target: target))), "cannot switch over")
         localCluster.logger.notice("an operator started a switch-over", metadata: ["region": "\(target)"])
