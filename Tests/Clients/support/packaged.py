@@ -219,7 +219,8 @@ class Machine:
         try:
             wait_for(succeeds, START_SECONDS, block, every=0.25)
         except AssertionError as error:
-            raise AssertionError(f"{error}{attempts[-1].stdout}{attempts[-1].stderr}") from None
+            # One line, since the summary of a run shows only the first.
+            raise AssertionError(" ".join(f"{error}: {attempts[-1].stderr} {attempts[-1].stdout}".split())) from None
         return attempts[-1].stdout
 
     def wait_until_healthy(self) -> Machine:

@@ -7,6 +7,8 @@ internal import State
 /// Runs `conclave region rejoin`.
 extension RegionHandler {
     private static let rejoinAttemptsMax = 5
+    /// Longer than the longest delay between a region's attempts to reconnect.
+    private static let homeAnnouncementTimeout = Duration.seconds(8)
     static let copyReason =
         "this cluster is a restored copy, which learns of a takeover only after 'conclave operator resume'"
 
@@ -20,11 +22,25 @@ extension RegionHandler {
         let store = localCluster.store
         var comparison: ComparisonResult?
         if try store.takenOverCountByRegion()[region] != nil, try store.region(region) != nil {
+            try await waitForHomeAnnouncement(from: region)
             comparison = try await localCluster.compare(with: region, for: .rejoin)
         }
         var plan = try store.rejoinPlan(region, keepingHistory: keepingHistory)
         if case .compared(let differences)? = comparison { plan.addComparison(differences) }
         return plan
+    }
+
+    /// A returning region learns of its items' takeover from its own deliveries, but of the accounts' takeover only when
+    /// the other region reconnects. A plan made in between would omit the accounts. After the timeout, a finding asks for
+    /// a second rejoin if the announcement still arrives.
+    private func waitForHomeAnnouncement(from region: String) async throws {
+        let deadline = localCluster.runtime.now + Self.homeAnnouncementTimeout
+        while localCluster.runtime.now < deadline, let home = try localCluster.store.accountsHome(),
+            home.region == localCluster.store.scope.region, home.sharedWithRegions.contains(region)
+        {
+            try await localCluster.runtime.sleep(for: .milliseconds(100))
+            await localCluster.handle.waitUntilVisibleOrStalled()
+        }
     }
 
     /// Makes the secrets and accounts that `region` took over follow that region. Safe to repeat after an interruption.
