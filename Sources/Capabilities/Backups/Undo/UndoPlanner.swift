@@ -88,12 +88,9 @@ struct UndoPlanner: Sendable {
         }
     }
 
-    /// Requires that no other region owns the secret.
     private func isCrossAccountReplica(_ record: SecretRecord?, _ history: ItemHistory<SavedSecret>) throws -> Bool {
-        if let record { return try store.environment.read { try store.replicaRole(of: record, in: $0) } == .replica }
-        guard let deleted = history.beforeDeletion ?? history.target else { return false }
-        if case .replica? = self.history.roleAtDeletion(of: .secret(deleted.secret.record.key)) { return false }
-        return deleted.replicaRole == .replica
+        guard let record else { return (history.beforeDeletion ?? history.target)?.replicaRole == .crossAccountReplica }
+        return try store.environment.read { try store.replicaRole(of: record, in: $0) } == .crossAccountReplica
     }
 
     private func plan<Saved>(

@@ -4,7 +4,7 @@ package import State
 
 /// A secret's part in replication, across regions or accounts.
 package enum ReplicaRole: UInt8, Sendable {
-    case unreplicated, primary, replica
+    case unreplicated, primary, crossRegionReplica, crossAccountReplica
 }
 
 extension StateStore {
@@ -13,8 +13,8 @@ extension StateStore {
     {
         let replication = try replication(of: record.number, in: txn)
         let link = try accountLink(of: record, in: txn)
-        if case .replica? = link { return .replica }
-        if replication?.primaryRegion != nil { return .replica }
+        if case .replica? = link { return .crossAccountReplica }
+        if replication?.primaryRegion != nil { return .crossRegionReplica }
         // A standby rule replicates a restored secret again by itself.
         return link != nil || replication?.replicas.contains { !$0.isRuleReplica } == true ? .primary : .unreplicated
     }
