@@ -12,7 +12,7 @@ private func diagnostics(_ text: String, filter: String = "url") -> String {
     } catch { return "Error: " + error.description }
 }
 
-/// `test_templates.py` gives the accepted positions to real parsers.
+/// `test_template_filters.py` gives the accepted positions to real parsers.
 @Suite("templates")
 struct TemplateTests {
     private static let wrongPositions: [String: [String]] = [
