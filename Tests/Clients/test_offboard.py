@@ -14,11 +14,15 @@ from support.admin import admin_json
 from support.audit import AUDITED, block_audit_writes, wait_for_records
 from support.cluster import Cluster
 from support.exposure import (  # noqa: F401
+    administrator,
     current_value,
     database,
     derived_session,
     enable_rotation,
+    known,
+    offboard,
     provider,
+    report,
     server,
     store_login,
     version_count,
@@ -29,7 +33,7 @@ from support.identities import client_with_credentials
 from support.keys import allow_statement, make_key, new_account_root, outcome, user
 from support.marks import LONG
 from support.metrics import metrics
-from support.node import ACCOUNT, Node, executable, new_name, plain_environment
+from support.node import ACCOUNT, Node, new_name
 from support.operator import conclave, refusal
 from support.sign_in import enable
 from support.waiting import wait_for
@@ -38,33 +42,6 @@ pytestmark = pytest.mark.about("exposure", "signin")
 
 REVOKED = "UnrecognizedClientException"
 BOTH_PLACES = pytest.mark.parametrize("place", ["laptop", pytest.param("node", marks=LONG)])
-
-
-def offboard(node: Node, *arguments: str, place: str = "laptop", **variables: str) -> subprocess.CompletedProcess:
-    if place == "node":
-        arguments, environment = (*arguments, "--data-dir", str(node.data)), plain_environment()
-    else:
-        environment = {**node.client_environment(), **variables}
-    words = [executable(), "access", "offboard", *arguments]
-    return subprocess.run(words, env=environment, capture_output=True, text=True, timeout=300)
-
-
-def report(node: Node, *arguments: str, place: str = "laptop") -> dict:
-    done = offboard(node, *arguments, "--format", "json", place=place)
-    assert done.returncode == 0, done
-    return json.loads(done.stdout)
-
-
-def known(node: Node, name: str, place: str = "laptop") -> dict[str, str]:
-    """Returns the state of each value that the person knows, by the last part of its name."""
-    values = report(node, name, "--dry-run", place=place)["exposure"]["values"]
-    return {value["name"].rsplit("/", 1)[-1]: value["state"] for value in values}
-
-
-def administrator(node: Node, provider, **claims) -> Person:
-    team = new_name("team")
-    put_grant(node, Team=team, Right="admin")
-    return Person(node, provider, team, **claims)
 
 
 @BOTH_PLACES
@@ -152,6 +129,31 @@ def test_lists_every_way_to_learn_a_value(server, provider):
     (key,) = report(server, person.subject)["exposure"]["access_keys"]
     assert (key["access_key_id"], key["user"].rsplit("/", 1)[1]) == (kept["AccessKeyId"], owner)
     assert outcome(client_with_credentials(server, derived).list_secrets) == REVOKED
+
+
+@BOTH_PLACES
+def test_lists_the_grants_that_they_gave(server, provider, place):
+    person, name = administrator(server, provider), new_name("given")
+    owner = user(server).arn.rsplit("/", 1)[1]
+    put_grant(server, Team=name, Pattern="by-another/*")
+    for words in (
+        ("access", "grant", "--person", f"{name}@Example.org", "--admin"),
+        ("access", "grant", "--team", name, "--read", "ssm:/kept/*"),
+        ("access", "grant", "--team", name, "--read", "revoked/*"),
+        ("access", "grant", "--user", owner, "--write", "kept/*"),
+        ("sign-in", "grant", "--email", f"{name}@example.org", "--role", name),
+    ):
+        done = person.run(*words)
+        assert done.returncode == 0, done
+    access(server, "revoke", "--team", name, "--read", "revoked/*")
+    assert f"admin to the person {name}@example.org" in offboard(server, person.email, place=place).stdout
+    given = report(server, person.email, place=place)["exposure"]["given_grants"]
+    assert [(grant["right"], grant["name"], grant.get("pattern")) for grant in given] == [
+        ("admin", f"{name}@example.org", None),
+        ("read", name, "ssm:/kept/*"),
+        ("sign-in", f"{name}@example.org", None),
+        ("write", owner, "kept/*"),
+    ]
 
 
 @BOTH_PLACES

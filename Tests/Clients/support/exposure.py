@@ -1,8 +1,9 @@
-"""A node with sign-in and a runner, and secrets that it can rotate, for the tests of what a person still knows."""
+"""Runs offboard and `find-value`, and provides a node with sign-in, a runner and secrets that it can rotate."""
 
 from __future__ import annotations
 
 import json
+import subprocess
 from collections.abc import Iterator
 from typing import Any
 
@@ -11,9 +12,9 @@ import pytest
 from support.audit import AUDITED
 from support.databases import Database, Login, PostgreSQL, running_database
 from support.functions import command, policy, wait_for_event
-from support.grants import Person
+from support.grants import Person, put_grant
 from support.keys import SHORT
-from support.node import ACCOUNT, Node, new_name
+from support.node import ACCOUNT, Node, executable, new_name, plain_environment
 from support.runner import running_runner
 from support.sign_in import ScriptedProvider, enable
 
@@ -88,3 +89,46 @@ def current_value(node: Any, secret: str) -> str:
 
 def version_count(node: Any, secret: str) -> int:
     return len(node.client().list_secret_version_ids(SecretId=secret, IncludeDeprecated=True)["Versions"])
+
+
+def offboard(node: Node, *arguments: str, place: str = "laptop", **variables: str) -> subprocess.CompletedProcess:
+    if place == "node":
+        arguments, environment = (*arguments, "--data-dir", str(node.data)), plain_environment()
+    else:
+        environment = {**node.client_environment(), **variables}
+    words = [executable(), "access", "offboard", *arguments]
+    return subprocess.run(words, env=environment, capture_output=True, text=True, timeout=300)
+
+
+def report(node: Node, *arguments: str, place: str = "laptop") -> dict:
+    done = offboard(node, *arguments, "--format", "json", place=place)
+    assert done.returncode == 0, done
+    return json.loads(done.stdout)
+
+
+def known(node: Node, name: str, place: str = "laptop") -> dict[str, str]:
+    """Returns the state of each value that the person knows, by the last part of its name."""
+    values = report(node, name, "--dry-run", place=place)["exposure"]["values"]
+    return {value["name"].rsplit("/", 1)[-1]: value["state"] for value in values}
+
+
+def administrator(node: Node, provider, **claims) -> Person:
+    team = new_name("team")
+    put_grant(node, Team=team, Right="admin")
+    return Person(node, provider, team, **claims)
+
+
+def find(node: Node, value: str | bytes, *options: str) -> subprocess.CompletedProcess:
+    return subprocess.run(
+        [executable(), "operator", "find-value", "--data-dir", node.data, *options],
+        input=value.encode() if isinstance(value, str) else value,
+        env=plain_environment(),
+        capture_output=True,
+        timeout=120,
+    )
+
+
+def matches(node: Node, value: str | bytes, *keys: str) -> set[tuple]:
+    done = find(node, value, "--format", "json")
+    assert done.returncode == 0, done
+    return {tuple(match.get(key) for key in keys) for match in json.loads(done.stdout)["matches"]}

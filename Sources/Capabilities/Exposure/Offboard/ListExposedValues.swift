@@ -12,8 +12,8 @@ internal import Processes
 internal import Secrets
 internal import State
 
-/// Lists the values that a person has read or written and that may still work, and the access keys that they created.
-/// Each page covers a part of the audit trail, so several pages may list the same value.
+/// Lists the values that a person has read or written and that may still work, and the access keys and grants that
+/// they created. Each page covers a part of the audit trail, so several pages may list the same value.
 ///
 /// Over the API it covers the calls made in the caller's account, and that account's resources. It compares only the
 /// values that the caller may read; otherwise a caller who may write could store guesses and have them tested.
@@ -39,6 +39,8 @@ struct ListExposedValues: AdminQuery {
     struct Answer: Codable, PagedAnswer, Sendable {
         var values: [Value] = []
         var accessKeys: [Key] = []
+        /// The grants that the person gave or changed. Nil from a node of release 0.10.0.
+        var givenGrants: [PersonAccess.Grant]?
         /// How far back the audit trail reaches. Only on the first page, and nil if it has no records.
         var trailStart: String?
         /// Sentences about missing audit records and unreadable resources.
@@ -72,22 +74,27 @@ struct ListExposedValues: AdminQuery {
         var scanner = try await TrailScanner(on: node, for: viewer, isLaterPage: nextToken != nil)
         var accessedValues = AccessedValues()
         var createdKeys: [String: Timestamp] = [:]
+        var givenGrants = GivenGrants()
         let start = try nextToken.map { try PageCursor.decode(TrailScanner.Positions.self, $0) }
         let next = try await scanner.scanPage(person.query, from: start) { entry in
             let fields = entry.record.fields
             // The first account of a record is the caller's.
             guard person.isCaller(in: fields), account == nil || fields[.account] == account else { return true }
             accessedValues.add(entry.record)
+            givenGrants.add(fields)
             if fields[.action] == "CreateAccessKey", let id = fields.values(.issuedKey).last {
                 createdKeys[id] = Timestamp(millisecondsSince1970: entry.record.time)
             }
-            return accessedValues.byARN.count + createdKeys.count < Self.resourcesPerPageMax
+            return accessedValues.byARN.count + createdKeys.count + givenGrants.count < Self.resourcesPerPageMax
         }
         try await node.member.stateHandle.catchUpUnlessStalled()
         let services = try node.services()
-        var page = try await runBlocking { [accessedValues, createdKeys] in
+        var page = try await runBlocking { [accessedValues, createdKeys, givenGrants] in
             var page = Self.page(of: accessedValues, for: viewer, services)
             page.accessKeys = try Self.keys(createdKeys, services)
+            page.givenGrants = try givenGrants.remaining(at: services.now()) {
+                try services.identities.account($0)?.identities
+            }
             return page
         }
         if nextToken == nil {

@@ -15,7 +15,10 @@ struct OffboardReport: Encodable {
 
     func text(isRotating: Bool) -> String {
         let rotatedList = rotatedNames.isEmpty ? "" : "Rotated:\n" + rotatedNames.map { "  \($0)\n" }.joined()
-        let sections = [endedText, rotatedList, valuesText(isRotating: isRotating), keysText, remainingText, scopeText]
+        let sections = [
+            endedText, rotatedList, valuesText(isRotating: isRotating), keysText, givenGrantsText, remainingText,
+            scopeText,
+        ]
         return sections.filter { !$0.isEmpty }.joined(separator: "\n")
     }
 
@@ -61,6 +64,12 @@ struct OffboardReport: Encodable {
         return
             "Access keys that they created. Replace these; 'conclave audit search --principal KEY' shows their use:\n"
             + TextTable.text(["KEY", "USER", "STATUS", "CREATED"], rows)
+    }
+
+    private var givenGrantsText: String {
+        guard let grants = exposure?.givenGrants, !grants.isEmpty else { return "" }
+        return "Grants that they gave or changed. Review these, and revoke any that they could use themselves:\n"
+            + grants.map { "  \($0.text.asOneLine)\n" }.joined()
     }
 
     private var remainingText: String {

@@ -4,12 +4,12 @@ internal import State
 
 /// The access that one person has.
 struct PersonAccess: Codable, Sendable {
-    struct Grant: Codable, Sendable {
+    struct Grant: Codable, Hashable, Sendable {
         let account: String
-        /// `person`, `team` or `domain`.
+        /// `person`, `team` or `domain`; for a policy, `role`, `user` or `group`.
         let kind: String
         let name: String
-        /// `read`, `write`, `admin`, or `sign-in` for a grant in a role's trust policy.
+        /// `read`, `write`, `admin`, `sign-in` for a grant in a role's trust policy, or `policy` for any other policy.
         let right: String
         var pattern: String?
         var role: String?
@@ -59,22 +59,32 @@ struct PersonAccess: Codable, Sendable {
             }
         }
         for stored in identities.allGrants {
-            let grant = Grant(
-                account: account.description, kind: stored.grantee.kind.rawValue, name: stored.grantee.name,
-                right: stored.right.rawValue, pattern: stored.right == .admin ? nil : stored.pattern,
-                needsApproval: stored.approval == nil ? nil : true)
+            let grant = Grant(stored, in: account)
             if own.contains(where: stored.grantee.isSame) {
                 grants.append(grant)
             } else if mayApply(grant) {
                 remaining.append(grant)
             }
         }
-        for (role, _) in identities.signInRoleNames.compactMap(identities.roleAndTrustPolicy) {
-            remaining += role.signInGrants.map {
-                Grant(
+        remaining += Grant.signInGrants(of: identities, in: account).filter(mayApply)
+    }
+}
+
+extension PersonAccess.Grant {
+    init(_ stored: AccessGrant, in account: AccountID) {
+        self.init(
+            account: account.description, kind: stored.grantee.kind.rawValue, name: stored.grantee.name,
+            right: stored.right.rawValue, pattern: stored.right == .admin ? nil : stored.pattern,
+            needsApproval: stored.approval == nil ? nil : true)
+    }
+
+    static func signInGrants(of identities: AccountIdentities, in account: AccountID) -> [Self] {
+        identities.signInRoleNames.compactMap(identities.roleAndTrustPolicy).flatMap { role, _ in
+            role.signInGrants.map {
+                Self(
                     account: account.description, kind: $0.kind, name: $0.name, right: "sign-in",
                     role: role.identity.name)
-            }.filter(mayApply)
+            }
         }
     }
 }

@@ -22,8 +22,13 @@ extension QueryTransport {
         var query = ListExposedValues(subject: person.subject, sessionNames: person.sessionNames)
         var total = ListExposedValues.Answer()
         var values: [String: ListExposedValues.Value] = [:]
+        var givenGrants: Set<PersonAccess.Grant> = []
         repeat {
-            let page = try await send(query)
+            var page = try await send(query)
+            givenGrants.formUnion(page.givenGrants ?? [])
+            if page.givenGrants == nil {
+                page.warnings.append("The node's release does not list the grants that the person gave; upgrade it.")
+            }
             for var value in page.values {
                 if let earlier = values[value.arn] {
                     value.state = min(value.state, earlier.state)
@@ -41,6 +46,7 @@ extension QueryTransport {
         } while query.nextToken != nil
         total.values = values.values.sorted { ($0.account, $0.name) < ($1.account, $1.name) }
         total.accessKeys.sort { ($0.createdAt, $0.accessKeyId) < ($1.createdAt, $1.accessKeyId) }
+        total.givenGrants = givenGrants.map { ($0.text, $0) }.sorted { $0.0 < $1.0 }.map(\.1)
         return total
     }
 
