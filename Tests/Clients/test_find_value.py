@@ -5,7 +5,6 @@ from __future__ import annotations
 import base64
 import hashlib
 import json
-import subprocess
 from contextlib import closing
 from urllib.parse import quote
 
@@ -14,9 +13,10 @@ import pytest
 from support import audit
 from support.admin import admin_json
 from support.cluster import Cluster
+from support.exposure import find, matches
 from support.keys import SHORT, delete_now, make_key, new_account_root
 from support.marks import LONG
-from support.node import Node, executable, new_name, new_value, plain_environment
+from support.node import Node, new_name, new_value, plain_environment
 from support.operator import conclave
 from support.regions import ARRIVES_SECONDS, AWAY, HOME
 from support.secret_cli import TerminalSession
@@ -34,22 +34,6 @@ def server(tmp_path_factory):
         yield node.start()
     finally:
         node.end()
-
-
-def find(node: Node, value: str | bytes, *options: str) -> subprocess.CompletedProcess:
-    return subprocess.run(
-        [executable(), "operator", "find-value", "--data-dir", node.data, *options],
-        input=value.encode() if isinstance(value, str) else value,
-        env=plain_environment(),
-        capture_output=True,
-        timeout=120,
-    )
-
-
-def matches(node: Node, value: str | bytes, *keys: str) -> set[tuple]:
-    done = find(node, value, "--format", "json")
-    assert done.returncode == 0, done
-    return {tuple(match.get(key) for key in keys) for match in json.loads(done.stdout)["matches"]}
 
 
 def test_finds_the_value_wherever_it_is_stored(server):
@@ -109,6 +93,7 @@ def test_leaves_one_record_without_the_value_and_is_no_read(server):
 def test_exit_statuses_are_those_of_grep(server, tmp_path):
     absent = find(server, new_value())
     assert (absent.returncode, absent.stderr) == (1, b"") and b"was not found" in absent.stdout
+    assert b"Base64" in absent.stdout and b"does not cover" in absent.stdout
     for text, cause in (("\n", b"is empty"), ("x" * 65_537, b"at most 65536 bytes")):
         refused = find(server, text)
         assert refused.returncode == 2 and cause in refused.stderr and b"stored" not in refused.stderr

@@ -21,10 +21,9 @@ enum ExposureFindingCode: String, FindingCode {
             FindingEntry(
                 .advice,
                 meaning: """
-                    An approved access has ended, and only a part of a value that the person saw has changed. The \
-                    finding ends a week after the access.
+                    An approved access has ended, and only a part of a value that the person saw has changed.
                     """,
-                fix: "Change the rest, if it is confidential.")
+                fix: "Change the rest, or store it separately if it is not confidential.")
         }
     }
 }

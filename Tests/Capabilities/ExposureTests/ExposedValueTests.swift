@@ -64,6 +64,56 @@ struct ExposedValueTests {
         #expect(state(of: [known, current])?.rawValue == expected)
     }
 
+    /// In each text, `$K` stands for the credential.
+    @Test(arguments: [
+        ("app:$K@tcp(db1:3306)/shop", "app:$K@tcp(db2:3306)/shop"),
+        ("Server=a;Pwd=$K", "Server=b;Pwd=$K"),
+        ("AccountKey=$K;Timeout=5", "AccountKey=$K;Timeout=30"),
+        ("https://$K@one.example.org/1", "https://$K@two.example.org/1"),
+        ("jdbc:mysql://db1/shop?user=shop&password=$K", "jdbc:mysql://db2/shop?user=shop&password=$K"),
+        ("$K", "Bearer $K"), ("$K", "$K,another"),
+        ("API_KEY=$K", #"API_KEY="$K""#), ("API_KEY=$K", #"{"API_KEY": "$K"}"#),
+        ("user:$K", "admin:$K"), ("PASSWORD_USER=$K\nPORT=1", "PASSWORD_USER=$K\nPORT=2"),
+        (#"{"database": "$K", "port": 1}"#, #"{"database": "$K", "port": 2}"#),
+        (#"{"host": "redis://:$K@one/0"}"#, #"{"host": "redis://:$K@two/0"}"#),
+        ("[default]\nregion = eu-west-1\nsecret = $K", "[default]\nregion = eu-west-2\nsecret = $K"),
+    ])
+    func editedSurroundingsKeepAValueListedAndANewCredentialDoesNot(known: String, edited: String) {
+        for key in ["hunter2", "P@ssw0rd", "correct-horse-battery", "q8Zr4LmX0vTb7NcW2yHd5Ks="] {
+            let first = known.replacing("$K", with: key)
+            #expect(state(of: [first, edited.replacing("$K", with: key)]) != nil, "\(key)")
+            #expect(state(of: [first, known.replacing("$K", with: "u3Fj9Pa6Ge1R")]) == nil, "\(key)")
+        }
+    }
+
+    @Test(arguments: [
+        "https://$K:x-oauth-basic@$H/repo", "https://$H/hooks/$K", "https://$H/hooks/$K?wait=1", "# was $K\nhost=$H",
+        #"{"$K": true, "host": "$H"}"#, "user=$K host=$H", "connect $H with $K",
+    ])
+    func tokenIsConfidentialInAnyPosition(text: String) {
+        let values = ["a", "b"].map { text.replacing("$H", with: $0).replacing("$K", with: "q8Zr4LmX0vTb7NcW2yHd") }
+        #expect(state(of: values) != nil)
+    }
+
+    @Test(arguments: [
+        "shop_live_$K", "eyJhbGciOiJIUzI1NiJ9.eyJpc3MiOiJleGFtcGxlIn0.$K",
+        "-----BEGIN KEY-----\nMC4CAQAwBQYDK2VwBCIEI$K\n-----END KEY-----",
+    ])
+    func prefixThatAllKeysShareIsHarmless(text: String) {
+        let keys = ["q8Zr4LmX0vTb7NcW2yHd5Ks1", "u3Fj9Pa6Ge1RoV5xB8iS4nD7"].map { text.replacing("$K", with: $0) }
+        #expect(state(of: keys) == nil)
+        #expect(state(of: [keys[0], "KEY=" + keys[0].replacing("\n", with: #"\n"#)]) == .current)
+    }
+
+    @Test func passwordWithANewSuffixIsPartlyChanged() {
+        #expect(state(of: [login("app", "Sunflower2025"), login("app", "Sunflower2026")]) == .partlyChanged)
+    }
+
+    @Test(arguments: ["postgres", "password1"])
+    func weakPasswordDoesNotSurviveInHarmlessText(password: String) {
+        #expect(state(of: [login("app", password), login("app", "second")]) == nil)
+    }
+
     @Test(arguments: ["right", "wrong"])
     func stateWithoutComparisonDoesNotDependOnTheValues(guess: String) {
         #expect(state(of: [guess, "right"], labels: [0: "guess"], comparesValues: false) == .labelled)

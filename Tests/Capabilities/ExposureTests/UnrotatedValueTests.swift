@@ -39,6 +39,10 @@ struct UnrotatedValueTests {
         #expect(!hasReturned([("v", 1, "known"), ("w", 6, "other")], mayBeUndone: true))
     }
 
+    @Test func partOfAKnownValueIsAFindingWhenItReturns() {
+        #expect(hasReturned([("v", 1, "A=known\nB=first"), ("w", 6, "other"), ("x", 7, "A=known\nB=second")]))
+    }
+
     @Test func reusedVersionNumberIsNotKnown() { #expect(!hasReturned([("v", 7, "other")])) }
 
     @Test func undoCountsAsAReturnOnceTheKnownVersionIsEvicted() {

@@ -1,4 +1,6 @@
 import Crypto
+import Encodings
+import SeededRandom
 import Testing
 
 @testable import Exposure
@@ -25,6 +27,14 @@ struct ValueMatcherTests {
         ("hunter2hunter2", #"{"data": "aHVudGVyMmh1bnRlcjI="}"#, "data equal"),
         ("pä\"ss", #"{"db": {"logins": [{"password": "p\u00e4\"ss"}]}}"#, "db.logins[0].password equal"),
         ("a\"b", #"{"config": "{\"key\": \"a\\\"b\"}"}"#, "config.key equal"),
+        ("hunter2hunter2", "aHVudGVyMmh1bnRlcjIK\n", " equal"),
+        ("aHVudGVyMmh1\nbnRlcjI=\n", "hunter2hunter2", " equal"),
+        ("hunter2hunter2", "key: |\n  aHVudGVyMmh1\n  bnRlcjI=\n", " contains"),
+        ("Basic YXBwOmh1bnRlcjJodW50ZXIy", "hunter2hunter2", " within-input"),
+        ("a&b/c", #"{"a": "a\u0026b\/c", "a": 1}"#, " contains"),
+        ("a b+c", "https://host/?password=a+b%2Bc", " contains"),
+        ("it's", "password: 'it''s'", " contains"),
+        ("abc", "x\0a\0b\0c\0", " contains"),
         ("48151623", #"{"pin": 48151623}"#, "pin equal"),
         ("token-1", #"{"token-1": true}"#, " contains"),
         ("hunter2", #"{"a": "hunter2", "a": "twice"}"#, " contains"),
@@ -44,6 +54,42 @@ struct ValueMatcherTests {
     ])
     func ignoresOtherValues(input: String, stored: String) throws {
         #expect(try matches(input, in: stored).isEmpty)
+    }
+
+    @Test(arguments: 0..<3, 0..<4)
+    func findsBase64AtEveryAlignment(bytesBefore: Int, digitsBefore: Int) throws {
+        let encoded = Base64URL.encode(Array(repeating: 0xFE, count: bytesBefore) + "hunter2?>~!".utf8)
+        let stored = "Basic " + String(repeating: "x", count: digitsBefore) + encoded
+        #expect(try matches("hunter2?>~", in: stored) == [" contains"])
+        #expect(try matches("hunter2?>}", in: stored).isEmpty)
+    }
+
+    @Test func searchesAgreeWithTheStandardLibraryOnRepetitiveTexts() {
+        var random = SplitMix(seed: 1)
+        func text(_ count: Int) -> String {
+            String((0..<count).map { _ in Int.random(in: 0..<4, using: &random) == 0 ? "b" : "a" })
+        }
+        for _ in 0..<300 {
+            let (whole, part) = (text(80), text(9))
+            let (wholeBytes, partBytes) = (SecretBytes(utf8: whole), SecretBytes(utf8: part))
+            #expect(wholeBytes.contains(partBytes) == whole.contains(part))
+            #expect(SubstringIndex([wholeBytes]).contains(partBytes) == whole.contains(part))
+        }
+    }
+
+    @Test(arguments: sampled(1...8))
+    func malformedTextIsFoundAndStaysExposed(seed: UInt64) throws {
+        var random = SplitMix(seed: seed)
+        let pieces: [Substring] =
+            #"\ \u \U d83d FFFFFFFF % &# x ; ' " :// @ @tcp( : = , / < </ > [ ] # + . eyJ host 1 a_ ä -----"#
+            .split(separator: " ") + [" ", "\n", "\r", "\0", "-----BEGIN A-----", "-----END "]
+        for _ in 0..<50 {
+            let noise = (0..<12).compactMap { _ in pieces.randomElement(using: &random) }.joined()
+            let (key, stored) = ("q8Zr4LmX0vTb7NcW", "q8Zr4LmX0vTb7NcW\n" + noise)
+            #expect(try !matches(key, in: stored).isEmpty)
+            let prints = [key, stored].map { ValueFingerprints(ValueField.all(in: SecretBytes(utf8: $0))) }
+            #expect(prints[1].isPartlyContained(in: prints[0]))
+        }
     }
 
     @Test func namesEveryMatchingListItem() throws {

@@ -45,7 +45,7 @@ extension UnrotatedValue {
             text: exposure
                 + (isPartial ? " Only a part of it has changed since." : " It is not rotated because \(reason)."),
             advice: isPartial
-                ? "If the unchanged part is confidential, change it too. This finding ends a week after the access."
+                ? "Change the rest too. If it is not confidential, move it to a secret or parameter of its own."
                 : "Change the value at its source, and store the new one.",
             since: since, isConfidential: true)
     }

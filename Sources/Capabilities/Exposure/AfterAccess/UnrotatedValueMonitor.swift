@@ -6,11 +6,11 @@ internal import State
 
 /// Ends the finding of a known value when the value is replaced, and raises it again when the value returns.
 struct UnrotatedValueMonitor: Sendable {
-    private static let partialFindingDays = 7
     /// How long a replaced value is watched.
     private static let replacedValueDays = 400
 
-    /// The change index at which each replaced value was last compared, by row key. Comparing decrypts all versions.
+    /// The change index at which each wholly or partly replaced value was last compared, by row key.
+    /// Comparing decrypts all versions.
     private var comparedIndexes: [[UInt8]: UInt64] = [:]
 
     /// Returns the commands that bring the rows up to date. A row or a value that cannot be read stays as it is.
@@ -24,18 +24,21 @@ struct UnrotatedValueMonitor: Sendable {
         throws -> UnrotatedValueCommand?
     {
         guard var row = try store.unrotatedValue(at: key) else { return nil }
+        let comparedIndex = comparedIndexes.removeValue(forKey: key)
         guard let replacedAt = row.replacedAt else {
-            guard let value = try store.exposedValue(row.arn, row.accessed),
-                value.state != .partlyChanged || now < row.since.adding(days: Self.partialFindingDays)
-            else {
+            let index = row.isPartial ? try store.lastChange(of: row)?.index : nil
+            let isUnchanged = index != nil && index == comparedIndex
+            guard let state = isUnchanged ? .partlyChanged : try store.exposedValue(row.arn, row.accessed)?.state else {
                 row.replacedAt = now
                 return try store.level() >= .v0_11 ? .put(row) : .remove(arn: row.arn)
             }
-            guard row.isPartial != (value.state == .partlyChanged) else { return nil }
+            guard row.isPartial != (state == .partlyChanged) else {
+                comparedIndexes[key] = index
+                return nil
+            }
             row.isPartial.toggle()
             return .put(row)
         }
-        let comparedIndex = comparedIndexes.removeValue(forKey: key)
         guard now < replacedAt.adding(days: Self.replacedValueDays) else { return .remove(arn: row.arn) }
         guard let change = try store.lastChange(of: row) else { return nil }
         guard change.index != comparedIndex, let history = try store.valueHistory(of: row.arn),
@@ -61,10 +64,9 @@ extension UnrotatedValue {
         if mayBeUndone, knownIDs.count < versionIDs.count { knownIDs += history.versions.filter(\.isCurrent).map(\.id) }
         var row = self
         row.versionIDs = Set(knownIDs).sorted()
-        guard !knownIDs.isEmpty, let value = ExposedValue(row.accessed, of: history), value.state != .partlyChanged
-        else { return nil }
+        guard !knownIDs.isEmpty, let value = ExposedValue(row.accessed, of: history) else { return nil }
         row.reason = "it was put back after its replacement"
-        row.isPartial = false
+        row.isPartial = value.state == .partlyChanged
         row.replacedAt = nil
         return row
     }

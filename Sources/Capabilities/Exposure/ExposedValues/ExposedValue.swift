@@ -16,7 +16,7 @@ struct ExposedValue: Sendable {
         case previousLogin = "previous-login"
         /// The known version is gone, and the value has not changed in the versions that are left.
         case unknown
-        /// The current version shares some confidential parts with a known one.
+        /// The current version shares text with a known one, and that text is not known to be harmless.
         case partlyChanged = "partly-changed"
         /// The known version is neither current nor labelled, and the viewer may not have values compared.
         case notCompared = "not-compared"
@@ -90,11 +90,11 @@ private struct WorkingValues {
         guard let known = ValueContent(version) else { return nil }
         if current?.isRevealed(by: known) == true { return .current }
         if labelled.contains(where: { $0.isRevealed(by: known) }) { return .labelled }
-        if known.password != nil, previousLogins.contains(where: { $0.password == known.password }) {
+        if previousLogins.contains(where: { known.password == nil ? $0.overlaps(known) : $0.hasSamePassword(as: known) }
+        ) {
             return .previousLogin
         }
-        let sharesParts = ([current].compactMap { $0 } + labelled).contains { !$0.parts.isDisjoint(with: known.parts) }
-        return sharesParts ? .partlyChanged : nil
+        return ([current].compactMap { $0 } + labelled).contains(where: known.overlaps) ? .partlyChanged : nil
     }
 }
 

@@ -1,12 +1,11 @@
 internal import Crypto
 
-/// The confidential parts of one version, as digests that can be compared with those of another.
-struct ValueContent {
-    /// Shorter parts, such as `1` or `on`, are settings that two versions share without revealing anything.
-    private static let partByteCountMin = 4
-
+/// One version of a value, prepared for comparison with another.
+final class ValueContent {
     private let whole: Digest
-    let parts: Set<Digest>
+    private let fields: [ValueField]
+    /// Lazy, since most comparisons are decided by `whole` or by the login.
+    private lazy var fingerprints = ValueFingerprints(fields)
     /// The members of a database secret.
     let username: String?
     let password: Digest?
@@ -17,20 +16,28 @@ struct ValueContent {
     init?(_ version: ValueHistory.Version) {
         guard let value = version.value else { return nil }
         let fields = ValueField.all(in: value, isStringList: version.isStringList)
-        func member(_ name: String) -> SecretBytes? { fields.first { $0.path == name }?.text }
+        func member(_ name: String) -> SecretBytes? { fields.first { $0.path == name && !$0.isName }?.text }
         func text(_ name: String) -> String? { member(name)?.withUnsafeBytes { String(decoding: $0, as: UTF8.self) } }
         whole = Self.digest(value)
-        parts = Set(
-            fields.filter { !$0.isConnectionDetail }.flatMap { Self.confidentialParts(of: $0.text) }
-                .filter { $0.count >= Self.partByteCountMin }.map(Self.digest))
+        self.fields = fields
         username = text("username")
         password = member("password").map(Self.digest)
         keepsPreviousPassword = ["valkey", "redis"].contains(text("engine"))
     }
 
+    /// Whether this version has all that is confidential in `known`, or nothing else that is confidential.
     func isRevealed(by known: ValueContent) -> Bool {
-        whole == known.whole || !parts.isEmpty && parts.isSubset(of: known.parts)
+        whole == known.whole || fingerprints.isContained(in: known.fingerprints)
+            || known.fingerprints.isContained(in: fingerprints)
     }
+
+    /// Whether the two share text that is not known to be harmless.
+    func overlaps(_ other: ValueContent) -> Bool {
+        hasSamePassword(as: other) || fingerprints.isPartlyContained(in: other.fingerprints)
+            || other.fingerprints.isPartlyContained(in: fingerprints)
+    }
+
+    func hasSamePassword(as other: ValueContent) -> Bool { password != nil && password == other.password }
 
     /// Whether the two are logins of the alternating users `NAME` and `NAME_clone`.
     func alternates(with other: ValueContent) -> Bool {
@@ -41,33 +48,5 @@ struct ValueContent {
     private static func digest(_ text: SecretBytes) -> Digest {
         let trimmed = text.trimmed
         return SHA256.hash(trimmed.bytes)
-    }
-
-    /// Splits a text into lines, without comments and PEM's delimiters, and reduces a connection string to its
-    /// password.
-    private static func confidentialParts(of text: SecretBytes) -> [SecretBytes] {
-        let lines = text.trimmed.split { $0 == UInt8(ascii: "\n") }
-        return lines.compactMap { line in
-            line.withUnsafeBytes { bytes in
-                if lines.count > 1, bytes.starts(with: "-----".utf8) || bytes.first == UInt8(ascii: "#") { return nil }
-                return (urlPassword(in: bytes) ?? passwordSetting(in: bytes)).map(SecretBytes.init) ?? line
-            }
-        }
-    }
-
-    /// Finds the password in `SCHEME://USER:PASSWORD@HOST`.
-    private static func urlPassword(in bytes: UnsafeRawBufferPointer) -> Slice<UnsafeRawBufferPointer>? {
-        guard let separator = bytes.firstRange(of: "://".utf8),
-            let end = bytes[separator.upperBound...].lastIndex(of: UInt8(ascii: "@")),
-            let colon = bytes[separator.upperBound..<end].firstIndex(of: UInt8(ascii: ":"))
-        else { return nil }
-        return bytes[(colon + 1)..<end]
-    }
-
-    /// Finds the password in `Host=db;Password=PASSWORD`, `host=db password=PASSWORD` or a URL's query.
-    private static func passwordSetting(in bytes: UnsafeRawBufferPointer) -> Slice<UnsafeRawBufferPointer>? {
-        let name = "password=".utf8
-        return bytes.split { "; &?".utf8.contains($0) }.first { $0.starts(with: name) { $0 | 0x20 == $1 } }?
-            .dropFirst(name.count)
     }
 }

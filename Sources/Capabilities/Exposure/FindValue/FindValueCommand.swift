@@ -72,6 +72,7 @@ struct FindValueCommand: ParsableCommand {
                 result.notSearched += part.notSearched
                 result.searchedVersions += part.searchedVersions
                 result.otherRegions = part.otherRegions
+                result.coverage = part.coverage
                 progress.update("Searched \(result.searchedVersions) versions")
             }
         }
@@ -93,6 +94,10 @@ struct FindValueCommand: ParsableCommand {
             ? "The value was not found. "
             : TextTable.text(["ACCOUNT", "NAME", "MEMBER", "MATCH", "VERSION", "CURRENT", "NOTE"], rows)
         text += "Searched \(result.searchedVersions) version\(result.searchedVersions == 1 ? "" : "s").\n"
+        if !result.matches.contains(where: \.isCurrent) {
+            text += (result.coverage ?? []).map { $0 + "\n" }.joined()
+            text += "If the input is a whole URL or file, also search for the password alone.\n"
+        }
         if let regions = result.otherRegions, !regions.isEmpty {
             text +=
                 "Each region has its own values. Repeat this command on a node of: \(regions.joined(separator: ", "))\n"

@@ -1,5 +1,4 @@
 internal import Crypto
-internal import Encodings
 
 /// Decides where a stored value holds a leaked one, in any of the forms in which people store and copy values.
 struct ValueMatcher: Sendable {
@@ -12,33 +11,34 @@ struct ValueMatcher: Sendable {
         case withinInput = "within-input"
     }
 
-    /// Shorter texts would match by chance when they are decoded from Base64, or looked for within the input.
+    /// Completes "It finds ...".
+    static let coverage = """
+        the whole input as plain text, UTF-16 or Base64, and with the escapes of URLs, JSON, YAML, XML, properties \
+        and shells, up to \(storedDepthMax) layers deep
+        """
+
+    /// The layers of encoding that are removed. Each further one multiplies the forms to compare.
+    private static let storedDepthMax = 3
+    private static let inputDepthMax = 2
+    /// Shorter stored texts would be within the input by chance.
     private static let distinctiveByteCountMin = 8
 
-    /// The input, and its decoded and encoded forms.
+    /// The input, and its decoded forms.
     private let forms: [SecretBytes]
+    /// Also has the Base64 within the input.
+    private let index: SubstringIndex
 
     /// - Returns: Nil if the input is only whitespace.
     init?(_ input: SecretBytes) {
-        let text = input.trimmed
-        guard text.count > 0 else { return nil }
-        var forms = [text] + [text.unescaped].compactMap { $0 }
-        if let decoded = text.jsonUnescaped?.trimmed, decoded.count > 0 {
-            forms += [decoded] + [decoded.unescaped].compactMap { $0 }
+        guard input.trimmed.count > 0 else { return nil }
+        var decodings: [(text: SecretBytes, isWhole: Bool)] = []
+        input.forEachDecoding(depth: Self.inputDepthMax) { form, isWhole in
+            let text = form.trimmed
+            guard text.count > 0, !decodings.contains(where: { $0.text.hasSameBytes(as: text) }) else { return }
+            decodings.append((text, isWhole))
         }
-        if case let converted = TextEncoding.ascii(input).trimmed, converted.count > 0, converted.count != text.count {
-            forms.append(converted)
-        }
-        // Binary secrets and Kubernetes' Secrets are shown in Base64.
-        text.withUnsafeBytes { bytes in
-            guard bytes.count >= Self.distinctiveByteCountMin else { return }
-            forms.append(SecretBytes(count: Base64.encodedCount(bytes.count)) { Base64.encode(bytes, into: $0) })
-            guard let count = Base64.decodedCount(of: bytes) else { return }
-            var isValid = false
-            let decoded = SecretBytes(count: count) { isValid = Base64.decode(bytes, into: $0) }.trimmed
-            if isValid, decoded.count >= Self.distinctiveByteCountMin { forms.append(decoded) }
-        }
-        self.forms = forms
+        forms = decodings.filter(\.isWhole).map(\.text)
+        index = SubstringIndex(decodings.map(\.text))
     }
 
     /// Returns the matching fields by their paths. An empty path stands for the whole value.
@@ -46,26 +46,26 @@ struct ValueMatcher: Sendable {
         let wholeKind = kind(of: ValueField(path: "", text: value))
         if wholeKind == .equal { return [("", .equal)] }
         let fieldMatches = ValueField.all(in: value, isStringList: isStringList).compactMap { field in
-            field.text === value ? nil : kind(of: field).map { (path: field.path, kind: $0) }
+            field.isName || field.text === value ? nil : kind(of: field).map { (path: field.path, kind: $0) }
         }
         // The input may also span several fields, or be a member's name.
         return fieldMatches.isEmpty ? wholeKind.map { [("", $0)] } ?? [] : fieldMatches
     }
 
     private func kind(of field: ValueField) -> Kind? {
-        let trimmed = field.text.trimmed
-        let texts = [trimmed] + [trimmed.unescaped].compactMap { $0 }
-        return Kind.allCases.first { kind in
-            texts.contains { text in
-                forms.contains { form in
-                    switch kind {
-                    case .equal: text.hasSameBytes(as: form)
-                    case .contains: text.contains(form)
-                    case .withinInput:
-                        !field.isConnectionDetail && text.count >= Self.distinctiveByteCountMin && form.contains(text)
-                    }
-                }
+        var kinds: Set<Kind> = []
+        field.text.forEachDecoding(depth: Self.storedDepthMax) { form, isWhole in
+            let text = isWhole ? form.trimmed : form
+            if isWhole, forms.contains(where: text.hasSameBytes) {
+                kinds.insert(.equal)
+            } else if kinds.contains(.contains) || forms.contains(where: text.contains) {
+                kinds.insert(.contains)
+            } else if isWhole, !field.isConnectionDetail, text.count >= Self.distinctiveByteCountMin,
+                index.contains(text)
+            {
+                kinds.insert(.withinInput)
             }
         }
+        return Kind.allCases.first(where: kinds.contains)
     }
 }

@@ -35,6 +35,8 @@ struct ValueSearchResult: Codable {
     var searchedVersions = 0
     /// The paired regions, which hold values of their own. Set only in the last part.
     var otherRegions: [String]?
+    /// Sentences that say what the node searches, and what it does not. Set only in the last part.
+    var coverage: [String]?
 
     var hasFailures: Bool { notSearched.contains(where: \.isFailure) }
 }
@@ -76,6 +78,11 @@ struct ValueScan {
                 .init(subject: "the rest", reason: "\(Self.listedCountMax) results are the limit; give a longer value"))
         }
         part.otherRegions = try store.pairedClusters().map(\.name)
+        part.coverage = [
+            "The search covers all secrets and parameters of this region. It finds \(ValueMatcher.coverage).",
+            "It does not cover hexadecimal, compressed, hashed or encrypted copies, backups, tags, descriptions or "
+                + "the variables of functions.",
+        ]
         _ = send(part)
     }
 

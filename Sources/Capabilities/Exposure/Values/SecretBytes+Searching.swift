@@ -1,87 +1,66 @@
 internal import Crypto
 internal import Encodings
 internal import Glibc
-internal import JSON
 
-/// Compares and decodes values without copying them into memory that is not wiped. The comparisons do not take constant
-/// time.
+/// Compares values without copying them into memory that is not wiped. The comparisons do not take constant time.
 extension SecretBytes {
     /// The bytes without a UTF-8 byte order mark, and without whitespace at either end.
     var trimmed: SecretBytes {
         withUnsafeBytes { bytes in
-            func isSpace(_ byte: UInt8) -> Bool { byte == 0x20 || byte == 0x09 || byte == 0x0A || byte == 0x0D }
-            var rest = bytes.dropFirst(bytes.starts(with: [0xEF, 0xBB, 0xBF]) ? 3 : 0).drop(while: isSpace)
-            while rest.last.map(isSpace) == true { rest = rest.dropLast() }
+            var rest = bytes.dropFirst(bytes.starts(with: [0xEF, 0xBB, 0xBF]) ? 3 : 0).drop { $0.isSpaceOrLineBreak }
+            while rest.last?.isSpaceOrLineBreak == true { rest = rest.dropLast() }
             return rest.count == count ? self : SecretBytes(rest)
         }
     }
 
-    /// The bytes with percent escapes decoded and CRLF turned into LF; nil if they have neither.
-    var unescaped: SecretBytes? {
-        guard contains(byte: UInt8(ascii: "%")) || contains(byte: 0x0D) else { return nil }
-        var length = 0
-        let buffer = SecretBytes(count: count) { output in
-            withUnsafeBytes { input in
-                var index = 0
-                while index < input.count {
-                    var byte = input[index]
-                    index += 1
-                    if byte == 0x0D, index < input.count, input[index] == 0x0A { continue }
-                    if byte == UInt8(ascii: "%"), index + 1 < input.count,
-                        let high = PercentEncoding.value(of: input[index]),
-                        let low = PercentEncoding.value(of: input[index + 1])
-                    {
-                        byte = high << 4 | low
-                        index += 2
-                    }
-                    output[length] = byte
-                    length += 1
-                }
-            }
+    /// Returns what `write` makes of the bytes.
+    ///
+    /// - Parameter capacity: The most that it writes, if that is more than it reads.
+    func rewritten(capacity: Int? = nil, _ write: (UnsafeRawBufferPointer, inout ByteCursor) -> Void) -> SecretBytes {
+        let buffer = UnsafeMutableRawBufferPointer.allocate(byteCount: capacity ?? count, alignment: 1)
+        defer {
+            wipe(buffer)
+            buffer.deallocate()
         }
-        return length == count ? nil : buffer.withUnsafeBytes { SecretBytes($0.prefix(length)) }
+        var output = ByteCursor(buffer)
+        withUnsafeBytes { write($0, &output) }
+        return SecretBytes(UnsafeRawBufferPointer(buffer).prefix(output.count))
     }
 
-    /// The bytes with JSON's backslash escapes decoded; nil if they have none, or an invalid one.
-    var jsonUnescaped: SecretBytes? {
-        let (backslash, quote) = (UInt8(ascii: "\\"), UInt8(ascii: "\""))
-        guard contains(byte: backslash) else { return nil }
-        var length = 0
-        // Builds a JSON string. Bare quotes are escaped, since the text may be a whole line of a log.
-        let buffer = SecretBytes(count: 2 * count + 2) { output in
-            func append(_ byte: UInt8) {
-                output[length] = byte
-                length += 1
-            }
-            append(quote)
-            withUnsafeBytes { input in
-                var isEscaped = false
-                for byte in input {
-                    if byte == quote, !isEscaped { append(backslash) }
-                    append(byte)
-                    isEscaped = byte == backslash && !isEscaped
+    func hasSameBytes(as other: SecretBytes) -> Bool {
+        count == other.count
+            && withUnsafeBytes { bytes in
+                other.withUnsafeBytes { other in
+                    guard let start = bytes.baseAddress, let otherStart = other.baseAddress else { return true }
+                    return memcmp(start, otherStart, count) == 0
                 }
             }
-            append(quote)
-        }
-        let literal = buffer.withUnsafeBytes { SecretBytes($0.prefix(length)) }
-        guard case .secret(let text)? = try? JSONReader.readSecret(literal.bytes) else { return nil }
-        return text
     }
 
-    func hasSameBytes(as other: SecretBytes) -> Bool { count == other.count && contains(other) }
-
+    /// Uses the Knuth-Morris-Pratt algorithm, which takes linear time also for repetitive values.
     func contains(_ part: SecretBytes) -> Bool {
-        withUnsafeBytes { bytes in
+        guard part.count <= count else { return false }
+        return withUnsafeBytes { bytes in
             part.withUnsafeBytes { part in
-                guard let partStart = part.baseAddress, let firstByte = part.first else { return true }
-                guard var start = bytes.baseAddress, part.count <= bytes.count else { return false }
-                let end = start + (bytes.count - part.count + 1)
-                while let candidate = memchr(start, CInt(firstByte), end - start) {
-                    if memcmp(candidate, partStart, part.count) == 0 { return true }
-                    start = UnsafeRawPointer(candidate) + 1
+                guard let start = bytes.baseAddress, let firstByte = part.first else { return true }
+                // Entry `n` is the length of the longest proper prefix of `part[...n]` that is also its suffix.
+                var borders = [0]
+                func extend(_ length: Int, by byte: UInt8) -> Int {
+                    var length = length
+                    while length > 0, part[length] != byte { length = borders[length - 1] }
+                    return part[length] == byte ? length + 1 : 0
                 }
-                return false
+                var (index, length) = (0, 0)
+                while index < bytes.count, length < part.count {
+                    if length == 0 {
+                        guard let next = memchr(start + index, CInt(firstByte), bytes.count - index) else { break }
+                        index = UnsafeRawPointer(next) - start
+                    }
+                    length = extend(length, by: bytes[index])
+                    if length > borders.count { borders.append(extend(borders[length - 2], by: part[length - 1])) }
+                    index += 1
+                }
+                return length == part.count
             }
         }
     }
@@ -96,7 +75,7 @@ extension SecretBytes {
         self.init(copying: UnsafeRawBufferPointer(rebasing: slice))
     }
 
-    private func contains(byte: UInt8) -> Bool {
+    func contains(byte: UInt8) -> Bool {
         withUnsafeBytes { bytes in bytes.baseAddress.flatMap { memchr($0, CInt(byte), bytes.count) } != nil }
     }
 }

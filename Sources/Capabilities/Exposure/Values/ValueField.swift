@@ -12,8 +12,10 @@ struct ValueField {
     /// Like `db.password` or `keys[2]`; empty for a whole value.
     let path: String
     let text: SecretBytes
-    /// Whether this is a scalar member with a name such as `host` or `username`. Nested values do not inherit this.
+    /// Whether this is a member with a name such as `host`, or an item of one. Nested members do not inherit this.
     var isConnectionDetail = false
+    /// Whether the text is the name of the member at `path`, instead of its value.
+    var isName = false
 
     static func all(in value: SecretBytes, isStringList: Bool = false) -> [ValueField] {
         guard isStringList else { return fields(in: value, at: "", embeddingDepth: 0) }
@@ -43,15 +45,21 @@ struct ValueField {
             let text = SecretBytes(utf8: number.text)
             return [ValueField(path: path, text: text, isConnectionDetail: isConnectionDetail)]
         case .array(let items):
-            return items.enumerated().flatMap { fields(in: $1, at: "\(path)[\($0)]", embeddingDepth: embeddingDepth) }
+            return items.enumerated().flatMap {
+                fields(
+                    in: $1, at: "\(path)[\($0)]", isConnectionDetail: isConnectionDetail, embeddingDepth: embeddingDepth
+                )
+            }
         case .object(let members):
             return members.flatMap { member in
                 let fullPath = path.isEmpty ? member.name : "\(path).\(member.name)"
                 let memberPath = String(fullPath.unicodeScalars.prefix(pathLengthMax))
-                return fields(
-                    in: member.value, at: memberPath,
-                    isConnectionDetail: DatabaseSecret.connectionMembers.contains(member.name),
-                    embeddingDepth: embeddingDepth)
+                let name = ValueField(path: memberPath, text: SecretBytes(utf8: member.name), isName: true)
+                return [name]
+                    + fields(
+                        in: member.value, at: memberPath,
+                        isConnectionDetail: DatabaseSecret.connectionMembers.contains(member.name),
+                        embeddingDepth: embeddingDepth)
             }
         case .null, .bool, .string: return []
         }

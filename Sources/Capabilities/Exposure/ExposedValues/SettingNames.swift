@@ -1,0 +1,58 @@
+/// A set of words that ignores case, and that is searched without copying a part of a value into a string.
+struct Vocabulary {
+    private let wordsByLength: [Int: [[UInt8]]]
+
+    /// - Parameter words: Lower-case letters, separated by whitespace.
+    init(_ words: String) {
+        wordsByLength = Dictionary(
+            grouping: words.split(whereSeparator: \.isWhitespace).map { Array($0.utf8) }, by: \.count)
+    }
+
+    func contains(_ text: UnsafeRawBufferPointer) -> Bool {
+        wordsByLength[text.count]?.contains { word in
+            word[0] == text[0] | 0x20 && word.elementsEqual(text) { $0 == $1 | 0x20 }
+        } ?? false
+    }
+
+    func occurs(in text: UnsafeRawBufferPointer) -> Bool {
+        wordsByLength.keys.contains { length in
+            length <= text.count && (0...text.count - length).contains { contains(text.part($0..<$0 + length)) }
+        }
+    }
+}
+
+/// Tells from a setting's name what its value is.
+enum SettingNames {
+    private static let credentials = Vocabulary("pass pwd secret token key auth cred")
+    private static let harmless = Vocabulary(
+        """
+        host hosts hostname server servers address endpoint source port protocol region engine driver
+        database dbname catalog schema user username userid uid accountname endpointsuffix
+        pghost pgport pguser pgdatabase ssl sslmode tls encrypt timeout charset encoding timezone size
+        """)
+
+    static func isCredential(_ name: UnsafeRawBufferPointer) -> Bool { credentials.occurs(in: name) }
+
+    /// Whether the name or its last word is known, as in `DB_HOST` and `connectTimeout`.
+    static func isHarmless(_ name: UnsafeRawBufferPointer) -> Bool {
+        let lastWordStart = name.indices.dropFirst().last {
+            name[$0 - 1].isAny(of: "_-.") || name[$0 - 1].isLowercase && name[$0].isUppercase
+        }
+        return (harmless.contains(name) || harmless.contains(name.part((lastWordStart ?? 0)..<name.count)))
+            && !isCredential(name)
+    }
+}
+
+extension UnsafeRawBufferPointer {
+    /// Whether digits and cases alternate as in a generated token, which is confidential even where a name belongs.
+    var looksGenerated: Bool {
+        guard count >= 8 else { return false }
+        let changeCount = zip(self, dropFirst()).count { previous, byte in
+            previous.isDigit
+                ? byte.isLowercase || byte.isUppercase
+                : previous.isLowercase && byte.isUppercase
+                    || (previous.isLowercase || previous.isUppercase) && byte.isDigit
+        }
+        return changeCount >= Swift.min(Swift.max(4, count / 5), 8)
+    }
+}
