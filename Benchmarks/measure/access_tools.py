@@ -1,0 +1,106 @@
+"""Checks that `find-value`, offboard and the list of access requests take linear time."""
+
+from __future__ import annotations
+
+import base64
+import json
+import random
+import resource
+import statistics
+import subprocess
+from collections.abc import Callable
+from functools import partial
+from pathlib import Path
+
+from support.grants import OnRequest, Person, node_with_sign_in, put_grant
+from support.node import Node, executable, plain_environment
+from support.sign_in import ScriptedProvider
+
+from .load import cpu_seconds
+from .table import Table
+
+# Linear growth is 10, and quadratic growth 100.
+GROWTH_MAX = 15
+ROUNDS = 3
+# Below the hourly limit of one person.
+REQUESTS_PER_PERSON = 50
+
+
+def command_seconds(node: Node, environment: dict[str, str], *words: str, text: str = "") -> float:
+    """Returns the median processor time of the command and the node together."""
+
+    def total() -> float:
+        children = resource.getrusage(resource.RUSAGE_CHILDREN)
+        return children.ru_utime + children.ru_stime + cpu_seconds([node.pid])
+
+    def once() -> float:
+        before = total()
+        subprocess.run([executable(), *words], input=text.encode(), env=environment, capture_output=True, check=True)
+        return total() - before
+
+    return statistics.median(once() for _ in range(ROUNDS))
+
+
+def login(size: int, seed: int) -> str:
+    password = base64.b64encode(random.Random(seed).randbytes(size * 3 // 4)).decode()
+    return json.dumps({"host": "db.example.org", "username": "app", "password": password})
+
+
+def repetitive(size: int, seed: int) -> str:
+    """Alternates between near matches of the searched text, many members, many URLs, and nested escapes."""
+    unit = ["a", '"aaaaaaaab",', "a://b:c@d=", "%25\\\\&amp;''+"][seed // 2 % 4]
+    return f"[{unit * (size // len(unit))}{seed}]"
+
+
+def time_values(
+    make: Callable[[int, int], str], count: int, size: int, node: Node, provider: ScriptedProvider
+) -> dict[str, float]:
+    """Each secret has a version that the person wrote, and a later one."""
+    put_grant(node, Team="admins", Right="admin")
+    person, client = Person(node, provider, "admins"), node.client()
+    for number in range(count):
+        person.sm.create_secret(Name=f"secret/{number}", SecretString=make(size, 2 * number))
+        client.put_secret_value(SecretId=f"secret/{number}", SecretString=make(size, 2 * number + 1))
+    leaked = "a" * (size // 2) + "b"
+    client.create_secret(Name="leaked", SecretString=leaked)
+    run = partial(command_seconds, node, plain_environment())
+    return {
+        "find-value": run("operator", "find-value", "--data-dir", str(node.data), text=leaked),
+        "offboard": run("access", "offboard", person.email, "--dry-run", "--data-dir", str(node.data)),
+    }
+
+
+def time_requests(count: int, node: Node, provider: ScriptedProvider) -> dict[str, float]:
+    scene = OnRequest(node, provider)
+    for _ in range(count // REQUESTS_PER_PERSON):
+        person = Person(node, provider, scene.team)
+        for _ in range(REQUESTS_PER_PERSON):
+            assert "Request" in person.call("EndAccessRequest", RequestId=person.request(scene.db))
+    return {"access requests --all": command_seconds(node, node.client_environment(), "access", "requests", "--all")}
+
+
+def measure_access_tools(table: Table, place: Path) -> None:
+    cases = {
+        "150 and 1,500 logins": [partial(time_values, login, count, 32) for count in (150, 1_500)],
+        "8 random values of 6.5 and 65 kB": [partial(time_values, login, 8, size) for size in (6_500, 65_000)],
+        "8 repetitive values of 6.5 and 65 kB": [partial(time_values, repetitive, 8, size) for size in (6_500, 65_000)],
+        "250 and 2,500 requests": [partial(time_requests, count) for count in (250, 2_500)],
+    }
+    with ScriptedProvider(place) as provider:
+        for number, (what, measurements) in enumerate(cases.items()):
+            results = []
+            for measure in measurements:
+                folder = place / f"node-{number}-{len(results)}"
+                folder.mkdir()
+                with node_with_sign_in(folder, provider) as node:
+                    results.append(measure(node, provider))
+            small, large = results
+            for command in small:
+                growth = large[command] / small[command]
+                table.add(
+                    f"{command}, {what}: processor time, s",
+                    f"{small[command]:.3f} and {large[command]:.3f}",
+                    ratio=f"{growth:.1f}",
+                    goal=f"≤ {GROWTH_MAX}",
+                    met=growth <= GROWTH_MAX,
+                )
