@@ -1,11 +1,15 @@
 /// Decides whether removing a resource's tags could give any caller access, from the statements that test them.
 package struct TagRestrictions: Sendable {
     private let statements: [Statement]
+    /// Whether any statement depends on a secret's `Type`, which then acts like a tag.
+    package let testsSecretType: Bool
 
     package init(in policies: [Policy]) {
-        statements = policies.flatMap(\.statements).filter { statement in
-            (statement.conditions.map(\.key) + statement.variableKeys).contains(where: \.isResourceTag)
+        let all = policies.flatMap(\.statements).map {
+            (statement: $0, keys: $0.conditions.map(\.key) + $0.variableKeys)
         }
+        statements = all.filter { $0.keys.contains(where: \.isResourceTag) }.map(\.statement)
+        testsSecretType = all.contains { $0.keys.contains(.known(.secretResourceType)) }
     }
 
     /// Whether removing all of the resource's tags could end a Deny of one of the actions, or make an Allow apply.

@@ -48,6 +48,7 @@ enum UpdateSecretOperation: SecretOperation {
     > {
         let token = try requireToken(input.token)
         let value = try input.value.value()
+        if let type = input.type { try call.authorizeTypeChange(to: type) { condition($0, of: input) } }
         let outcome: Reply<Outcome>
         if let name = input.kmsKeyID {
             try KMSKeyID.check(name)

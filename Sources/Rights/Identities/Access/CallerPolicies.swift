@@ -79,7 +79,7 @@ extension AccountIdentities {
 
     /// Returns the stored document, plus the condition that a ``SecretGrant/storedDocument`` omits.
     func effectiveDocument(_ document: PolicyDocument, named name: String) -> PolicyDocument {
-        guard name.hasPrefix("conclave-write-ssm-"), let current = parseGrant(name, document.text)?.document,
+        guard name.hasPrefix("conclave-write-"), let current = parseGrant(name, document.text)?.document,
             current != document.text
         else { return document }
         return PolicyDocument(current)

@@ -55,11 +55,10 @@ package struct SecretGrant {
     /// The policy that is evaluated.
     package var document: String { document(of: statements) }
 
-    /// The policy that is stored for a role, user or group. It omits the condition on writes of parameters, because
-    /// nodes and clients of release 0.10.0 recognize a grant by its exact text, which also counts towards quotas.
-    package var storedDocument: String {
-        access == .write && pattern.isForParameters ? document(of: parameterStatements(if: [])) : document
-    }
+    /// The policy that is stored for a role, user or group. It omits the condition on `conclave:RemovesProtection`,
+    /// because nodes and clients of release 0.10.0 recognize a grant by its exact text, which also counts towards
+    /// quotas.
+    package var storedDocument: String { document(of: statements(guardedBy: [:])) }
 
     /// Whether a policy is exactly this grant, in either form.
     package func matches(document text: String?) -> Bool { text == storedDocument || text == document }
@@ -97,10 +96,14 @@ package struct SecretGrant {
     }
 
     private var statements: [Statement] {
+        statements(guardedBy: access == .write ? ["conclave:RemovesProtection": "false"] : [:])
+    }
+
+    /// - Parameter flags: The values that these condition keys must have in a write, if it has them.
+    private func statements(guardedBy flags: [String: String]) -> [Statement] {
         guard access != .admin else { return [Statement(actions: ["*"], resource: "*")] }
-        guard pattern.isForParameters else { return secretStatements }
-        return parameterStatements(
-            if: access == .write ? [("BoolIfExists", ["conclave:RemovesProtection": "false"])] : [])
+        guard pattern.isForParameters else { return secretStatements(guardedBy: flags) }
+        return parameterStatements(if: flags.isEmpty ? [] : [("BoolIfExists", flags)])
     }
 
     private func allow(_ actions: [String], if conditions: Conditions = []) -> Statement {
@@ -117,7 +120,7 @@ package struct SecretGrant {
     }
 
     /// Write access excludes all actions that change who may read: those for policies, tags, replicas and rotation.
-    private var secretStatements: [Statement] {
+    private func secretStatements(guardedBy flags: [String: String]) -> [Statement] {
         let readActions = ["GetSecretValue", "DescribeSecret", "ListSecretVersionIds"]
         let kmsStatement = allowKeys(forWriting: ["kms:GenerateDataKey"], contextKey: "SecretARN")
         guard access == .write else { return [allow(readActions), kmsStatement] }
@@ -131,7 +134,7 @@ package struct SecretGrant {
                 ["UpdateSecret", "DeleteSecret"],
                 if: [
                     ("Null", ["secretsmanager:KmsKeyId": "true"]),
-                    ("BoolIfExists", ["secretsmanager:ForceDeleteWithoutRecovery": "false"]),
+                    ("BoolIfExists", flags.merging(["secretsmanager:ForceDeleteWithoutRecovery": "false"]) { $1 }),
                 ]),
             kmsStatement,
         ]
