@@ -9,6 +9,7 @@ enum AccessRequestsLimits {
             [
                 .seconds(AccessRequestRecord.pendingMilliseconds / 1_000, "Time until an unanswered request lapses"),
                 .seconds(GrantShapes.approvalSecondsMax, "Duration of an approved access"),
+                .count(GrantShapes.approverCountMax, "Teams and people who approve for a grant"),
                 .count(Transition.openRequestsPerPersonMax, "Open requests of a person"),
                 .count(Transition.openRequestsPerAccountMax, "Open requests of an account"),
                 .count(CreateAccessRequest.requestsPerHourMax, "Requests of a person in an hour"),

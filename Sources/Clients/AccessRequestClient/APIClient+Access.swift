@@ -9,6 +9,10 @@ extension APIClient {
         guard answer.code != "UnknownOperationException" else {
             throw ClientFailure("the cluster does not offer \(operation); it needs Conclave 0.10.0 on all nodes")
         }
+        // Release 0.10.0 ignores the lists of approvers, and then misses them.
+        guard answer.message != "MaxDurationSeconds and RotateAfter need Approvers." else {
+            throw ClientFailure("people, or several teams, as approvers need Conclave 0.11.0 on all nodes")
+        }
         return try answer.successBody()
     }
 
@@ -31,6 +35,8 @@ extension APIClient {
 }
 
 extension JSONValue {
+    package func texts(ifPresent name: String) -> [String]? { self[name] == nil ? nil : list(name).compactMap(\.text) }
+
     /// Whether the member is present and true.
     package func isTrue(_ name: String) -> Bool { if case .bool(true)? = self[name] { true } else { false } }
 }

@@ -36,7 +36,7 @@ package enum RequestCommands {
         @Option(help: "Why you need it. The approvers and the audit trail see this text.")
         var reason: String
 
-        @Option(help: ArgumentHelp("The team to ask, if several could approve.", valueName: "team"))
+        @Option(help: ArgumentHelp("The team or person to ask, if several grants fit.", valueName: "team"))
         var approvers: String?
 
         @OptionGroup var options: ClientOptions
@@ -61,7 +61,7 @@ package enum RequestCommands {
                 request,
                 """
                 Requested: \(request.access) for \(request.duration).
-                A member of \(request.approvers.asOneLine) can approve it until \(request.expiresAt ?? ""):
+                \(request.approversText.asOneLine) can approve it until \(request.expiresAt ?? ""):
                   conclave access approve \(request.id)
 
                 """)
@@ -165,6 +165,8 @@ private struct RequestSummary: Encodable {
     let reason: String
     let durationSeconds: Int
     let approvers: String
+    let approverTeams: [String]?
+    let approverPeople: [String]?
     let createdAt: String?
     let expiresAt: String?
     let approvedAt: String?
@@ -185,6 +187,8 @@ private struct RequestSummary: Encodable {
         reason = json["Reason"]?.text ?? ""
         durationSeconds = json["DurationSeconds"]?.integer(in: 1...Int.max) ?? 1
         approvers = json["Approvers"]?.text ?? ""
+        approverTeams = json.texts(ifPresent: "ApproverTeams")
+        approverPeople = json.texts(ifPresent: "ApproverPeople")
         createdAt = json.time("CreatedAt")
         expiresAt = json.time("ExpiresAt")
         approvedAt = json.time("ApprovedAt")
@@ -198,6 +202,11 @@ private struct RequestSummary: Encodable {
     var who: String { email ?? person }
     var access: String { pattern.map { "\(right) \($0)" } ?? right }
     var duration: String { DurationText.text(Int64(durationSeconds)) }
+
+    /// The approvers, at the start of a sentence.
+    var approversText: String {
+        approverPeople == nil ? "A member of \(approvers)" : approvers.prefix(1).uppercased() + approvers.dropFirst()
+    }
 
     var stateText: String {
         let actor = state == "approved" ? approvedBy : endedBy

@@ -16,12 +16,14 @@ struct AccessRequestStateTests {
 
     init() throws { fixture = try StoreFixture(schema: Schema([AccessRequestsCapability.stateDescription])) }
 
-    private func request(_ number: Int = 0, by person: Person? = nil, grantEnd: Int64? = nil) -> AccessRequestRecord {
+    private func request(_ number: Int = 0, by person: Person? = nil, grantEnd: Int64? = nil, at seconds: Int64 = 0)
+        -> AccessRequestRecord
+    {
         let person = person ?? ann
         return AccessRequestRecord(
             id: AccessRequestRecord.idPrefix(of: person.subject) + "\(10_000_000 + number)",
             account: StoreFixture.account, grantID: "g", requester: person, right: .read, pattern: "p", reason: "r",
-            durationSeconds: 60, approvers: "t", rotatesAfter: true, createdAt: time(0),
+            durationSeconds: 60, approvers: "t", rotatesAfter: true, createdAt: time(seconds),
             grantExpiresAt: grantEnd.map(time))
     }
 
@@ -128,6 +130,50 @@ struct AccessRequestStateTests {
             }
         }
         #expect(try apply(.create(request(200))) == refused(.tooManyOfAccount))
+    }
+
+    @Test("pages list each request once, newest first, and read few rows beyond their own")
+    func pages() throws {
+        let requests = (0..<18).map { request($0, at: Int64($0 / 3)) }
+        for request in requests { try apply(.create(request)) }
+        var listed: [String] = []
+        var cursor: RequestPosition?
+        repeat {
+            var readCount = 0
+            let page = try fixture.store.newestAccessRequests(
+                in: StoreFixture.account, includingEnded: true, before: cursor, limit: 2
+            ) { _ in
+                readCount += 1
+                return true
+            }
+            #expect(readCount <= 6)
+            listed += page.map(\.id)
+            cursor = page.last.flatMap { RequestPosition(token: RequestPosition($0).token) }
+            // Ending a request changes its key, but not its position.
+            try apply(.end([requests[max(0, 16 - listed.count)].id], by: "ann"))
+        } while cursor != nil
+        #expect(listed == requests.reversed().map(\.id))
+        let open = try fixture.store.newestAccessRequests(
+            in: StoreFixture.account, includingEnded: false, before: nil, limit: 20
+        ) { _ in true }
+        #expect(open == (try fixture.store.openAccessRequests().reversed()))
+    }
+
+    @Test("the bytes of a request with lists are fixed, and need level 10")
+    func formatWithLists() throws {
+        var record = request()
+        var basic: [UInt8] = []
+        record.write(to: &basic)
+        record.approverList = [.person(subject: "a"), .team("b")]
+        record.unverifiedAddresses = ["c"]
+        var bytes: [UInt8] = []
+        record.write(to: &bytes)
+        let lists: [UInt8] = [2, 1, 1, 97, 0, 1, 98, 1, 1, 99]
+        let expected = [2] + Array(basic.dropFirst()) + lists
+        #expect(bytes == expected)
+        let decoded = try ByteReader.decode(bytes.span.bytes, AccessRequestRecord.init(from:))
+        #expect(decoded == record)
+        #expect([request(), record].map { AccessRequestCommand.create($0).level } == [.v0_10, .v0_11])
     }
 
     @Test("the bytes of the commands are fixed")

@@ -1,11 +1,16 @@
 package import API
 package import Identities
 package import JSON
+package import State
 
 /// The limits of the members that grants and requests share.
 package enum GrantShapes {
     /// A team or a person.
     package static let name = StringShape(1...255)
+    package static let approverCountMax = 20
+    package static let approverNames = StringListShape(element: name)
+    /// The size of ``Identities/AccessGrant/ApprovalTerms/approvers``, which each request stores.
+    package static let approversByteCountMax = AccessRequestRecord.textByteCountMax
     package static let right = StringShape(oneOf: SecretGrant.Access.allCases.map(\.rawValue))
     static let approvalSecondsMax: Int64 = 30 * 86_400
     package static let approvalSeconds = IntegerShape(range: 1...approvalSecondsMax)
@@ -52,8 +57,10 @@ package struct GrantOutput: OutputStructure {
     package var issuer: String?
     package var hasOtherIssuer = false
     package var requiresSecondFactor = false
-    private var expiresAt: Int64?
-    private var approval: AccessGrant.ApprovalTerms?
+    /// Why the grant may not have its intended effect.
+    package var warnings: [String] = []
+    /// Nil unless this is a grant to a team or person.
+    package private(set) var grant: AccessGrant?
 
     package init(kind: String, name: String, right: String) {
         self.kind = kind
@@ -66,8 +73,7 @@ package struct GrantOutput: OutputStructure {
         pattern = grant.right == .admin ? nil : grant.pattern
         issuer = grant.issuer
         requiresSecondFactor = grant.requiresSecondFactor
-        expiresAt = grant.expiresAt
-        approval = grant.approval
+        self.grant = grant
     }
 
     package func write(to json: inout JSONWriter) {
@@ -81,21 +87,35 @@ package struct GrantOutput: OutputStructure {
         json.member("Issuer", ifPresent: issuer)
         if hasOtherIssuer { json.member("OtherIssuer", true) }
         if requiresSecondFactor { json.member("RequireMfa", true) }
-        if let expiresAt { json.member("ExpiresAt", expiresAt) }
-        guard let approval else { return }
-        json.member("Approvers", approval.approvers)
+        if let expiresAt = grant?.expiresAt { json.member("ExpiresAt", expiresAt) }
+        if !warnings.isEmpty { json.array("Warnings", warnings) { $0.string($1) } }
+        guard let approval = grant?.approval else { return }
+        json.members(approvers: approval.approvers, list: approval.approverList)
         json.member("MaxDurationSeconds", approval.maxSeconds)
         json.member("RotateAfter", approval.rotatesAfter)
+        if approval.showsNames { json.member("ShowNames", true) }
+    }
+}
+
+extension JSONWriter {
+    mutating func members(approvers: String, list: [AccessGrant.Grantee]?) {
+        member("Approvers", approvers)
+        guard let list else { return }
+        array("ApproverTeams", list.filter { $0.kind == .team }) { $0.string($1.name) }
+        array("ApproverPeople", list.filter { $0.kind == .person }) { $0.string($1.name) }
     }
 }
 
 extension SecretGrant.Access {
     /// What to tell whoever gives this right for a limited time.
-    package var temporaryAccessWarnings: [String] {
-        self == .admin
-            ? [
-                "An administrator can make their access permanent, for example with a new grant or an access key. "
-                    + "If you end the access early, their sessions from AssumeRole last up to an hour longer."
-            ] : []
+    package func temporaryAccessWarnings(byApproval: Bool, at level: FeatureLevel) -> [String] {
+        guard self == .admin else { return [] }
+        let sessions =
+            byApproval && level >= .v0_11
+            ? "" : " If you end the access early, their sessions from AssumeRole last up to an hour longer."
+        return [
+            "An administrator can make their access permanent, for example with a new grant or an access key."
+                + sessions
+        ]
     }
 }

@@ -45,6 +45,8 @@ struct RequestCaller: Sendable {
     let call: Call
     /// Nil unless the caller is a person's own sign-in session.
     let identity: PersonIdentity?
+    /// Every name of the person that looks like an address, verified or not, in lower case.
+    let addresses: [String]
     /// The caller's unexpired grants that need approval, narrowest first.
     let requestable: [AccessGrant]
     /// Whether the caller has signed in to a role in which the account's grants do not count.
@@ -63,6 +65,8 @@ struct RequestCaller: Sendable {
         call.state.permit = Permit(accountRevisions: [permissions.basis])
         self.call = call
         identity = call.principal.isDirectSignIn ? permissions.person?.identity : nil
+        let names = identity == nil ? [] : permissions.person?.names ?? []
+        addresses = Set(names.filter { $0.contains("@") }.map { $0.lowercased() }).sorted()
         requestable = (permissions.grants?.requestable ?? []).map(\.grant).filter {
             !$0.hasExpired(at: call.epochSeconds)
         }
@@ -87,7 +91,8 @@ struct RequestCaller: Sendable {
     }
 
     private func isApprover(of request: AccessRequestRecord) -> Bool {
-        identity?.issuer == request.requester.issuer && identity?.isMember(of: request.approvers) == true
+        guard let identity, identity.issuer == request.requester.issuer else { return false }
+        return request.allApprovers.contains(where: identity.matches)
     }
 
     func canEnd(_ request: AccessRequestRecord) -> Bool {
@@ -100,7 +105,9 @@ struct RequestCaller: Sendable {
 
     /// Returns why the caller may not approve or deny the request; nil if they may.
     func refusal(toAnswer request: AccessRequestRecord) -> APIError? {
-        if person?.mayBeSame(as: request.requester) == true { return AccessRequestFailure.ownRequest.apiError }
+        if person?.mayBeSame(as: request.requester) == true || request.isFromAny(of: addresses) {
+            return AccessRequestFailure.ownRequest.apiError
+        }
         guard isApprover(of: request) else { return AccessRequestFailure.notApprover.apiError }
         guard !areGrantsIgnored else { return .grantsIgnored }
         return hasSecondFactor(for: identities.grant(id: request.grantID)) ? nil : .secondFactorRequired
@@ -158,7 +165,7 @@ struct RequestCaller: Sendable {
             if request.right != .admin { json.member("Pattern", request.pattern) }
             json.member("Reason", request.reason)
             json.member("DurationSeconds", request.durationSeconds)
-            json.member("Approvers", request.approvers)
+            json.members(approvers: request.approvers, list: request.approverList)
             json.member("RotateAfter", request.rotatesAfter)
             json.member("CreatedAt", request.createdAt)
             json.member("ExpiresAt", request.expiresAt)

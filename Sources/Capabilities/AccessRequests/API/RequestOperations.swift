@@ -45,7 +45,7 @@ enum CreateAccessRequest: RequestOperation {
             scope = AccessScopeInput(right: members.optional("Right", GrantShapes.right), reading: &members)
             reason = members.required("Reason", StringShape(1...500))
             durationSeconds = members.optional("DurationSeconds", GrantShapes.approvalSeconds)
-            approvers = members.optional("Approvers", GrantShapes.name)
+            approvers = members.optional("Approvers", StringShape(1...GrantShapes.approversByteCountMax))
         }
     }
 
@@ -63,12 +63,16 @@ enum CreateAccessRequest: RequestOperation {
             try chooseGrant(for: right, on: pattern, input, caller)
         }.flatMap { grant, terms throws(APIError) in
             let random = SHA256.hash(SecureRandom.bytes(16).span.bytes).hex.prefix(AccessRequestRecord.idByteCount / 2)
+            let storesAddresses = try call.store.runQuery { try $0.level() } >= .v0_11
+            let addresses = caller.addresses.filter { storesAddresses && $0 != person.email }
             let request = AccessRequestRecord(
                 id: AccessRequestRecord.idPrefix(of: person.subject) + random, account: call.account,
                 grantID: grant.id, requester: person, right: right, pattern: pattern.text, reason: input.reason,
                 durationSeconds: input.durationSeconds ?? min(terms.maxSeconds, GrantShapes.approvalSecondsDefault),
                 approvers: terms.approvers, rotatesAfter: terms.rotatesAfter, createdAt: call.now,
-                grantExpiresAt: grant.expiresAt.map { Timestamp(millisecondsSince1970: $0 * 1_000) })
+                grantExpiresAt: grant.expiresAt.map { Timestamp(millisecondsSince1970: $0 * 1_000) },
+                approverList: terms.approverList,
+                unverifiedAddresses: Array(addresses.prefix(AccessRequestRecord.listCountMax)))
             let open = try call.store.runQuery { try $0.openAccessRequests(of: identity, in: call.account) }
             let duplicate = open.map(caller.current).first {
                 $0.state == .pending
@@ -108,7 +112,7 @@ enum CreateAccessRequest: RequestOperation {
     ) throws(APIError) -> (grant: AccessGrant, terms: AccessGrant.ApprovalTerms) {
         let covering = caller.requestable.compactMap { grant in grant.approval.map { (grant: grant, terms: $0) } }
             .filter {
-                $0.grant.covers(right, on: pattern) && input.approvers ?? $0.terms.approvers == $0.terms.approvers
+                $0.grant.covers(right, on: pattern) && input.approvers.map($0.terms.hasApprover) != false
             }
         guard let longest = covering.map(\.terms.maxSeconds).max() else {
             let offers = caller.requestable.prefix(10).map {
@@ -156,19 +160,15 @@ enum ListAccessRequests: RequestOperation {
         guard caller.canSeeAnyRequest else {
             return .now(ClosureOutput { $0.member("Requests", objects: [ClosureOutput]()) })
         }
-        let account = caller.call.account
+        let cursor = input.token.flatMap(RequestPosition.init(token:))
+        guard cursor != nil || input.token == nil else { throw .invalidNextToken }
         return try caller.call.readOffloaded { store in
-            let stored = try store.environment.read { txn in
-                try store.accessRequests(RequestKey.open(account), txn)
-                    + (input.includesEnded ? try store.accessRequests(RequestKey.ended(account), txn) : [])
-            }
-            // Times since the year 2001 have the same number of digits, so these keys sort by time.
-            let remaining = stored.filter(caller.canSee).map(caller.current).filter { input.includesEnded || $0.isOpen }
-                .map { (key: "\($0.createdAt.millisecondsSince1970)-\($0.id)", request: $0) }
-                .filter { entry in input.token.map { entry.key < $0 } ?? true }.sorted { $0.key > $1.key }
+            let found = try store.newestAccessRequests(
+                in: caller.call.account, includingEnded: input.includesEnded, before: cursor, limit: pageSize + 1
+            ) { caller.canSee($0) && (input.includesEnded || caller.current($0).isOpen) }
             return ClosureOutput { json in
-                json.member("Requests", objects: remaining.prefix(pageSize).map { caller.output($0.request) })
-                if remaining.count > pageSize { json.member("NextToken", remaining[pageSize - 1].key) }
+                json.member("Requests", objects: found.prefix(pageSize).map { caller.output(caller.current($0)) })
+                if found.count > pageSize { json.member("NextToken", RequestPosition(found[pageSize - 1]).token) }
             }
         }
     }
@@ -230,8 +230,9 @@ extension RequestCaller {
             return .now(response(request))
         }
         guard request.state == .pending, let person else { throw AccessRequestFailure.notPending.apiError }
+        let level = try call.store.runQuery { try $0.level() }
         return try propose(
             .answer(id, isApproved: isApproved, by: person, team: request.approvers), on: id,
-            warnings: isApproved ? request.right.temporaryAccessWarnings : [])
+            warnings: isApproved ? request.right.temporaryAccessWarnings(byApproval: true, at: level) : [])
     }
 }

@@ -8,7 +8,8 @@ package import State
 /// Changes the access requests of the mutation's account.
 package enum AccessRequestCommand: Equatable, Sendable {
     case create(AccessRequestRecord)
-    /// Approves or denies a pending request. The proposer has verified that the person is a member of `team`.
+    /// Approves or denies a pending request. The proposer has verified that the person is among the approvers,
+    /// whom `team` names as ``AccessRequestRecord/approvers`` does.
     case answer(String, isApproved: Bool, by: AccessRequestRecord.Person, team: String)
     /// Ends those of the requests that are open.
     case end([String], by: String)
@@ -95,7 +96,7 @@ extension AccessRequestCommand: StateCommand {
         }
     }
 
-    package var level: FeatureLevel { .v0_10 }
+    package var level: FeatureLevel { if case .create(let request) = self { request.level } else { .v0_10 } }
 
     package func effects(in schema: Schema) -> CommandEffects {
         switch self {
@@ -157,7 +158,9 @@ enum AccessRequestFailure: UInt8, APIRefusal {
         case .notPending:
             APIError(.invalidRequest, "The request is not waiting for an answer. See 'conclave access requests --all'.")
         case .notApprover:
-            APIError(.accessDenied, "Only a member of the approving team who has signed in can answer a request.")
+            APIError(
+                .accessDenied,
+                "Only a member of the approving team or a named approver, who has signed in, can answer a request.")
         case .ownRequest: APIError(.accessDenied, "You cannot answer your own request. Ask another approver.")
         case .tooManyOfPerson:
             APIError(

@@ -50,6 +50,7 @@ package struct AccessRequestRecord: Equatable, Sendable {
     static let changedGrantCause = "a change of its grant"
     static let idByteCount = 16
     static let textByteCountMax = 2_000
+    static let listCountMax = 32
     /// How long a request waits for an answer.
     static let pendingMilliseconds: Int64 = 86_400_000
     /// How long an ended request is kept.
@@ -66,12 +67,16 @@ package struct AccessRequestRecord: Equatable, Sendable {
     package let pattern: String
     package let reason: String
     package let durationSeconds: Int64
-    /// The team whose members approve.
+    /// The team whose members approve; with an ``approverList``, that list in words.
     package let approvers: String
     package let rotatesAfter: Bool
     package let createdAt: Timestamp
     /// The end of the grant, which no approval outlasts.
     let grantExpiresAt: Timestamp?
+    /// The teams and people who approve. Nil if that is a single team.
+    package internal(set) var approverList: [AccessGrant.Grantee]?
+    /// The requester's addresses that the provider has not verified, in lower case. They only rule out approvers.
+    var unverifiedAddresses: [String] = []
 
     package internal(set) var state = State.pending
     package internal(set) var approvedAt: Timestamp?
@@ -94,6 +99,15 @@ package struct AccessRequestRecord: Equatable, Sendable {
         return min(end, grantExpiresAt ?? end)
     }
 
+    var allApprovers: [AccessGrant.Grantee] { approverList ?? [.team(approvers)] }
+
+    /// Whether the requester has one of these lower-case addresses, verified or not.
+    func isFromAny(of addresses: [String]) -> Bool {
+        addresses.contains {
+            $0 == requester.email || $0 == requester.name.lowercased() || unverifiedAddresses.contains($0)
+        }
+    }
+
     static func idPrefix(of subject: String) -> String {
         String(SHA256.hash(subject.utf8.span.bytes).hex.prefix(idByteCount / 2))
     }
@@ -113,10 +127,19 @@ package struct AccessRequestRecord: Equatable, Sendable {
 // MARK: Encoding
 
 extension AccessRequestRecord {
-    private static let format: UInt8 = 1
+    private enum Format: UInt8 {
+        case basic = 1
+        /// Adds ``approverList`` and ``unverifiedAddresses``.
+        case withLists = 2
+    }
+
+    private var format: Format { approverList == nil && unverifiedAddresses.isEmpty ? .basic : .withLists }
+
+    /// The feature level from which nodes can read this record.
+    var level: FeatureLevel { format == .basic ? .v0_10 : .v0_11 }
 
     func write(to bytes: inout [UInt8]) {
-        bytes.write(Self.format)
+        bytes.write(format.rawValue)
         bytes.write(id)
         bytes.write(account)
         bytes.write(grantID)
@@ -129,10 +152,16 @@ extension AccessRequestRecord {
         bytes.write(rotation.rawValue)
         for time in [grantExpiresAt, approvedAt, endedAt] { bytes.write(optional: time) { $0.write($1) } }
         for text in [approvedBy, endedBy, rotationNote] { bytes.write(optional: text) { $0.write($1) } }
+        guard format == .withLists else { return }
+        bytes.write(list: approverList ?? []) {
+            $0.write($1.kind == .person)
+            $0.write($1.name)
+        }
+        bytes.write(list: unverifiedAddresses) { $0.write($1) }
     }
 
     init(from reader: inout ByteReader) throws(DecodingFailure) {
-        try reader.expect(Self.format)
+        let storedFormat: Format = try reader.enumCase()
         id = try reader.requestID()
         account = try reader.account()
         grantID = try reader.shortText()
@@ -153,6 +182,15 @@ extension AccessRequestRecord {
         approvedBy = try reader.optionalText(max: Self.textByteCountMax)
         endedBy = try reader.optionalText(max: Self.textByteCountMax)
         rotationNote = try reader.optionalText(max: Self.textByteCountMax)
+        guard storedFormat == .withLists else { return }
+        let list = try reader.list(max: Self.listCountMax) { reader throws(DecodingFailure) in
+            AccessGrant.Grantee(kind: try reader.flag() ? .person : .team, name: try reader.shortText())
+        }
+        approverList = list.isEmpty ? nil : list
+        unverifiedAddresses = try reader.list(max: Self.listCountMax) { reader throws(DecodingFailure) in
+            try reader.shortText()
+        }
+        guard format == storedFormat else { throw .unknownValue }
     }
 }
 

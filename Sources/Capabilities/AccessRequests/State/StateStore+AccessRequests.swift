@@ -94,7 +94,7 @@ extension StateStore {
         return count
     }
 
-    fileprivate func accessRequest(at key: [UInt8], _ txn: borrowing some Transaction & ~Copyable) throws
+    func accessRequest(at key: [UInt8], _ txn: borrowing some Transaction & ~Copyable) throws
         -> AccessRequestRecord?
     {
         try open(tables[.accessRequests], key: key.span.bytes, in: txn).map(decodeRequest)

@@ -15,7 +15,9 @@ struct AllowStatement {
     }
 
     /// The statements that allow GetSecretValue.
-    static func allowingReads(in document: String) -> [AllowStatement] { all(in: document).filter(\.allowsReading) }
+    static func allowingReads(in document: String) -> [AllowStatement] {
+        all(in: document).filter { $0.allows("secretsmanager:GetSecretValue") }
+    }
 
     /// The actions and resources, such as `ssm:GetParameter on *`.
     var summary: String {
@@ -32,12 +34,9 @@ struct AllowStatement {
 
     private func texts(_ name: String) -> [String]? { json[name].map { Self.values($0).compactMap(\.text) } }
 
-    private var allowsReading: Bool {
-        func matchesGetSecretValue(_ action: String) -> Bool {
-            Glob(action.lowercased()).overlaps(Glob("secretsmanager:getsecretvalue"))
-        }
-        return texts("Action")?.contains(where: matchesGetSecretValue) ?? !(texts("NotAction") ?? []).contains(
-            where: matchesGetSecretValue)
+    func allows(_ action: String) -> Bool {
+        func matches(_ pattern: String) -> Bool { Glob(pattern.lowercased()).overlaps(Glob(action.lowercased())) }
+        return texts("Action")?.contains(where: matches) ?? !(texts("NotAction") ?? []).contains(where: matches)
     }
 
     var hasConditions: Bool { json["Condition"] != nil }

@@ -2,6 +2,7 @@ internal import AWSClient
 internal import AccessRequestClient
 internal import ArgumentParser
 internal import CommandLine
+internal import HTTPClient
 internal import Identities
 internal import JSON
 
@@ -10,6 +11,7 @@ extension AccessCommands.Grant {
         let grant: GrantRow
         let changed: Bool
         let replaced: GrantRow?
+        let warnings: [String]
     }
 
     func grantToPeople() async throws {
@@ -21,20 +23,20 @@ extension AccessCommands.Grant {
             target.writeGrant(on: pattern, to: &json)
             if let seconds { json.member("DurationSeconds", seconds) }
             json.member("RequireMfa", target.requireMfa)
-            json.member("Approvers", ifPresent: target.approvers)
-            if let maxSeconds { json.member("MaxDurationSeconds", maxSeconds) }
-            json.member("RotateAfter", target.rotateAfter)
+            target.writeApproval(maxSeconds: maxSeconds, to: &json)
         }
         let result = Result(
             grant: GrantRow(answer["Grant"] ?? .null), changed: answer.isTrue("Changed"),
-            replaced: answer["Replaced"].map(GrantRow.init))
+            replaced: answer["Replaced"].map(GrantRow.init), warnings: answer.list("Warnings").compactMap(\.text))
         let lines =
             ["\(result.changed ? "Granted" : "Already granted"): \(result.grant.sentence)"]
             + (result.replaced.map { ["It replaces: \($0.sentence)"] } ?? [])
         options.printResult(result, lines.map { $0.asOneLine + "\n" }.joined())
         result.replaced?.warnOfEndedApprovals()
-        for warning in answer.list("Warnings").compactMap(\.text) {
-            FileHandles.printToStandardError("Warning: \(warning)")
+        for warning in result.warnings { FileHandles.printToStandardError("Warning: \(warning.asOneLine)") }
+        guard !target.showNames || result.grant.showNames == true else {
+            throw CommandFailure(
+                description: "the grant was made without --show-names, which needs Conclave 0.11.0 on all nodes")
         }
         if let pattern { await client.warnIfNothingMatches(pattern) }
     }
@@ -81,15 +83,23 @@ extension AccessCommands {
 
         @OptionGroup var options: ClientOptions
 
+        private func fetchGrants() async throws -> [GrantRow] {
+            do {
+                return try await options.client(retryPolicy: .query).listAll("Grants", of: ListAccessGrants.name).map(
+                    GrantRow.init)
+            } catch let failure as ClientFailure where failure.code == "AccessDeniedException" {
+                throw CommandFailure(description: "\(failure). Your own teams and grants: conclave whoami")
+            }
+        }
+
         func run() async throws {
-            let grants = try await options.client(retryPolicy: .query).listAll("Grants", of: ListAccessGrants.name)
-                .map(GrantRow.init)
+            let grants = try await fetchGrants()
             let rows = grants.map { grant in
                 [
                     "\(grant.kind) \(grant.name)" + (grant.otherIssuer ? " (of \(grant.issuer ?? ""))" : ""),
                     grant.scopeText,
                     grant.right + (grant.requireMfa ? ", with MFA" : ""), grant.expiresAt ?? "-",
-                    grant.approvalText ?? "-",
+                    (grant.approvalText ?? "-") + (grant.warnings == nil ? "" : " (see warning)"),
                 ]
             }
             let sharedRights = grants.filter { $0.kind == "role" && $0.name == AccessGrant.roleName }.flatMap { grant in
@@ -99,11 +109,14 @@ extension AccessCommands {
                 sharedRights.isEmpty
                 ? ""
                 : "\nWarning: \(AccessGrant.sharedRoleWarning)\n" + sharedRights.map { "  \($0.asOneLine)\n" }.joined()
+            var seen: Set<String> = []
+            let grantWarnings = grants.flatMap { $0.warnings ?? [] }.filter { seen.insert($0).inserted }
+                .map { "\nWarning: \($0.asOneLine)\n" }.joined()
             options.printResult(
                 ["grants": grants],
                 grants.isEmpty
                     ? "There are no grants. Make one: conclave access grant --team TEAM --read 'FOLDER/*'\n"
-                    : TextTable.text(["WHO", "WHAT", "RIGHT", "UNTIL", "APPROVAL"], rows) + warning)
+                    : TextTable.text(["WHO", "WHAT", "RIGHT", "UNTIL", "APPROVAL"], rows) + grantWarnings + warning)
         }
     }
 }
@@ -122,8 +135,12 @@ private struct GrantRow: Encodable {
     let expiresAt: String?
     let requireMfa: Bool
     let approvers: String?
+    let approverTeams: [String]?
+    let approverPeople: [String]?
     let maxDurationSeconds: Int?
     let rotateAfter: Bool
+    let showNames: Bool?
+    let warnings: [String]?
 
     init(_ json: JSONValue) {
         kind = json["Kind"]?.text ?? ""
@@ -132,14 +149,18 @@ private struct GrantRow: Encodable {
         pattern = json["Pattern"]?.text
         role = json["Role"]?.text
         policyName = json["PolicyName"]?.text
-        allows = json["Allows"] == nil ? nil : json.list("Allows").compactMap(\.text)
+        allows = json.texts(ifPresent: "Allows")
         issuer = json["Issuer"]?.text
         otherIssuer = json.isTrue("OtherIssuer")
         expiresAt = json.time("ExpiresAt")
         requireMfa = json.isTrue("RequireMfa")
         approvers = json["Approvers"]?.text
+        approverTeams = json.texts(ifPresent: "ApproverTeams")
+        approverPeople = json.texts(ifPresent: "ApproverPeople")
         maxDurationSeconds = json["MaxDurationSeconds"]?.integer(in: 1...Int.max)
         rotateAfter = json.isTrue("RotateAfter")
+        showNames = json.isTrue("ShowNames") ? true : nil
+        warnings = json.texts(ifPresent: "Warnings")
     }
 
     var scopeText: String {
@@ -150,7 +171,7 @@ private struct GrantRow: Encodable {
     var approvalText: String? {
         approvers.map {
             "by \($0), for up to \(DurationText.text(Int64(maxDurationSeconds ?? 1)))"
-                + (rotateAfter ? ", then rotate" : "")
+                + (rotateAfter ? ", then rotate" : "") + (showNames == true ? ", names visible" : "")
         }
     }
 

@@ -2,6 +2,7 @@ internal import AWSClient
 internal import ArgumentParser
 internal import CommandLine
 internal import Identities
+internal import SignIn
 
 /// The commands `grant` and `revoke`. Both use the public API, with the caller's own permissions.
 extension AccessCommands {
@@ -38,6 +39,7 @@ extension AccessCommands {
             if grantee.kind == .role, grantee.name.lowercased() == AccessGrant.roleName {
                 FileHandles.printToStandardError("Warning: \(AccessGrant.sharedRoleWarning) Use --team or --person.")
             }
+            if grantee.kind == .role { await grantee.client.warnOfBypassedApprovals(inRole: grantee.name) }
             await grantee.client.warnIfNothingMatches(grant.pattern)
         }
     }

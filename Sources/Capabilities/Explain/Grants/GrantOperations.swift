@@ -16,7 +16,8 @@ extension Service {
         name: "conclave", format: .json(targetPrefix: "Conclave."),
         operations: [PutAccessGrant.self, DeleteAccessGrant.self, ListAccessGrants.self], writeMode: .serialized,
         recordedParameters: RecordedParameters(
-            "Team Person Right Pattern DurationSeconds RequireMfa Approvers MaxDurationSeconds RotateAfter"),
+            "Team Person Right Pattern DurationSeconds RequireMfa Approvers MaxDurationSeconds RotateAfter "
+                + "ApproverTeams ApproverPeople ShowNames"),
         secretMembers: [], requiredComponents: [])
 }
 
@@ -34,14 +35,21 @@ struct GrantInput: InputStructure {
 
     func validated() throws(APIError) -> (grantee: AccessGrant.Grantee, right: SecretGrant.Access, SecretPattern) {
         guard (team == nil) != (person == nil) else { throw APIError(.validation, "Give either Team or Person.") }
-        guard (team ?? person)?.contains("*") != true else {
-            throw APIError(.validation, "Give the exact name of one team or person, without wildcards.")
-        }
-        guard let grantee = team.map({ .team($0) }) ?? AccessGrant.Grantee(person: person ?? "") else {
-            throw APIError(.validation, "A person is an address in ASCII, like alice@example.org, or a subject.")
-        }
+        let grantee = try AccessGrant.Grantee(team == nil ? .person : .team, input: team ?? person ?? "")
         let (right, pattern) = try scope.validated()
         return (grantee, right, pattern)
+    }
+}
+
+extension AccessGrant.Grantee {
+    init(_ kind: Kind, input name: String) throws(APIError) {
+        guard !name.contains("*") else {
+            throw APIError(.validation, "Give the exact name of one team or person, without wildcards.")
+        }
+        guard let grantee = kind == .team ? .team(name) : Self(person: name) else {
+            throw APIError(.validation, "A person is an address in ASCII, like alice@example.org, or a subject.")
+        }
+        self = grantee
     }
 }
 
@@ -76,6 +84,7 @@ extension Call {
 /// Creates a grant, or replaces the terms of the one with the same grantee, right and pattern.
 enum PutAccessGrant: GrantChange {
     static let name = "PutAccessGrant"
+    static let cost = CostClass.query
     static let iamActions = ["iam:PutRolePolicy", "iam:UpdateAssumeRolePolicy"]
     static let durationSecondsMax: Int64 = 366 * 86_400
 
@@ -83,40 +92,51 @@ enum PutAccessGrant: GrantChange {
         let grant: GrantInput
         let durationSeconds: Int64?
         let requiresSecondFactor: Bool
-        let approvers: String?
-        let maxSeconds: Int64?
-        let rotatesAfter: Bool
+        let approval: ApprovalInput
 
         init(reading members: inout Members) {
             grant = GrantInput(reading: &members)
             durationSeconds = members.optional(
                 "DurationSeconds", IntegerShape(range: 1...PutAccessGrant.durationSecondsMax))
             requiresSecondFactor = members.flag("RequireMfa")
-            approvers = members.optional("Approvers", GrantShapes.name)
-            maxSeconds = members.optional("MaxDurationSeconds", GrantShapes.approvalSeconds)
-            rotatesAfter = members.flag("RotateAfter")
+            approval = ApprovalInput(reading: &members)
         }
     }
 
     static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<ClosureOutput> {
         try call.whenCurrent().flatMap { call throws(APIError) in
             let grant = try makeGrant(input, call)
-            try requireUpgrade(call)
+            try requireUpgrade(for: grant, call)
             if try call.services.identities.currentAccount(call.account)?.identities.grantRole == nil {
                 try call.services.authorizer.check(call.grantRole, call).require(Action("iam:CreateRole"))
             }
-            let roleID = UniqueID.make(.role, random: SecureRandom.bytes(UniqueID.randomByteCount))
-            return try call.changeIdentities { identities throws(IdentityFailure) in
-                let (stored, previous) = try identities.putGrant(grant, roleID: roleID, at: call.epochSeconds)
-                let isTemporary = stored.expiresAt != nil || stored.approval != nil
-                return ClosureOutput { json in
-                    json.member("Changed", stored.id != previous?.id)
-                    json.object("Grant", GrantOutput(stored).write)
-                    if let previous, previous.id != stored.id { json.object("Replaced", GrantOutput(previous).write) }
-                    json.array("Warnings", isTemporary ? stored.right.temporaryAccessWarnings : []) { $0.string($1) }
-                }
+            return try call.readOffloaded { try warnings(about: grant, call, $0) }.flatMap {
+                warnings throws(APIError) in
+                try put(grant, warnings: warnings, call)
             }
         }
+    }
+
+    private static func put(_ grant: AccessGrant, warnings: [String], _ call: Call) throws(APIError) -> Reply<
+        ClosureOutput
+    > {
+        let roleID = UniqueID.make(.role, random: SecureRandom.bytes(UniqueID.randomByteCount))
+        return try call.changeIdentities { identities throws(IdentityFailure) in
+            let (stored, previous) = try identities.putGrant(grant, roleID: roleID, at: call.epochSeconds)
+            return ClosureOutput { json in
+                json.member("Changed", stored.id != previous?.id)
+                json.object("Grant", GrantOutput(stored).write)
+                if let previous, previous.id != stored.id { json.object("Replaced", GrantOutput(previous).write) }
+                json.array("Warnings", warnings) { $0.string($1) }
+            }
+        }
+    }
+
+    private static func warnings(about grant: AccessGrant, _ call: Call, _ store: StateStore) throws -> [String] {
+        var check = try GrantWarnings(call, store)
+        let warnings = check?.warnings(aboutNew: grant) ?? []
+        guard grant.expiresAt != nil || grant.approval != nil else { return warnings }
+        return grant.right.temporaryAccessWarnings(byApproval: grant.approval != nil, at: try store.level()) + warnings
     }
 
     private static func makeGrant(_ input: Input, _ call: Call) throws(APIError) -> AccessGrant {
@@ -124,15 +144,7 @@ enum PutAccessGrant: GrantChange {
         guard !pattern.usesUsernameVariable else {
             throw APIError(.validation, "People who sign in have no ${aws:username}. Use ${aws:SourceIdentity}.")
         }
-        guard input.approvers != nil || input.maxSeconds == nil && !input.rotatesAfter else {
-            throw APIError(.validation, "MaxDurationSeconds and RotateAfter need Approvers.")
-        }
-        guard input.approvers == nil || !pattern.hasVariables else {
-            throw APIError(.validation, "A grant that needs approval cannot have a variable in its pattern.")
-        }
-        guard !input.rotatesAfter || !pattern.isForParameters else {
-            throw APIError(.validation, "Parameters have no rotation, so a grant of them cannot ask for one.")
-        }
+        let approval = try input.approval.validated(for: pattern)
         guard let settings = try call.store.runQuery({ try $0.signInSettings() }) else {
             throw APIError(
                 .invalidRequest,
@@ -148,20 +160,22 @@ enum PutAccessGrant: GrantChange {
             pattern: pattern)
         grant.expiresAt = input.durationSeconds.map { call.epochSeconds + $0 }
         grant.requiresSecondFactor = input.requiresSecondFactor
-        grant.approval = input.approvers.map {
-            AccessGrant.ApprovalTerms(
-                approvers: $0, maxSeconds: input.maxSeconds ?? GrantShapes.approvalSecondsDefault,
-                rotatesAfter: input.rotatesAfter)
-        }
+        grant.approval = approval
         return grant
     }
 
-    /// Nodes of an earlier release ignore grants, so people's rights would differ from node to node.
-    private static func requireUpgrade(_ call: Call) throws(APIError) {
-        let (level, regions) = try call.store.runQuery { (try $0.level(), try $0.downstreamClusters(below: .v0_10)) }
-        guard level < .v0_10 || !regions.isEmpty else { return }
-        let place = level < .v0_10 ? "on all nodes" : "in the region \(regions[0]), which shares this account"
-        throw APIError(.invalidRequest, "Grants to teams and people need release 0.10.0 \(place). Finish the upgrade.")
+    /// Nodes of an earlier release ignore grants or some of their terms, so rights would differ from node to node.
+    private static func requireUpgrade(for grant: AccessGrant, _ call: Call) throws(APIError) {
+        let hasNewTerms = grant.approval.map { $0.approverList != nil || $0.showsNames } ?? false
+        let needed: FeatureLevel = hasNewTerms ? .v0_11 : .v0_10
+        let (level, regions) = try call.store.runQuery { (try $0.level(), try $0.downstreamClusters(below: needed)) }
+        guard level < needed || !regions.isEmpty else { return }
+        let place = level < needed ? "on all nodes" : "in the region \(regions[0]), which shares this account"
+        let requirement =
+            hasNewTerms
+            ? "Visible names, and people or several teams as approvers, need release 0.11.0"
+            : "Grants to teams and people need release 0.10.0"
+        throw APIError(.invalidRequest, "\(requirement) \(place). Finish the upgrade.")
     }
 }
 

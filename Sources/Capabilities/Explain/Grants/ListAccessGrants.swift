@@ -30,9 +30,15 @@ enum ListAccessGrants: Operation {
             let rows = try call.services.identities.account(call.account).map { grants(of: $0.identities, call) } ?? []
             let remaining = rows.map { (key: $0.sortKey, row: $0) }.filter { cursor.lexicographicallyPrecedes($0.key) }
                 .sorted { $0.key.lexicographicallyPrecedes($1.key) }
+            var check = try GrantWarnings(call, store)
             let page = remaining.prefix(pageSize).map { entry in
                 var row = entry.row
                 row.hasOtherIssuer = row.issuer != nil && issuer != nil && row.issuer != issuer
+                if let grant = row.grant {
+                    row.warnings = check?.warnings(about: grant) ?? []
+                } else if row.right == "sign-in", !row.hasOtherIssuer {
+                    row.warnings = check?.warning(aboutSignInOf: row.kind, named: row.name).map { [$0] } ?? []
+                }
                 return row
             }
             let token = remaining.count > pageSize ? Base64URL.encode(remaining[pageSize - 1].key) : nil

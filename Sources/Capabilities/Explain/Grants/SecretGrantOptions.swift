@@ -1,4 +1,5 @@
 internal import AWSClient
+internal import AccessRequests
 internal import ArgumentParser
 internal import CommandLine
 internal import Identities
@@ -40,14 +41,26 @@ struct SecretGrantOptions: ParsableArguments {
     @Flag(help: "The grant counts only if the provider reports a second factor.")
     var requireMfa = false
 
-    @Option(help: ArgumentHelp("Give access only on request, once a member of this team approves.", valueName: "team"))
-    var approvers: String?
+    @Option(
+        help: ArgumentHelp(
+            "Give access only on request, once a member of this team approves. Can be repeated.", valueName: "team"))
+    var approvers: [String] = []
+
+    @Option(
+        help: ArgumentHelp(
+            "Like --approvers, but names one person, as --person does. Can be repeated.", valueName: "person"))
+    var approverPerson: [String] = []
 
     @Option(help: ArgumentHelp("The longest time that a request may ask for. Default: 1h.", valueName: "time"))
     var maxDuration: String?
 
     @Flag(help: "When an approved access ends, rotate the secrets that were read.")
     var rotateAfter = false
+
+    @Flag(help: "Let the grantees and approvers see the matching names.")
+    var showNames = false
+
+    private var needsApproval: Bool { !(approvers + approverPerson).isEmpty }
 
     var isForPeople: Bool { !(team + person).isEmpty }
 
@@ -60,13 +73,14 @@ struct SecretGrantOptions: ParsableArguments {
         guard (read + write).count + (admin ? 1 : 0) == 1 else {
             throw ValidationError("Give one of --read, --write and --admin, once. Repeat the command for more grants.")
         }
-        guard approvers != nil || maxDuration == nil && !rotateAfter else {
-            throw ValidationError("--max-duration and --rotate-after need --approvers.")
+        guard needsApproval || maxDuration == nil && !rotateAfter && !showNames else {
+            throw ValidationError(
+                "--show-names, --max-duration and --rotate-after need --approvers or --approver-person.")
         }
         guard isForPeople || !admin else {
             throw ValidationError("--admin is for --team and --person. To others, attach AdministratorAccess in IAM.")
         }
-        guard isForPeople || duration == nil && approvers == nil && !requireMfa else {
+        guard isForPeople || duration == nil && !needsApproval && !requireMfa else {
             throw ValidationError("--for, --require-mfa and --approvers are for --team and --person.")
         }
     }
@@ -85,6 +99,20 @@ struct SecretGrantOptions: ParsableArguments {
         json.member("Person", ifPresent: person.first)
         json.member("Right", access.rawValue)
         json.member("Pattern", ifPresent: pattern?.text)
+    }
+
+    /// Writes the members of an ``ApprovalInput``.
+    func writeApproval(maxSeconds: Int64?, to json: inout JSONWriter) {
+        if approvers.count > 1 || !approverPerson.isEmpty {
+            json.array("ApproverTeams", approvers) { $0.string($1) }
+            json.array("ApproverPeople", approverPerson) { $0.string($1) }
+            json.member("MaxDurationSeconds", maxSeconds ?? GrantShapes.approvalSecondsDefault)
+        } else {
+            json.member("Approvers", ifPresent: approvers.first)
+            if let maxSeconds { json.member("MaxDurationSeconds", maxSeconds) }
+        }
+        json.member("RotateAfter", rotateAfter)
+        if showNames { json.member("ShowNames", true) }
     }
 
     /// Returns the role, user or group, and its policy.

@@ -6,7 +6,7 @@ internal import State
 
 /// Prevents sharing accounts with a region that cannot evaluate their policies. Release 0.8.0 does not have most
 /// AWS-managed policies, and refuses every call of a user or role that has an unknown one attached. Release 0.9.0
-/// ignores grants to teams and people.
+/// ignores grants to teams and people, and release 0.10.0 knows only a single team as their approvers.
 extension RegionHandler {
     /// How long to wait for the first greeting of a region that cannot be dialled.
     private static let greetingTimeout = Duration.seconds(5)
@@ -15,15 +15,17 @@ extension RegionHandler {
     func requirePolicies(areKnownTo region: String) async throws {
         try await localCluster.handle.catchUp()
         let storedLevel = try localCluster.store.level(ofRegion: region) ?? .v0_1
-        guard let record = try localCluster.store.region(region), storedLevel < .v0_10 else { return }
-        let (accountWithGrants, policyInUse) = try newerFeaturesInUse()
-        guard accountWithGrants != nil || policyInUse != nil && storedLevel < .v0_9 else { return }
+        guard let record = try localCluster.store.region(region), storedLevel < .v0_11 else { return }
+        let (grants, policyInUse) = try newerFeaturesInUse()
+        guard storedLevel < grants?.level ?? .v0_1 || policyInUse != nil && storedLevel < .v0_9 else { return }
         let level = try await refreshLevel(of: record.region) ?? storedLevel
-        if let accountWithGrants, level < .v0_10 {
+        if let grants, level < grants.level {
+            let (kind, release) =
+                grants.level == .v0_10 ? ("to teams or people", "0.10.0") : ("with a list of approvers", "0.11.0")
             throw RegionAdminFailure(
                 description:
-                    "the accounts are not shared: account \(accountWithGrants) has grants to teams or people, and "
-                    + "region '\(region)' has not reported that its upgrade to release 0.10.0 is complete; finish the "
+                    "the accounts are not shared: account \(grants.account) has grants \(kind), and region "
+                    + "'\(region)' has not reported that its upgrade to release \(release) is complete; finish the "
                     + "upgrade there and see that the regions reach each other, or revoke the grants")
         }
         guard let (account, policy) = policyInUse, level < .v0_9 else { return }
@@ -54,10 +56,13 @@ extension RegionHandler {
         return try localCluster.store.level(ofRegion: region.name)
     }
 
-    /// Finds an account that has grants, and one that uses an AWS-managed policy that release 0.8.0 does not have.
-    private func newerFeaturesInUse() throws -> (grants: AccountID?, policy: (AccountID, String)?) {
+    /// Finds the account whose grants need the highest level, and one that uses an AWS-managed policy that
+    /// release 0.8.0 does not have.
+    private func newerFeaturesInUse() throws -> (
+        grants: (account: AccountID, level: FeatureLevel)?, policy: (AccountID, String)?
+    ) {
         let store = localCluster.store
-        var accountWithGrants: AccountID?
+        var grants: (account: AccountID, level: FeatureLevel)?
         var policyInUse: (AccountID, String)?
         for account in try store.accounts() {
             let emptyIdentities = AccountIdentities(account: account.description, partition: store.scope.partition)
@@ -65,10 +70,11 @@ extension RegionHandler {
             for row in try store.identities(of: account, after: 0)?.changedRows ?? [] {
                 try identities.load(key: row.key, content: row.content)
             }
-            if identities.hasGrants { accountWithGrants = accountWithGrants ?? account }
+            if identities.hasGrants { grants = grants ?? (account, .v0_10) }
+            if identities.allGrants.contains(where: { $0.approval?.approverList != nil }) { grants = (account, .v0_11) }
             policyInUse =
                 policyInUse ?? identities.additionalAWSPolicy(addedSince: emptyIdentities).map { (account, $0) }
         }
-        return (accountWithGrants, policyInUse)
+        return (grants, policyInUse)
     }
 }

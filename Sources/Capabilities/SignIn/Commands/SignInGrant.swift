@@ -4,6 +4,7 @@ internal import ArgumentParser
 internal import CommandLine
 internal import Crypto
 internal import Encodings
+internal import Identities
 internal import JSON
 internal import NIOCore
 
@@ -54,6 +55,10 @@ extension SignInCommands {
                 GrantResult(role: arn, changed: updatedPolicy != nil, created: role == nil),
                 "\(target.granteeDescription) can \(updatedPolicy == nil ? "already " : "")sign in to the role \(target.name).\n"
                     + (role == nil ? nextStepHint : ""))
+            if let warning = target.warning(settings) {
+                FileHandles.printToStandardError("Warning: \(warning.asOneLine)")
+            }
+            if role != nil { await client.warnOfBypassedApprovals(inRole: target.name) }
         }
     }
 
@@ -118,6 +123,15 @@ struct GrantOptions: ParsableArguments {
     /// Describes the grantee, for use at the start of a sentence.
     var granteeDescription: String {
         (group.map { "Members of \($0)" } ?? email ?? "Everybody with an address at \(domain ?? "")").asOneLine
+    }
+
+    func warning(_ settings: SignInSettings) -> String? {
+        let check = GranteeCheck(settings, signedIn: nil)
+        return switch grantee {
+        case .group(let name): check.warning(about: .team(name))
+        case .email(let address): check.warning(about: .person(address: address))
+        case .domain(let domain): check.warning(aboutDomain: domain)
+        }
     }
 
     func validate() throws {

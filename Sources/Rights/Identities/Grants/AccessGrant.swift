@@ -14,6 +14,12 @@ package struct AccessGrant: Codable, Equatable, Sendable {
         /// an address has `subject:` before it.
         package let name: String
 
+        /// - Parameter name: A stored ``name``.
+        package init(kind: Kind, name: String) {
+            self.kind = kind
+            self.name = name
+        }
+
         package static func team(_ name: String) -> Self { Self(kind: .team, name: name) }
 
         package static func person(address: String) -> Self { Self(kind: .person, name: address.asciiLowercased) }
@@ -25,23 +31,10 @@ package struct AccessGrant: Codable, Equatable, Sendable {
 
         package var label: String { "the \(kind.rawValue) \(name)" }
 
+        package var isAddress: Bool { kind == .person && name.contains("@") && !name.hasPrefix(Self.subjectPrefix) }
+
         /// Identifies the grantee at an issuer. Unlike `==` on strings, it tells equivalent Unicode spellings apart.
         func key(at issuer: String) -> String { digest([issuer, kind.rawValue, name]) }
-    }
-
-    /// The terms of a grant that counts only after an approved request.
-    package struct ApprovalTerms: Codable, Equatable, Sendable {
-        /// The team whose members approve.
-        package let approvers: String
-        package let maxSeconds: Int64
-        /// Whether the secrets that were read are rotated when the access ends.
-        package let rotatesAfter: Bool
-
-        package init(approvers: String, maxSeconds: Int64, rotatesAfter: Bool) {
-            self.approvers = approvers
-            self.maxSeconds = maxSeconds
-            self.rotatesAfter = rotatesAfter
-        }
     }
 
     /// The role to which grants admit people.
@@ -146,7 +139,7 @@ final class GrantRecord: IdentityRecord {
     var lookupIDs: [String] { [grant.id] }
 
     var references: [RecordReference] {
-        grant.approval.map { [.approvers(AccessGrant.Grantee.team($0.approvers).key(at: grant.issuer))] } ?? []
+        grant.approval?.allApprovers.map { .approvers($0.key(at: grant.issuer)) } ?? []
     }
 }
 

@@ -101,8 +101,11 @@ extension AccountIdentities {
 
     /// The policies of the ``grantRole`` that are not among the ``policyGrants``.
     package var grantRolePolicies: [(source: PolicySource, document: String)] {
-        guard let role = roles[SortKey(ignoringCase: AccessGrant.roleName)] else { return [] }
-        return documents(of: role).filter { policyGrant($0.source, $0.document) == nil }
+        policyDocuments(ofRole: AccessGrant.roleName).filter { policyGrant($0.source, $0.document) == nil }
+    }
+
+    package func policyDocuments(ofRole name: String) -> [(source: PolicySource, document: String)] {
+        roles[SortKey(ignoringCase: name)].map { documents(of: $0) } ?? []
     }
 
     private func documents(of holder: any PolicyHolding) -> [(source: PolicySource, document: String)] {

@@ -19,19 +19,26 @@ package struct PersonIdentity: Sendable {
         self.teams = teams
     }
 
-    package func isMember(of team: String) -> Bool { teams.contains { $0.hasSameBytes(as: team) } }
-
-    fileprivate var granteeKeys: Set<String> {
+    /// The subject, the address and the teams.
+    package var grantees: [AccessGrant.Grantee] {
         let people: [AccessGrant.Grantee] = [.person(subject: subject)] + (email.map { [.person(address: $0)] } ?? [])
-        return Set((people + teams.map { .team($0) }).map { $0.key(at: issuer) })
+        return people + teams.map { .team($0) }
     }
+
+    package func matches(_ grantee: AccessGrant.Grantee) -> Bool {
+        if grantee.kind == .team { return teams.contains { $0.hasSameBytes(as: grantee.name) } }
+        return grantee.isSame(as: .person(subject: subject))
+            || grantee.isAddress && email.map { grantee.isSame(as: .person(address: $0)) } == true
+    }
+
+    fileprivate var granteeKeys: Set<String> { Set(grantees.map { $0.key(at: issuer) }) }
 }
 
 /// The access that an approved request gives.
 package struct ApprovedAccess: Sendable {
-    let requestID: String
+    package let requestID: String
     /// The ``AccessGrant/id`` that the request is based on.
-    let grantID: String
+    package let grantID: String
     let right: SecretGrant.Access
     let pattern: String
     /// In seconds since 1970.
@@ -54,9 +61,11 @@ package struct CompiledGrant: Sendable {
     package let grant: AccessGrant
     /// Set if the policy is that of an approved request under ``grant``.
     fileprivate var approval: ApprovedAccess?
-    fileprivate let policy: Policy
+    package let policy: Policy
 
     package var requestID: String? { approval?.requestID }
+
+    fileprivate var expiry: Int64 { min(grant.expiresAt ?? .max, approval?.expiresAt ?? .max) }
 
     package var source: PolicySource {
         PolicySource(
@@ -105,10 +114,14 @@ package final class PersonGrants: Sendable {
     /// Returns when the last of the person's grants and approvals of `admin` ends, in seconds since 1970. Nil if there
     /// is none, or one has no end.
     package func adminExpiry(hasSecondFactor: Bool) -> Int64? {
-        let expiry = active.filter {
+        longestAdminGrant(hasSecondFactor: hasSecondFactor).flatMap { $0.expiry == .max ? nil : $0.expiry }
+    }
+
+    /// Returns the grant or approval of `admin` that ends last. A grant wins a tie with an approval.
+    package func longestAdminGrant(hasSecondFactor: Bool) -> CompiledGrant? {
+        active.filter {
             ($0.approval?.right ?? $0.grant.right) == .admin && (hasSecondFactor || !$0.grant.requiresSecondFactor)
-        }.map { min($0.grant.expiresAt ?? .max, $0.approval?.expiresAt ?? .max) }.max()
-        return expiry == .max ? nil : expiry
+        }.max { ($0.expiry, $0.approval == nil ? 1 : 0) < ($1.expiry, $1.approval == nil ? 1 : 0) }
     }
 
     /// Returns the command that requests an approval which would allow the call; nil if the person can request none.
@@ -182,6 +195,10 @@ extension AccountIdentities {
         return policies(ofRole: roleID).map {
             PersonGrants(role: $0, standing: compiled, approved: [], requestable: [])
         }
+    }
+
+    package func grants(to grantee: AccessGrant.Grantee, at issuer: String) -> [AccessGrant] {
+        records(of: grantee.key(at: issuer)).map(\.grant)
     }
 
     private func records(of granteeKey: String) -> [GrantRecord] {

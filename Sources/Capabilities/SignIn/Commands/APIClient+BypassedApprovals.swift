@@ -1,0 +1,19 @@
+package import AWSClient
+internal import CommandLine
+internal import JSON
+
+extension APIClient {
+    /// Prints the warnings of `conclave access list` that name a role, after a change to that role through IAM. Prints
+    /// nothing if the caller may not list the grants.
+    package func warnOfBypassedApprovals(inRole role: String) async {
+        var token: String?
+        repeat {
+            guard let page = try? await callConclave("ListAccessGrants", ["NextToken": token]) else { return }
+            for warning in page.list("Grants").flatMap({ $0.list("Warnings") }).compactMap(\.text)
+            where warning.lowercased().contains(" the role \(role.lowercased()), ") {
+                FileHandles.printToStandardError("Warning: \(warning.asOneLine)")
+            }
+            token = page["NextToken"]?.text
+        } while token != nil
+    }
+}
