@@ -27,6 +27,7 @@ from support.grants import DENIED, OnRequest, Person, call, put_grant
 from support.identities import client_with_credentials
 from support.keys import SHORT
 from support.marks import LONG
+from support.node import ACCOUNT
 from support.runner import running_runner
 from support.sign_in import enable
 from support.undo import moment, undo
@@ -122,12 +123,13 @@ def test_rotates_what_a_temporary_administrator_read_in_another_role(server, pro
     created = scene.person.call("CreateAccessRequest", Right="admin", Reason="incident", DurationSeconds=40)
     request = created["Request"]["RequestId"]
     scene.approver.approve(request)
-    derived = client_with_credentials(server, derived_session(server, scene.person))
+    trusted = f"arn:aws:iam::{ACCOUNT}:role/conclave-people"
+    derived = client_with_credentials(server, derived_session(server, scene.person, trusted))
     derived.get_secret_value(SecretId=scene.db)
     end(server, request)
     wait_for(lambda: version_count(server, scene.db) == 2, 30, "the rotation of the first secret")
     assert version_count(server, scene.api) == 1
-    # The derived session outlasts the early end.
+    # The derived session outlasts the early end, since its role trusts the person without an approval.
     derived.get_secret_value(SecretId=scene.api)
     assert wait_for_result(server, request) == ("done", None)
     assert [version_count(server, secret) for secret in (scene.db, scene.api)] == [2, 2]

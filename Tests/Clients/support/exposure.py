@@ -73,11 +73,11 @@ def store_login(node: Node, database: Database, secret: str, users: str) -> Logi
     return login
 
 
-def derived_session(node: Node, person: Person) -> dict:
+def derived_session(node: Node, person: Person, trusted: str = ACCOUNT) -> dict:
     """Has the person assume a new role that may use all secrets, and returns the session's credentials."""
     iam = node.client(service="iam")
     actions = ["sts:AssumeRole", "sts:SetSourceIdentity"]
-    trust = policy({"Effect": "Allow", "Principal": {"AWS": ACCOUNT}, "Action": actions})
+    trust = policy({"Effect": "Allow", "Principal": {"AWS": trusted}, "Action": actions})
     role = iam.create_role(RoleName=new_name("role"), AssumeRolePolicyDocument=trust)["Role"]
     iam.attach_role_policy(RoleName=role["RoleName"], PolicyArn="arn:aws:iam::aws:policy/SecretsManagerReadWrite")
     return person.login.client("sts").assume_role(RoleArn=role["Arn"], RoleSessionName="other")["Credentials"]

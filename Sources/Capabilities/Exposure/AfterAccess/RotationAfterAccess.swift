@@ -22,7 +22,8 @@ struct RotationAfterAccess: LeaderTask {
     private static let unreadableReason = "the leader cannot read it"
     /// Lets the calls that were running at the end of the access write their records.
     private static let recordDelayMilliseconds: Int64 = 2_000
-    /// How long a session from AssumeRole can outlast the early end of an administrator's access.
+    /// How long a session from AssumeRole can outlast the early end of an administrator's access. It does if it was
+    /// opened before feature level 10, or if the administrator made a role trust them directly.
     private static let derivedSessionMilliseconds: Int64 = 3_600_000
 
     /// The leader's in-memory progress on one request.

@@ -65,14 +65,23 @@ enum AssumeRole: Operation {
             ) {
                 .stsAccessDenied(call.principal.arn, $0, on: input.roleARN)
             }
-            let session = try role.authorize(input.session, of: requester, call)
+            var session = try role.authorize(input.session, of: requester, call)
             var seconds = try role.duration(session, call)
             if let expiry = try grantExpiry(for: input.session, in: role, of: requester, call) {
                 seconds = min(seconds, Int(expiry - call.epochSeconds))
+                session.accessRequestID = try adminRequestID(of: requester, call)
             }
             try session.checkPolicies(in: identities, call)
             return Output(session: try session.issue(role.sessionSource, for: seconds, in: identities.account, call))
         }
+    }
+
+    /// Returns the approved request that sets the ``grantExpiry(for:in:of:_:)``, if one does.
+    private static func adminRequestID(of requester: RoleRequester, _ call: Call) throws(APIError) -> String? {
+        // Nodes of release 0.10.0 cannot decode a token that names a request.
+        guard try call.store.runQuery({ try $0.level() }) >= .v0_11 else { return nil }
+        let hasSecondFactor = call.principal.session?.signIn?.hasSecondFactor == true
+        return requester.permissions.grants?.longestAdminGrant(hasSecondFactor: hasSecondFactor)?.requestID
     }
 
     /// Returns the end of the temporary `admin` grant that an authorized request depends on; nil if it depends on none.

@@ -24,6 +24,8 @@ struct SessionRequest: Sendable {
     var claims: Claims?
     /// Whether the token lists the role; nil without a token.
     var isRoleListedInToken: Bool?
+    /// The approved access request with which the session ends.
+    var accessRequestID: String?
 
     init(name: String, durationSeconds: Int?, reading members: inout Members) {
         self.name = name
@@ -117,7 +119,7 @@ struct SessionRequest: Sendable {
         session.sourceIdentity = sourceIdentity
         session.webIdentity = webIdentity
         session.isChained = call.principal.session != nil
-        return try NewSession(session, in: account, call)
+        return try NewSession(session, in: account, accessRequestID: accessRequestID, call)
     }
 }
 
@@ -127,7 +129,8 @@ package struct NewSession: Sendable {
     private let credentials: TemporaryCredentials
 
     /// - Throws: PackedPolicyTooLarge.
-    package init(_ session: Session, in account: String, _ call: Call) throws(APIError) {
+    package init(_ session: Session, in account: String, accessRequestID: String? = nil, _ call: Call) throws(APIError)
+    {
         let id = AccessKeyID.make(
             prefix: .temporary, account: account, random: SecureRandom.bytes(AccessKeyID.randomByteCount))
         var session = session
@@ -135,6 +138,7 @@ package struct NewSession: Sendable {
         session.runnerClaim = session.runnerClaim ?? call.principal.session?.runnerClaim
         if let callerSession = call.principal.session, let signIn = callerSession.signIn {
             session.signIn = signIn
+            session.signIn?.accessRequestID = signIn.accessRequestID ?? accessRequestID
             // Role chaining cannot extend the expiry after the first hop. Otherwise the sign-in's trust policy would
             // never be evaluated again.
             session.expiresAt = min(

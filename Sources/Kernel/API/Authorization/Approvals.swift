@@ -32,6 +32,11 @@ extension CallerPermissions {
     }
 }
 
+extension APIError {
+    static let staleReadByApproval = APIError(
+        .accessDenied, "This session depends on an approval, which does not count for stale reads. Read normally.")
+}
+
 extension RequestAttributes {
     /// Evaluates the caller's policies. If only an approved access request allows the call, the call's audit record
     /// gets that request's ID.

@@ -40,6 +40,7 @@ package struct Authorizer: Sendable {
     ///
     /// - Throws: AccessDeniedException, or the operation's own error.
     func run(_ task: PreparedCall, _ call: Call) throws(APIError) -> Reply<ByteBuffer> {
+        if call.staleRead != nil, call.principal.session?.signIn?.accessRequestID != nil { throw .staleReadByApproval }
         guard let claim = call.principal.runnerClaim else { return try runOnPath(task, call) }
         // A function's session is valid only while its runner holds the invocation.
         guard let runnerSessions else { throw .unrecognizedClient }

@@ -75,8 +75,8 @@ package final class CallerPermissionsCache: Sendable {
 
     /// - Parameter sourceAccount: The account whose access key or sign-in opened the caller's session; nil unless the
     ///   session is cross-account.
-    /// - Returns: Nil if the caller no longer exists, or if its access key, or the key that opened its session, is no
-    ///   longer valid.
+    /// - Returns: Nil if the caller no longer exists, or if its access key, or the key or approval that opened its
+    ///   session, is no longer valid.
     package func permissions(
         of principal: Principal, in account: IdentityCache.Account, sourceAccount: IdentityCache.Account?
     ) throws(APIError) -> CallerPermissions? {
@@ -102,7 +102,9 @@ package final class CallerPermissionsCache: Sendable {
         var person: SignedInPerson?
         if let signIn = principal.session?.signIn {
             person = try identityCache.person(behind: signIn)
-            guard person != nil, !(sourceAccount ?? account).identities.isDisabled else { return nil }
+            let home = sourceAccount ?? account
+            guard let person, !home.identities.isDisabled else { return nil }
+            if let id = signIn.accessRequestID, try !identityCache.isApproved(id, of: person, in: home) { return nil }
         }
         if try identityCache.hasSignedOut(principal) { return nil }
         guard

@@ -155,6 +155,15 @@ package final class IdentityCache: Sendable {
         } catch { throw .internalFailure }
     }
 
+    /// Whether a request of the person is still approved, and the grant that it is based on still exists.
+    func isApproved(_ requestID: String, of person: SignedInPerson, in account: Account) throws(APIError) -> Bool {
+        do {
+            return try approvals?.approvals(of: person.identity, in: account.basis.account).contains {
+                $0.requestID == requestID && account.identities.grant(id: $0.grantID) != nil
+            } ?? false
+        } catch { throw .internalFailure }
+    }
+
     func hasSignedOut(_ principal: Principal) throws(APIError) -> Bool {
         guard principal.session?.isConsoleSession == true else { return false }
         do { return try signIns?.isRevoked(consoleSession: principal) == true } catch { throw .internalFailure }

@@ -49,6 +49,11 @@ extension Session {
             bytes.write(signIn.hasSecondFactor)
             bytes.write(signIn.expiresAt)
         }
+        // The access request is written from feature level 10 on, and has a leading one.
+        if let id = signIn?.accessRequestID {
+            bytes.write(UInt8(1))
+            bytes.write(id)
+        }
         if let runnerClaim {
             bytes.write(runnerClaim.account)
             bytes.write(runnerClaim.number)
@@ -86,6 +91,11 @@ extension Session {
                 id: try reader.field(), account: try reader.text(), personName: try reader.text(),
                 hasSecondFactor: try reader.flag(),
                 expiresAt: try reader.number())
+        }
+        lookahead = reader
+        if signIn != nil, !reader.isAtEnd, try lookahead.number(UInt8.self) == 1 {
+            reader = lookahead
+            signIn?.accessRequestID = try reader.text()
         }
         if !reader.isAtEnd {
             runnerClaim = RunnerClaim(

@@ -71,6 +71,9 @@ package struct Session: Hashable, Sendable {
         package var hasSecondFactor: Bool
         /// Expiry in seconds since 1970. No credentials derived from the sign-in outlast it.
         package var expiresAt: Int64
+        /// The approved request, in ``account``, that allowed opening this session or an earlier one in its chain. The
+        /// session ends with that approval.
+        package var accessRequestID: String?
 
         package init(id: [UInt8], account: String, personName: String, hasSecondFactor: Bool, expiresAt: Int64) {
             self.id = id
