@@ -29,12 +29,14 @@ class Regions:
         names: tuple[str, ...] = (HOME, AWAY),
         away_binary: str | None = None,
         options: tuple[str, ...] = (),
+        home_binary: str | None = None,
     ) -> None:
         self.directory = directory
         self._options = options
         self.proxies = LinkProxies()
         self.nodes = [self._node(slot, region) for slot, region in enumerate(names, 1)]
         self.home, self.away = self.nodes[:2]
+        self.home.binary = home_binary or self.home.binary
         self.away.binary = away_binary or self.away.binary
         # An application uses the same access key in both regions.
         self.away.secret_access_key = self.home.secret_access_key
