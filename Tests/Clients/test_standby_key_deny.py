@@ -70,7 +70,7 @@ def test_a_deny_that_misses_the_standbys_key_is_reported(standby: Regions) -> No
 def test_a_deny_on_the_primarys_key_holds_until_a_promotion(standby: Regions) -> None:  # noqa: F811
     home, away = standby.home, standby.away
     key = create_key(home, "alias/prod")
-    standby_key = create_key(away, "alias/prod")
+    create_key(away, "alias/prod")
     deny = {"Effect": "Deny", "Action": "kms:Decrypt", "Resource": "*"}
     via = [f"{service}.{HOME}.amazonaws.com" for service in ("secretsmanager", "ssm")]
     denies = {
@@ -119,13 +119,9 @@ def test_a_deny_on_the_primarys_key_holds_until_a_promotion(standby: Regions) ->
         "Changes"
     ]
 
-    # Without its alias, the standby's key has no known counterpart, and any Deny might name that.
+    # The standby remembers the counterpart of a key that loses its alias.
     home.kill()
-    kms = away.client(service="kms")
-    kms.delete_alias(AliasName="alias/prod")
-    assert errors(away, "allowed") == {"AccessDeniedException"}
-    assert "has not reported its key" in explain(away, users["allowed"]["Arn"], READ, "db")["reason"]
-    kms.create_alias(AliasName="alias/prod", TargetKeyId=standby_key)
+    away.client(service="kms").delete_alias(AliasName="alias/prod")
     assert errors(away, "allowed") == {None} and errors(away, "by-key") == {"AccessDeniedException"}
 
     standby.region_command(away, "promote", "--from", HOME, "--accept-data-loss")

@@ -12,6 +12,7 @@ internal import State
 struct KeyAccessEvaluator {
     /// Prefixes of the actions that require an enabled key.
     private static let cryptoActionPrefixes = ["kms:Encrypt", "kms:Decrypt", "kms:ReEncrypt", "kms:GenerateDataKey"]
+    private static let withheldAdvice = "Fix the cause that 'conclave status' shows in the primary's region."
 
     let caller: QueriedCaller
     let permissions: CallerPermissions
@@ -37,8 +38,7 @@ struct KeyAccessEvaluator {
         use.primaryKeys = restriction?.primaryKeys
         let answer = try answer(action, on: key, use)
         guard answer.allowed, restriction?.isWithheld == true else { return answer }
-        return answer.refused(
-            ReplicaRestriction.withheldReason, "Fix the cause that 'conclave status' shows in the primary's region.")
+        return answer.refused(ReplicaRestriction.withheldReason, Self.withheldAdvice)
     }
 
     /// Checks the KMS key for a call on a secret's value, after the caller's and the secret's policies have allowed the
@@ -55,7 +55,9 @@ struct KeyAccessEvaluator {
                 "The secret's KMS key is gone: \(name.notFound(in: store.scope))",
                 "Give the secret another key, and a new value.")
         }
-        let use = KeyUse(secret: store.arn(of: record), version: version?.id ?? .random(), alias: name.aliasName)
+        let use = KeyUse(
+            secret: store.arn(of: record), version: version?.id ?? .random(), alias: name.aliasName,
+            primaryKeys: try services.primaryKeys(matching: key, in: primaryRegion, named: record.kmsKeyID))
         return try answer(
             allowedAnswer, needing: isRead ? [.decrypt] : [.generateDataKey, .decrypt], on: key, use,
             keyLabel: "the secret's key")
@@ -76,16 +78,17 @@ struct KeyAccessEvaluator {
         let via = KeyUse.ViaService(service, in: services.scope.region) { [pairs = requiredKey.encryptionContext] in
             EncryptionContext(pairs)
         }
-        return try answer(
-            allowedAnswer, needing: [requiredKey.action], on: key, KeyUse(through: via, alias: name.aliasName),
-            keyLabel: requiredKey.displayName)
+        var use = KeyUse(through: via, alias: name.aliasName)
+        if primaryRegion != nil {
+            let context = EncryptionContext(requiredKey.encryptionContext)
+            use.primaryKeys = try services.replicaRestriction(on: nil, context: context, under: key)?.primaryKeys
+        }
+        return try answer(allowedAnswer, needing: [requiredKey.action], on: key, use, keyLabel: requiredKey.displayName)
     }
 
     private func answer(
         _ allowedAnswer: AccessAnswer, needing actions: [Action], on key: LoadedKey, _ use: KeyUse, keyLabel: String
     ) throws -> AccessAnswer {
-        var use = use
-        use.primaryKeys = try services.primaryKeys(matching: key, in: primaryRegion)
         var combinedAnswer = allowedAnswer
         for action in actions {
             var keyAnswer = try answer(action, on: key, use)
@@ -106,7 +109,8 @@ struct KeyAccessEvaluator {
             guard keyAnswer.allowed else { return keyAnswer }
             combinedAnswer.notes.append(keyAnswer.reason)
         }
-        return combinedAnswer
+        guard use.primaryKeys?.areUnusable == true else { return combinedAnswer }
+        return allowedAnswer.refused("The KMS key of this standby replica's primary is unusable.", Self.withheldAdvice)
     }
 
     private func answerForDefaultKey(_ allowedAnswer: AccessAnswer, _ record: SecretRecord) -> AccessAnswer {
@@ -127,7 +131,9 @@ struct KeyAccessEvaluator {
         let verdict = try check.decide(action)
         let primaryCheck = try check.primaryDenial(of: action)?.check
         if let primaryCheck { check = primaryCheck }
-        let resource = primaryCheck == nil ? QueriedResource(key) : QueriedResource(key, asPrimaryKey: check.name)
+        let resource =
+            primaryCheck == nil
+            ? QueriedResource(key) : QueriedResource(key, asPrimaryKey: check.name, policy: check.policy)
         let conditionValue = { [check] (conditionKey: ConditionKey) in try? check.value(conditionKey) }
         let request = AccessRequest(caller: permissions.caller, action: action, resource: resource.name)
         let explanation = permissions.policies.explain(
@@ -143,10 +149,10 @@ struct KeyAccessEvaluator {
             statements: explanation.statements.map(explainer.statement))
         if primaryCheck != nil {
             answer.reason =
-                "A Deny on the primary's key, \(resource.text), also holds for this standby replica. \(answer.reason)"
+                "The primary's key, \(resource.text), also decides for this standby replica. \(answer.reason)"
         } else if check.isWaitingForPrimaryKey {
             return answer.refused(
-                "The primary's region has not reported its key with the same alias, which a Deny of the caller may name.",
+                "The primary's region has not reported its key with the same alias, which may refuse the caller.",
                 "Give both keys the same alias, and wait a few seconds while the regions are connected.")
         } else if let grant = verdict.grant {
             answer.reason = "The grant \(grant.id) allows it, and nothing forbids it."

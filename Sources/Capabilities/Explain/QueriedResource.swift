@@ -232,8 +232,10 @@ struct QueriedResource {
         policyLabel = "the key's policy"
     }
 
-    /// The key's counterpart in the region of a standby replica's primary. Its policy is unknown here.
-    init(_ key: LoadedKey, asPrimaryKey name: ResourceName) {
+    /// The key's counterpart in the region of a standby replica's primary. A nil `policy` is unknown here.
+    init(_ key: LoadedKey, asPrimaryKey name: ResourceName, policy: Policy?) {
+        self.policy = policy
+        policyLabel = "the policy of the primary's key \(name.text)"
         self.name = name
         text = name.text
         self.key = key

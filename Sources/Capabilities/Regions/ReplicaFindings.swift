@@ -33,7 +33,7 @@ struct ReplicaFindings: Sendable {
         findings += try store.sharedAccountFindings()
         findings += try store.switchOverFindings(at: now, listedMax: scope.listedMax)
         return findings + (try crossRegionFindings()) + (try crossAccountFindings())
-            + (try store.keyDifferenceFindings())
+            + (try store.keyDifferenceFindings()) + (try store.keyEnforcementFindings())
     }
 
     // MARK: Regions

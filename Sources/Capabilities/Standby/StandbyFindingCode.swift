@@ -11,6 +11,7 @@ package enum StandbyFindingCode: String, FindingCode {
     case standbyKeyUnmatched = "standby-key-unmatched"
     case standbyKeyPolicyDiffers = "standby-key-policy-differs"
     case standbyDenyDiffers = "standby-deny-differs"
+    case standbyKeyPolicyUnenforced = "standby-key-policy-unenforced"
 
     package static let topic = "Standby regions"
 
@@ -81,6 +82,14 @@ package enum StandbyFindingCode: String, FindingCode {
                     promotion would end the Deny.
                     """,
                 fix: "Name both keys in the Deny, or use `kms:ResourceAliases`.")
+        case .standbyKeyPolicyUnenforced:
+            FindingEntry(
+                .warning,
+                meaning: """
+                    A standby does not evaluate the policies, grants and tags of the primary's KMS keys, so it may \
+                    serve callers whom the primary refuses.
+                    """,
+                fix: "Finish the [upgrade](docs/run/upgrade.md) in both regions. Until then, change keys in both.")
         }
     }
 }

@@ -132,6 +132,11 @@ extension FuzzTarget {
             account: account, alias: "alias/k", keyID: "k", isEnabled: true, policyDigest: digest,
             swappedPolicyDigest: digest, grantsDigest: digest, tagsDigest: digest, aliases: ["alias/k"])
         let remoteKey = RemoteKey(account: account, alias: "alias/k", target: .init(keyID: "k", aliases: ["alias/k"]))
+        let record = KeyRecord(id: KeyID(account: account, uuidValue: 1), createdAt: time, policy: "{}")
+        let updates: [KeyCopyUpdate] = [
+            .put(KeyCopy(record: record, aliases: ["alias/k"], grants: []), part: 0, count: 1),
+            .complete(account, keys: [record.id]), .redelivered(account), .suspend(account),
+        ]
         let writers: [(inout [UInt8]) -> Void] = [
             {
                 FunctionRequest.list([.init(key: function, version: export.version)], after: nil, isLast: true).write(
@@ -140,6 +145,7 @@ extension FuzzTarget {
             { FunctionRequest.put(export, upload: code).write(to: &$0) },
             { $0 = FunctionResponse.needsFunctions([function]).encode() },
             { $0 = KeyComparisonRequest(keys: [key], report: report).encode() },
+            { $0 = KeyComparisonRequest(copyUpdates: updates).encode() },
             { $0.write(rules) },
             { StandbyRecord(region: "r", rules: rules).encode(to: &$0) },
             { TakeoverCheck().encode(to: &$0) },

@@ -5,7 +5,12 @@ package import State
 /// Identifies a KMS key by account and UUID.
 package struct KeyID: Hashable, Sendable {
     package let account: AccountID
-    let uuidValue: UInt128
+    package let uuidValue: UInt128
+
+    package init(account: AccountID, uuidValue: UInt128) {
+        self.account = account
+        self.uuidValue = uuidValue
+    }
 
     /// Creates an ID with a version 4 UUID (RFC 9562, section 5.4).
     package static func random(in account: AccountID) -> KeyID {

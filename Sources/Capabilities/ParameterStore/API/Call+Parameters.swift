@@ -82,9 +82,10 @@ extension Call {
     /// Returns a KMS key's material after checking that the caller may use the key for this parameter.
     ///
     /// - Parameter generation: Nil selects the newest generation.
+    /// - Parameter keyName: The `KeyId` of a standby replica's version.
     func material(
         of name: KeyName, _ generation: KeyGeneration?, for action: Action, parameter arn: String,
-        primaryRegion: String? = nil, _ permissions: CallerPermissions
+        primaryRegion: String? = nil, keyName: String? = nil, _ permissions: CallerPermissions
     ) throws(APIError) -> (key: LoadedKey, material: KeyMaterial) {
         func refusal(_ decision: Decision, on key: String) -> APIError {
             state.audit?.add { $0.add(.detail, "keyRefused=\(action.name) on \(key)") }
@@ -100,12 +101,13 @@ extension Call {
         }
         var use = KeyUse(
             through: KeyUse.ViaService("ssm", in: region) { EncryptionContext(parameter: arn) }, alias: name.aliasName)
-        use.primaryKeys = try services.primaryKeys(matching: key, in: primaryRegion)
+        use.primaryKeys = try services.primaryKeys(matching: key, in: primaryRegion, named: keyName)
         let verdict = try KeyCheck(self, permissions, key, use).decide(action)
         guard verdict.isAllowed else {
             throw refusal(
                 foreignARN == nil ? verdict.decision : .implicitlyDenied(lacking: .resource), on: foreignARN ?? key.arn)
         }
+        guard use.primaryKeys?.areUnusable != true else { throw .versionWithheld }
         do throws(APIError) { return (key, try key.material(generation)) } catch { throw invalidKey(error) }
     }
 

@@ -123,7 +123,7 @@ struct ParameterReader {
     /// Returns the region of a standby replica's primary, if the read may need that region's key checked.
     func primaryRegion(of record: ParameterRecord, decrypts: Bool, in txn: borrowing ReadTransaction) throws -> String?
     {
-        decrypts && !isRoot ? try call.store.primaryRegion(of: record, in: txn) : nil
+        decrypts ? try call.store.primaryRegion(of: record, in: txn) : nil
     }
 
     /// Returns the text of the `Value` member and audits the read. The caller must already be authorized to read the
@@ -139,18 +139,13 @@ struct ParameterReader {
         guard decrypts || version.settings.type != .secureString else {
             return SecretBytes(utf8: PageTokens.base64(version.value.ciphertext))
         }
-        guard !record.withheldVersions.contains(version.number) else {
-            throw APIError(
-                .ssm("InvalidKeyId"),
-                "This standby replica has no usable counterpart of its primary's KMS key. 'conclave status' in the "
-                    + "primary's region shows the cause.")
-        }
+        guard !record.withheldVersions.contains(version.number) else { throw .versionWithheld }
         let generation = version.value.generation
         var material: KeyMaterial?
         if let generation {
             material = try call.material(
                 of: .key(generation.key), generation, for: .decrypt, parameter: arn, primaryRegion: primaryRegion,
-                permissions
+                keyName: version.settings.keyID, permissions
             )
             .material
         }
@@ -162,6 +157,13 @@ struct ParameterReader {
         }
         return plaintext
     }
+}
+
+extension APIError {
+    static let versionWithheld = APIError(
+        .ssm("InvalidKeyId"),
+        "This standby replica has no usable counterpart of its primary's KMS key. 'conclave status' in the "
+            + "primary's region shows the cause.")
 }
 
 extension ResourceName {

@@ -20,25 +20,27 @@ final class ParameterCiphertexts: CiphertextSource {
             let record = try store.parameter(id, in: txn)
             if let record, let region = try store.primaryRegion(of: record, in: txn) {
                 let withheld = record.withheldVersions
-                guard let number = try versionNumber(of: ciphertext, in: record, txn) else {
+                guard let version = try version(of: ciphertext, in: record, txn) else {
                     return ReplicaCiphertext(primaryRegion: region, status: withheld.isEmpty ? .superseded : .withheld)
                 }
                 return ReplicaCiphertext(
-                    primaryRegion: region, status: withheld.contains(number) ? .withheld : .readable)
+                    primaryRegion: region, status: withheld.contains(version.number) ? .withheld : .readable,
+                    keyName: version.settings.keyID)
             }
             guard let region = try store.primaryRegion(ofName: id, in: txn) else { return nil }
             // A local parameter may have taken the name of a deleted replica, so only its own values are exempt.
-            if let record, try versionNumber(of: ciphertext, in: record, txn) != nil { return nil }
+            if let record, try version(of: ciphertext, in: record, txn) != nil { return nil }
             return ReplicaCiphertext(primaryRegion: region, status: .replicaAbsent)
         }
     }
 
-    private func versionNumber(of ciphertext: [UInt8]?, in record: ParameterRecord, _ txn: borrowing ReadTransaction)
-        throws -> Int64?
+    private func version(of ciphertext: [UInt8]?, in record: ParameterRecord, _ txn: borrowing ReadTransaction)
+        throws -> ParameterVersion?
     {
-        guard let ciphertext else { return record.currentVersion.number }
+        guard let ciphertext else { return record.currentVersion }
         for number in record.retainedVersions.reversed() {
-            if try store.version(number, of: record, in: txn)?.value.ciphertext == ciphertext { return number }
+            let version = try store.version(number, of: record, in: txn)
+            if version?.value.ciphertext == ciphertext { return version }
         }
         return nil
     }

@@ -67,6 +67,7 @@ enum ReplicateSecretToRegions: SecretOperation {
             return try call.whenCurrent().flatMap { call throws(APIError) in
                 // Without this check, a replica would be a way to bypass the policy of the primary's key.
                 try call.require(try ReplicationKeyPermission.decrypting(record, call.services))
+                try call.authorizeConverting(record, in: request.targets.map(\.region))
                 return try call.changeReplicas(of: secret) { .addReplicas($0, request) }
             }
         }
@@ -125,27 +126,11 @@ enum StopReplicationToReplica: SecretOperation {
             return try call.whenCurrent().flatMap { call throws(APIError) in
                 // A former primary also has versions without a label.
                 try call.require(secret, withDeprecated: true).flatMap { record throws(APIError) in
-                    // Without these checks, detaching a rule's replica would bypass a Deny on the primary or its key.
-                    try call.require(
-                        try ReplicationKeyPermission.decrypting(record, call.services), primaryRegion: primaryRegion)
-                    try requireReadAccess(to: record, call)
+                    try call.authorizeDetaching(record, from: primaryRegion)
                     return try call.change(secret) { .region(.promote($0)) }
                 }
             }
         }.map { outcome throws(APIError) in Output(arn: try SecretOutput(outcome).arn) }
-    }
-
-    /// Requires GetSecretValue for every way to select a version, since a policy may deny a single ID or label.
-    private static func requireReadAccess(to record: SecretRecord, _ call: Call) throws(APIError) {
-        var selectors: [[ConditionKey: ContextValue]] = [[:]]
-        for version in record.versions {
-            selectors.append([.known(.versionID): .text(version.id.rawValue)])
-            selectors += version.labels.map { [.known(.versionStage): .text($0.rawValue)] }
-        }
-        for selector in selectors {
-            try call.services.authorizer.check(call.resource, call) { selector[$0] }
-                .require(Action("secretsmanager:GetSecretValue"))
-        }
     }
 }
 

@@ -53,11 +53,10 @@ struct ReplicationKeyPermission {
 }
 
 extension Call {
-    func require(_ permissions: [ReplicationKeyPermission], primaryRegion: String? = nil) throws(APIError) {
+    func require(_ permissions: [ReplicationKeyPermission]) throws(APIError) {
         for permission in permissions {
             try requireKeyAccessViaSecret(
-                [permission.action], permission.key, secret: permission.secret, version: permission.version,
-                primaryRegion: primaryRegion)
+                [permission.action], permission.key, secret: permission.secret, version: permission.version)
         }
     }
 }

@@ -96,9 +96,11 @@ extension Call {
         do throws(APIError) {
             let name = KeyName.key(generation.key)
             guard let key = try services.keys.key(name) else { throw APIError(key: name.notFound(in: services.scope)) }
+            let primaryKeys = try services.primaryKeys(
+                matching: key, in: storedVersion.standbyPrimaryRegion, named: storedVersion.kmsKeyID)
             try requireKeyAccessViaSecret(
-                [.decrypt], key, secret: storedVersion.arn, version: storedVersion.versionID,
-                primaryRegion: storedVersion.standbyPrimaryRegion)
+                [.decrypt], key, secret: storedVersion.arn, version: storedVersion.versionID, primaryKeys: primaryKeys)
+            guard primaryKeys?.areUnusable != true else { throw .valuesWithheld }
             return try key.material(generation)
         } catch {
             throw decryptionError(error)
@@ -119,10 +121,9 @@ extension Call {
     @discardableResult
     package func requireKeyAccessViaSecret(
         _ actions: [Action], _ key: LoadedKey, secret: SecretARN, version: VersionID, alias: String? = nil,
-        primaryRegion: String? = nil
+        primaryKeys: PrimaryKeys? = nil
     ) throws(APIError) -> Bool {
         var isCacheable = true
-        let primaryKeys = try services.primaryKeys(matching: key, in: primaryRegion)
         let check = try keyCheck(key, KeyUse(secret: secret, version: version, alias: alias, primaryKeys: primaryKeys))
         for action in actions {
             let verdict = try check.decide(action)

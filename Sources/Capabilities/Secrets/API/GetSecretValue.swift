@@ -61,7 +61,7 @@ extension VersionSelector {
 }
 
 extension Action {
-    static let getSecretValue = Action("secretsmanager:GetSecretValue")
+    package static let getSecretValue = Action("secretsmanager:GetSecretValue")
 }
 
 /// A value and its version, in the shape of GetSecretValue's response. Used for the entries of BatchGetSecretValue's

@@ -79,7 +79,8 @@ extension Call {
             return mayUseDefaultKey(of: secret)
         }
         guard let key = try services.keys.key(.key(generation.key)) else { return false }
-        let primaryKeys = try services.primaryKeys(matching: key, in: secret.accessAttributes.standbyPrimaryRegion)
+        let primaryKeys = try services.primaryKeys(
+            matching: key, in: secret.accessAttributes.standbyPrimaryRegion, named: secret.ownKeyName)
         let use = KeyUse(secret: secret.arn, version: version.id, primaryKeys: primaryKeys)
         return try KeyCheck(self, permissions, key, use).decide(.decrypt).isAllowed
     }

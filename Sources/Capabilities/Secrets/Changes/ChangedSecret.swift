@@ -22,6 +22,8 @@ package struct ChangedSecret: ChangedResource {
     /// The secret's `KmsKeyId` if it uses the default key. It decides whether a caller of another account may read the
     /// secret, which only a legacy key ID allows.
     var defaultKeyName: String?
+    /// The `KmsKeyId` of a secret with a key of its own. Not kept for a removed secret.
+    var ownKeyName: String?
     /// Only the labelled versions.
     package var versions: [Version]
 
@@ -43,6 +45,7 @@ extension StateStore {
             index: record.changeIndex, changedAt: record.changedAt, isDeleted: record.deletion != nil,
             accessAttributes: try accessAttributes(of: record, in: txn),
             defaultKeyName: record.hasOwnKey ? nil : record.kmsKeyID,
+            ownKeyName: record.hasOwnKey ? record.kmsKeyID : nil,
             versions: versions)
     }
 }

@@ -36,6 +36,9 @@ struct KeyComparisonRequest: Equatable, Sendable {
     var keys: [KeySummary] = []
     /// The result of a finished comparison, for the standby to store.
     var report: KeyReport?
+    /// Nil is not encoded, for regions below ``FeatureLevel/v0_11``. With a report, an empty list confirms that the
+    /// sender keeps its copies current.
+    var copyUpdates: [KeyCopyUpdate]?
 
     func encode() -> [UInt8] {
         var bytes: [UInt8] = []
@@ -48,7 +51,25 @@ struct KeyComparisonRequest: Equatable, Sendable {
             $0.write(list: $1.aliases) { $0.write($1) }
         }
         bytes.write(optional: report) { $1.encode(to: &$0) }
+        if let copyUpdates { bytes.write(list: copyUpdates) { $1.encode(to: &$0) } }
         return bytes
+    }
+
+    /// Packs updates into requests that each fit a log entry.
+    static func batches(of updates: [KeyCopyUpdate]) -> [Self] {
+        var requests: [Self] = []
+        var byteCount = 0
+        for update in updates {
+            var bytes: [UInt8] = []
+            update.encode(to: &bytes)
+            if requests.isEmpty || byteCount + bytes.count > StateLimits.deliveryBytesMax {
+                requests.append(Self(copyUpdates: []))
+                byteCount = 0
+            }
+            requests[requests.count - 1].copyUpdates?.append(update)
+            byteCount += bytes.count
+        }
+        return requests
     }
 }
 
@@ -63,7 +84,10 @@ extension KeyComparisonRequest {
                     swappedPolicyDigest: try reader.digest(), grantsDigest: try reader.digest(),
                     tagsDigest: try reader.digest(), aliases: try reader.keyAliasNames())
             }
-            return KeyComparisonRequest(keys: keys, report: try reader.optional(KeyReport.init(from:)))
+            var request = KeyComparisonRequest(keys: keys, report: try reader.optional(KeyReport.init(from:)))
+            guard !reader.isAtEnd else { return request }
+            request.copyUpdates = try reader.list(max: KeyCopy.listCountMax, KeyCopyUpdate.init(from:))
+            return request
         }
     }
 }
@@ -128,6 +152,10 @@ extension StateStore {
         guard local.grantsDigest == remote.grantsDigest else { return .grantsDiffer }
         guard local.tagsDigest == remote.tagsDigest else { return .tagsDiffer }
         return local.aliases == remote.aliases ? .matches : .aliasesDiffer
+    }
+
+    func supportsKeyCopies(with region: String) throws -> Bool {
+        try min(level(), level(ofRegion: region) ?? .v0_10) >= .v0_11
     }
 
     func sharedAccounts(with region: String) throws -> [AccountID] {

@@ -5,7 +5,7 @@ internal import LMDB
 internal import Replicas
 package import State
 
-/// The key that an alias names in a paired region. A standby evaluates Deny statements against it. The primary stores
+/// The key that an alias names in a paired region. A standby finds the primary's key by it. The primary stores
 /// the standby's too, so that it has them at once after a switch-over.
 ///
 /// Sealed, in the table `regions`. The row outlives the pairing, as replicas do. Since ``FeatureLevel/v0_10``.
@@ -63,16 +63,13 @@ extension ByteReader {
 
 /// Gives KMS the stored ``RemoteKey``s.
 package final class RemoteKeyReader: RemoteKeySource {
-    private let store: StateStore
+    let store: StateStore
 
     package init(store: StateStore) { self.store = store }
 
     package func everySecond() {}
 
-    func targets(everMatchedBy key: KeyID, in region: String) throws -> [RemoteAliasTarget] {
-        try KeyHistory(of: region, in: store).keys(matchedBy: key)
-    }
-
+    /// Returns nil if the region has not reported the alias.
     func target(ofAlias alias: String, of account: AccountID, in region: String) throws -> RemoteAliasTarget? {
         let key = RemoteKey.rowKey(ofAlias: alias, of: account, in: region)
         let table = store.tables.regions

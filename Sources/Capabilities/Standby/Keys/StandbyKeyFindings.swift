@@ -95,6 +95,32 @@ extension StateStore {
         }
     }
 
+    /// Reports the regions with which a standby does not evaluate the policies of the primary's keys yet.
+    package func keyEnforcementFindings() throws -> [Finding] {
+        try regions().map(\.region.name).filter(hasUnenforcedKeys).map { region in
+            Finding(
+                StandbyFindingCode.standbyKeyPolicyUnenforced, subject: region,
+                text: "Between \(scope.region) and \(region), the standby does not evaluate the policies, grants and "
+                    + "tags of the primary's KMS keys. A caller whom only these refuse can read the replicas.",
+                advice: "Finish the upgrade in both regions, and let them connect. Until then, make each change to a "
+                    + "key in both regions.",
+                gracePeriod: .seconds(8))
+        }
+    }
+
+    private func hasUnenforcedKeys(with region: String) throws -> Bool {
+        let isStandby = try keyReport(.incoming, of: region) != nil
+        let isSupported = try supportsKeyCopies(with: region)
+        guard try isStandby || !isSupported && keyReport(.outgoing, of: region) != nil else { return false }
+        let copies = KeyCopies(store: self, region: region)
+        return try sharedAccounts(with: region).contains { account in
+            try environment.read { txn in
+                if isSupported, try copies.areComplete(for: account, in: txn) { return false }
+                return try !aliases(of: account, in: txn).isEmpty
+            }
+        }
+    }
+
     private func advice(for difference: KeyDifference, in region: String) -> String {
         let findKey =
             "key=$(\(standbyCommand(in: region, "describe-key", "--key-id", difference.alias)) "

@@ -15,8 +15,9 @@ internal import State
 /// have changed, a pass sends the shared accounts' aliases and requeues. Both regions store the other's ``RemoteKey``s
 /// and the ``KeyReport``. The response is `revision | one KeyMatch per key`.
 ///
-/// Aliases that have changed are also sent ahead of any values, without waiting for a pass. Otherwise the standby would
-/// evaluate a Deny for the new values against the alias's former key.
+/// Changed aliases and ``KeyCopies`` are sent ahead of any values, without waiting for a pass. Otherwise the standby
+/// would authorize reads of the new values against a former key or policy. Copies travel in both directions, so that a
+/// former primary has them at once after a switch-over.
 struct StandbyKeysChannel: DeliveryChannel {
     static let kind = Delivery.Kind.standbyKeys
     private static let pollInterval = Duration.seconds(1)
@@ -52,6 +53,10 @@ struct StandbyKeysChannel: DeliveryChannel {
     /// Nil until a pass has finished in this session.
     private var lastPass: (inputs: Inputs, aliasStates: KeyAliasStates)?
     private var aliases = AliasTracker()
+    private var copies = KeyCopyTracker()
+    /// Not sent yet; in order.
+    private var copyRequests: [KeyComparisonRequest] = []
+    private var isAwaitingCopyResponse = false
     private var denyScanner = DecryptDenyScanner()
     private var store: StateStore { localCluster.store }
 
@@ -62,16 +67,49 @@ struct StandbyKeysChannel: DeliveryChannel {
     }
 
     mutating func nextRequest() async throws -> SecretBytes? {
+        // A poll has just been answered, so this checks once per interval.
+        if remoteRevision != nil {
+            copyRequests += KeyComparisonRequest.batches(of: try copies.finishRedelivery(from: store, to: region))
+        }
+        try await queueCopyRequests()
+        isAwaitingCopyResponse = !copyRequests.isEmpty
+        let request = isAwaitingCopyResponse ? copyRequests.removeFirst() : try await nextComparisonRequest()
+        return request?.encode().withUnsafeBytes { SecretBytes(copying: $0) }
+    }
+
+    private mutating func nextComparisonRequest() async throws -> KeyComparisonRequest? {
         var request: KeyComparisonRequest?
         if pass == nil { request = try pollOrStartPass() }
         if var pass {
             request = pass.unsentAliases.isEmpty ? try await finish(&pass) : try nextPage(of: &pass)
             self.pass = request?.report == nil ? pass : nil
         }
-        return request?.encode().withUnsafeBytes { SecretBytes(copying: $0) }
+        return request
     }
 
     mutating func requestsBeforeValues() async throws -> [SecretBytes] {
+        // Reads the aliases first, so that every key that they name has its copy.
+        let aliasRequests = try await changedAliasRequests()
+        try await queueCopyRequests()
+        defer { copyRequests = [] }
+        return (copyRequests + aliasRequests).map { $0.encode().withUnsafeBytes { SecretBytes(copying: $0) } }
+    }
+
+    private mutating func queueCopyRequests() async throws {
+        guard try store.supportsKeyCopies(with: region),
+            try isEnabled(rules: rules()) || store.keyReport(.incoming, of: region) != nil,
+            try store.keyRevision(for: region) != copies.revision
+        else { return }
+        let requests: [KeyComparisonRequest]
+        (copies, requests) = try await localCluster.runtime.runBlocking { [copies, store, region] in
+            var copies = copies
+            let updates = try copies.updates(from: store, for: region)
+            return (copies, KeyComparisonRequest.batches(of: updates))
+        }
+        copyRequests += requests
+    }
+
+    private mutating func changedAliasRequests() async throws -> [KeyComparisonRequest] {
         guard try isEnabled(rules: rules()) else { return [] }
         try aliases.refresh(from: store, for: region, revision: try store.keyRevision(for: region))
         guard !aliases.unsent.isEmpty else { return [] }
@@ -88,7 +126,7 @@ struct StandbyKeysChannel: DeliveryChannel {
             }
             return (aliases, requests)
         }
-        return requests.map { $0.encode().withUnsafeBytes { SecretBytes(copying: $0) } }
+        return requests
     }
 
     private func rules() throws -> [StandbyRule] {
@@ -109,7 +147,8 @@ struct StandbyKeysChannel: DeliveryChannel {
             return try isEnabled(rules: rules) ? KeyComparisonRequest() : nil
         }
         let inputs = Inputs(rules: rules, localRevision: try store.keyRevision(for: region), remoteRevision: revision)
-        guard inputs != lastPass?.inputs else { return nil }
+        guard inputs != lastPass?.inputs || copies.redelivery == .awaitingPass else { return nil }
+        if copies.redelivery == .awaitingPass { copies.redelivery = .requeuing }
         try aliases.refresh(from: store, for: region, revision: inputs.localRevision)
         pass = Pass(inputs: inputs, unsentAliases: aliases.names[...])
         return nil
@@ -155,11 +194,16 @@ struct StandbyKeysChannel: DeliveryChannel {
         if report != storedReport {
             try await localCluster.proposeAndWait(.storeOutgoingReport(region: region, report))
         }
+        if copies.redelivery == .requeuing {
+            await localCluster.handle.waitUntilVisible()
+            copies.redelivery = .awaitingDeliveries(queuedBy: localCluster.clock())
+        }
         lastPass = (pass.inputs, pass.aliasStates)
-        return KeyComparisonRequest(report: report)
+        return KeyComparisonRequest(report: report, copyUpdates: copies.revision == nil ? nil : [])
     }
 
     mutating func handleResponse(_ response: ByteBuffer) async throws {
+        guard !isAwaitingCopyResponse else { return }
         let sentKeys = pass?.sentKeys ?? []
         let (revision, matches) = try ByteReader.decode(response.readableBytesSpan) {
             reader throws(DecodingFailure) -> (UInt64, [KeyMatch]) in
@@ -205,7 +249,12 @@ struct StandbyKeysChannel: DeliveryChannel {
     ) async throws -> ByteBuffer {
         let request = try KeyComparisonRequest(decoding: bytes.bytes)
         let store = localCluster.store
-        if !request.keys.isEmpty { try await localCluster.handle.catchUp() }
+        if !request.keys.isEmpty || request.copyUpdates != nil { try await localCluster.handle.catchUp() }
+        if let updates = request.copyUpdates {
+            try await localCluster.updateCopies(updates, of: region, session: session)
+        } else if request.report != nil, try !store.supportsKeyCopies(with: region) {
+            try await localCluster.updateCopies(store.accounts().map { .suspend($0) }, of: region, session: session)
+        }
         if let report = request.report, try report != store.keyReport(.incoming, of: region) {
             try await localCluster.proposeAndWait(.storeIncomingReport(region: region, session: session, report))
         }
@@ -213,12 +262,12 @@ struct StandbyKeysChannel: DeliveryChannel {
         response.write(try store.keyRevision(for: region))
         let matches = try store.matches(for: request.keys, of: region)
         let reader = RemoteKeyReader(store: store)
-        let remoteKeys = try zip(request.keys, matches).compactMap { key, match -> RemoteKey? in
+        let remoteKeys = try request.keys.compactMap { key -> RemoteKey? in
             guard key.alias != KeyHistory.stateName(ofKey: key.keyID) else { return nil }
             let target = RemoteAliasTarget(keyID: key.keyID, aliases: key.aliases)
             let storedTarget = try reader.target(ofAlias: key.alias, of: key.account, in: region)
-            // A stored row is updated even without a match, since this region may create the alias again.
-            guard target != storedTarget, match.keyID != nil || storedTarget != nil else { return nil }
+            // Stored even without a match: once this region creates the alias, values may arrive before the next pass.
+            guard target != storedTarget else { return nil }
             return RemoteKey(account: key.account, alias: key.alias, target: target)
         }
         let history = try KeyHistory(of: region, in: store).changedRows(for: request.keys, matches)
@@ -300,6 +349,15 @@ extension [StandbyRule] {
 extension LocalClusterContext {
     fileprivate func proposeAndWait(_ command: StandbyKeysCommand) async throws {
         if let refusal = RegionRefusal(try await handle.proposeAndWait(Command(command))) { throw refusal }
+    }
+
+    /// Proposes nothing if the copies are current, as they usually are when a new session repeats them.
+    fileprivate func updateCopies(_ updates: [KeyCopyUpdate], of region: String, session: UInt64) async throws {
+        let copies = KeyCopies(store: store, region: region)
+        let hasChanges = try store.environment.read { txn in
+            try updates.contains { try !copies.changes(by: $0, in: txn).isEmpty }
+        }
+        if hasChanges { try await proposeAndWait(.updateCopies(region: region, session: session, updates)) }
     }
 
     fileprivate func storeRemoteKeys(_ keys: [RemoteKey], of region: String, session: UInt64?) async throws {

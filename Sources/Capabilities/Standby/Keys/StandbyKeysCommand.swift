@@ -14,6 +14,8 @@ enum StandbyKeysCommand: Equatable, Sendable {
     case requeue(region: String, resourceNumbers: [UInt64])
     /// Stores the keys that `region` has named: in a request of its `session`, or else in a response.
     case storeRemoteKeys(region: String, session: UInt64?, [RemoteKey])
+    /// Changes the copies of `region`'s keys. Since ``FeatureLevel/v0_11``.
+    case updateCopies(region: String, session: UInt64, [KeyCopyUpdate])
 }
 
 /// Encoded as `42 | case | region | members`.
@@ -24,6 +26,7 @@ extension StandbyKeysCommand: StandbyStateCommand {
         case storeIncomingReport = 2
         case requeue = 3
         case storeRemoteKeys = 4
+        case updateCopies = 5
     }
 
     static let tags = [42]
@@ -47,6 +50,10 @@ extension StandbyKeysCommand: StandbyStateCommand {
                 .storeRemoteKeys(
                     region: region, session: try reader.flag() ? try reader.number() : nil,
                     try reader.list(max: KeyComparisonRequest.keysMax, RemoteKey.init(from:)))
+            case .updateCopies:
+                .updateCopies(
+                    region: region, session: try reader.number(),
+                    try reader.list(max: KeyCopy.listCountMax, KeyCopyUpdate.init(from:)))
             }
     }
 
@@ -71,14 +78,19 @@ extension StandbyKeysCommand: StandbyStateCommand {
             writeHeader(.storeRemoteKeys, region)
             bytes.write(optional: session) { $0.write($1) }
             bytes.write(list: keys) { $1.encode(to: &$0) }
+        case .updateCopies(let region, let session, let updates):
+            writeHeader(.updateCopies, region)
+            bytes.write(session)
+            bytes.write(list: updates) { $1.encode(to: &$0) }
         }
     }
 
     var level: FeatureLevel {
-        guard case .storeRemoteKeys(_, _, let keys) = self, keys.contains(where: \.target.isDisabled) else {
-            return .v0_10
+        switch self {
+        case .storeOutgoingReport, .storeIncomingReport, .requeue: .v0_10
+        case .storeRemoteKeys(_, _, let keys): keys.contains(where: \.target.isDisabled) ? .v0_11 : .v0_10
+        case .updateCopies: .v0_11
         }
-        return .v0_11
     }
 
     var requiresConfirmedTime: Bool { false }
@@ -86,9 +98,12 @@ extension StandbyKeysCommand: StandbyStateCommand {
     var lowDiskExemption: Revocation? { .pairedLink }
 
     func effects(in schema: Schema) -> CommandEffects {
-        // Authorization reads remote keys without waiting for a commit.
-        let commit: CommandEffects.CommitMode = if case .storeRemoteKeys = self { .beforeResponse } else { .batched }
-        return CommandEffects(resource: nil, otherResources: [], permissions: .unchanged, commit: commit)
+        switch self {
+        case .storeOutgoingReport, .storeIncomingReport, .requeue: .none
+        // Authorization caches remote keys like local ones, and reads them without waiting for a commit.
+        case .storeRemoteKeys, .updateCopies:
+            CommandEffects(resource: nil, otherResources: [], permissions: .accountRevision, commit: .beforeResponse)
+        }
     }
 
     func wrappedKeys(of account: AccountID) -> [WrappedKey] { [] }
@@ -123,6 +138,17 @@ extension Transition {
             for key in keys {
                 let rowKey = RemoteKey.rowKey(ofAlias: key.alias, of: key.account, in: region)
                 try seal(tables.regions, key: rowKey.span.bytes, in: &txn) { key.encode(to: &$0) }
+            }
+        case .updateCopies(let region, let session, let updates):
+            try requireCurrentSession(session: session, of: region, in: txn)
+            for update in updates {
+                for (key, row) in try KeyCopies(store: store, region: region).changes(by: update, in: txn) {
+                    if let row {
+                        try seal(tables.regions, key: key.span.bytes, plaintext: row.span.bytes, in: &txn)
+                    } else {
+                        try delete(tables.regions, key: key.span.bytes, in: &txn)
+                    }
+                }
             }
         }
     }

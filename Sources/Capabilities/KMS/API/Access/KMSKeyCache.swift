@@ -38,6 +38,7 @@ package final class KMSKeyCache: Component {
 
     let inventory: KeyInventory
     let standbySources = AtomicLazyReference<StandbySources>()
+    let primaryKeys = SharedCache<RemoteKeyQuery, (appliedIndex: UInt64, keys: PrimaryKeys)>(countMax: countMax)
     private let store: StateStore
     private let applier: Applier
     private let keys = SharedCache<KeyName, LoadedKey>(countMax: countMax)
@@ -51,8 +52,11 @@ package final class KMSKeyCache: Component {
         inventory = KeyInventory(store: store)
     }
 
+    /// Whether no key has changed since `appliedIndex`.
+    func isCurrent(_ appliedIndex: UInt64) -> Bool { appliedIndex >= applier.accountChangeIndex }
+
     package func key(_ name: KeyName) throws(APIError) -> LoadedKey? {
-        if let cachedKey = keys.value(for: name, where: { $0.appliedIndex >= applier.accountChangeIndex }) {
+        if let cachedKey = keys.value(for: name, where: { isCurrent($0.appliedIndex) }) {
             return cachedKey
         }
         guard let storedKey = try store.runQuery({ try $0.key(name) }) else { return nil }
@@ -82,6 +86,7 @@ package final class KMSKeyCache: Component {
     package func everySecond() {
         let index = applier.accountChangeIndex
         keys.removeAll { $0.appliedIndex < index }
+        primaryKeys.removeAll { $0.appliedIndex < index }
         keysByWriter.withLock { $0.removeAll() }
         if lastEvictionIndex.exchange(index, ordering: .relaxed) != index { inventory.clearCachedResults() }
     }
@@ -98,7 +103,7 @@ package final class LoadedKey: Sendable {
     package let basis: AuthorizationRevision
     package let name: ResourceName
     package let policy: Policy
-    fileprivate let appliedIndex: UInt64
+    let appliedIndex: UInt64
     private let inventory: KeyInventory
     /// Indexed by generation number.
     private let materials: [LazyMaterial]

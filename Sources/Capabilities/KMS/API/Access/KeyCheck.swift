@@ -20,8 +20,7 @@ extension Action {
 
 /// Authorizes a caller against a key's policy, its grants, and the caller's identity policies (kms-api.md 7.3).
 ///
-/// For a standby replica, the caller's policies must also not deny the action on the ``PrimaryKeys``. Those keys'
-/// policies are unknown here, and this key's tags stand in for theirs.
+/// For a standby replica, each of the ``PrimaryKeys`` must also allow the same request in its region.
 package struct KeyCheck<Origin: RequestOrigin> {
     package struct Verdict {
         package let decision: Decision
@@ -37,10 +36,8 @@ package struct KeyCheck<Origin: RequestOrigin> {
     private var requestAttributes: RequestAttributes<Origin>
     private let key: LoadedKey
     private var use: KeyUse
-    /// The key's name, or that of one of the ``PrimaryKeys``.
-    package private(set) var name: ResourceName
-    /// The aliases of the primary's key, if ``name`` is one of the ``PrimaryKeys``.
-    private var primaryAliases: [String]?
+    /// Set if this check evaluates one of the ``PrimaryKeys`` in place of `key`.
+    private var primaryKey: PrimaryKey?
     /// Condition values that override the request's own, such as those of an operator's what-if query.
     package var conditionOverrides: [ConditionKey: ContextValue] = [:]
 
@@ -48,8 +45,13 @@ package struct KeyCheck<Origin: RequestOrigin> {
         requestAttributes = RequestAttributes(call: origin, permissions: permissions, resource: nil) { _ in nil }
         self.key = key
         self.use = use
-        name = key.name
     }
+
+    /// The name of the evaluated key, which may be one of the ``PrimaryKeys``.
+    package var name: ResourceName { primaryKey?.name ?? key.name }
+    /// Nil for a primary's key whose policy is unknown.
+    package var policy: Policy? { if let primaryKey { primaryKey.policy } else { key.policy } }
+    package var policyText: String? { if let primaryKey { primaryKey.policyText } else { key.record.policy } }
 
     package func decide(_ action: Action) throws(APIError) -> Verdict {
         guard requestAttributes.permissions.basis.account == key.id.account || action.isAllowedCrossAccount else {
@@ -57,7 +59,7 @@ package struct KeyCheck<Origin: RequestOrigin> {
         }
         if let denial = try primaryDenial(of: action) { return Verdict(decision: denial.decision) }
         if isWaitingForPrimaryKey { return Verdict(decision: .implicitlyDenied(lacking: .resource)) }
-        let verdict = try decide(action, on: key.name, by: key.policy)
+        let verdict = try decide(action, on: name, by: policy)
         guard case .implicitlyDenied = verdict.decision else { return verdict }
         let grantVerdict = try firstGrant(covering: action) { grant, policy throws(APIError) -> Verdict? in
             let grantVerdict = try decide(action, by: policy, of: grant.issuer)
@@ -66,35 +68,48 @@ package struct KeyCheck<Origin: RequestOrigin> {
         return grantVerdict ?? verdict
     }
 
-    /// Returns the check of the first of the ``PrimaryKeys`` on which the caller's policies deny the action.
+    /// Returns the check of the first of the ``PrimaryKeys`` that refuses the action.
     package func primaryDenial(of action: Action) throws(APIError) -> (check: Self, decision: Decision)? {
-        for check in primaryChecks {
-            let decision = try check.decide(action, on: check.name, by: nil).decision
-            if decision.isForbidden { return (check, decision) }
+        guard let primaryKeys = use.primaryKeys else { return nil }
+        for primaryKey in primaryKeys.keys {
+            let check = check(of: primaryKey, in: primaryKeys.region)
+            let decision = try check.decide(action).decision
+            if primaryKey.policy == nil ? decision.isForbidden : !decision.isAllowed { return (check, decision) }
         }
         return nil
     }
 
-    /// Whether the caller is refused because the primary's key is unknown, and a Deny of the caller might name it.
+    /// Whether the caller is refused because no key of the primary is known for the value.
     package var isWaitingForPrimaryKey: Bool {
-        guard use.primaryKeys?.keys.isEmpty == true else { return false }
+        guard let primaryKeys = use.primaryKeys, primaryKeys.keys.isEmpty else { return false }
+        if primaryKeys.areCopied {
+            // A former primary may have the last copy of such a value, so its account's root can still recover it.
+            let principal = requestAttributes.call.principal
+            return principal.kind != .root || principal.account != key.name.account
+        }
+        // Only Deny statements apply to the primary's key, and any of them might name it.
         let policies = requestAttributes.permissions.policies
         return policies.hasDeny(of: .decrypt) || use.viaService == nil && policies.hasDeny(of: .reEncryptFrom)
     }
 
+    /// One check for each key policy that must allow a request, starting with this one.
+    package var requiredChecks: [Self] { [self] + primaryChecks.filter { $0.policy != nil } }
+
     private var primaryChecks: [Self] {
         guard let primaryKeys = use.primaryKeys else { return [] }
-        return primaryKeys.keys.map { name, aliases in
-            var check = self
-            check.name = name
-            check.primaryAliases = aliases
-            check.requestAttributes = requestAttributes.inRegion(primaryKeys.region)
-            check.use = use.inRegion(primaryKeys.region)
-            return check
-        }
+        return primaryKeys.keys.map { check(of: $0, in: primaryKeys.region) }
+    }
+
+    private func check(of primaryKey: PrimaryKey, in region: String) -> Self {
+        var check = self
+        check.primaryKey = primaryKey
+        check.requestAttributes = requestAttributes.inRegion(region)
+        check.use = use.inRegion(region)
+        return check
     }
 
     /// Like ``decide(_:)``, but for all requests that differ only in the condition keys for which `isUnknown` is true.
+    /// The result refers to one key policy, so call it on each of the ``requiredChecks``.
     ///
     /// - Parameter action: An action that can be allowed across accounts.
     package func conditionalAccess(of action: Action, isUnknown: (ConditionKey) -> Bool) throws(APIError) -> (
@@ -108,8 +123,8 @@ package struct KeyCheck<Origin: RequestOrigin> {
                 }, nil
             )
         }
-        var policyAccess = conditionalAccess(of: action, on: key.name, by: key.policy, isUnknown)
-        for check in primaryChecks {
+        var policyAccess = conditionalAccess(of: action, on: name, by: policy, isUnknown)
+        for check in primaryChecks where check.policy == nil {
             // Allows everything, so that only the Deny statements decide.
             guard let policy = try? Policy(allowing: "*") else { throw .internalFailure }
             let primaryAccess = check.conditionalAccess(of: action, on: check.name, by: policy, isUnknown)
@@ -131,7 +146,7 @@ package struct KeyCheck<Origin: RequestOrigin> {
     }
 
     private func conditionalAccess(
-        of action: Action, on name: ResourceName, by policy: Policy, _ isUnknown: (ConditionKey) -> Bool
+        of action: Action, on name: ResourceName, by policy: Policy?, _ isUnknown: (ConditionKey) -> Bool
     ) -> ConditionalAccess {
         let request = AccessRequest(caller: requestAttributes.permissions.caller, action: action, resource: name)
         return requestAttributes.permissions.policies.conditionalAccess(
@@ -143,7 +158,9 @@ package struct KeyCheck<Origin: RequestOrigin> {
     private func firstGrant<Value>(covering action: Action, _ body: (KeyGrant, Policy) throws(APIError) -> Value?)
         throws(APIError) -> Value?
     {
-        for grantee in try key.grants(for: requestAttributes.permissions.caller) {
+        let caller = requestAttributes.permissions.caller
+        let grantees = if let primaryKey { try primaryKey.grants(for: caller) } else { try key.grants(for: caller) }
+        for grantee in grantees {
             // All grants of one issuer lead to the same decision, and there may be thousands.
             var checkedIssuers: Set<AccountID> = []
             for grant in grantee.grants
@@ -162,7 +179,7 @@ package struct KeyCheck<Origin: RequestOrigin> {
 
     /// Returns the key's resource name as if `issuer` owned the key.
     private func resourceName(for issuer: AccountID) -> ResourceName {
-        ResourceName(arn: key.arn, owner: issuer.description) ?? key.name
+        ResourceName(arn: name.text, owner: issuer.description) ?? name
     }
 
     private func isCovered(_ action: Action, by grant: KeyGrant.Scope) -> Bool {
@@ -195,10 +212,11 @@ package struct KeyCheck<Origin: RequestOrigin> {
         switch conditionKey {
         case .known(.resourceAccount): return .text(key.name.account)
         case .resourceTag(let name):
-            return ContextValue(tagValues: key.record.tags.filter { $0.key.rawValue.lowercased() == name }.map(\.value))
+            let tags = primaryKey?.tags ?? key.record.tags
+            return ContextValue(tagValues: tags.filter { $0.key.rawValue.lowercased() == name }.map(\.value))
         case .other("kms:calleraccount"): return .text(requestAttributes.call.principal.account)
         case .other("kms:resourcealiases"):
-            if let primaryAliases { return .texts(primaryAliases) }
+            if let primaryKey { return .texts(primaryKey.aliases) }
             return .texts(try key.aliases())
         case .other(let name) where name.hasPrefix(KeyUse.contextPrefix):
             // Condition keys are case-insensitive, so a second spelling of a name must not be able to bypass a Deny.

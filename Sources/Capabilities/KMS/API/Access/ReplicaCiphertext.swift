@@ -28,10 +28,13 @@ package struct ReplicaCiphertext {
 
     let primaryRegion: String
     let status: Status
+    /// The `KeyId` of the version that has the ciphertext.
+    let keyName: String?
 
-    package init(primaryRegion: String, status: Status) {
+    package init(primaryRegion: String, status: Status, keyName: String? = nil) {
         self.primaryRegion = primaryRegion
         self.status = status
+        self.keyName = keyName
     }
 }
 
@@ -54,15 +57,15 @@ extension Services {
         guard let source = standbySources.ciphertexts,
             let replica = try state.store.runQuery({ _ in try source.replica(of: ciphertext, context: context) }),
             let primaryKeys = try primaryKeys(
-                matching: key, in: replica.primaryRegion, includesHistory: replica.status != .readable)
+                matching: key, in: replica.primaryRegion, named: replica.keyName,
+                includesHistory: replica.status != .readable)
         else { return nil }
         switch replica.status {
-        case .readable: return ReplicaRestriction(primaryKeys: primaryKeys, isWithheld: false)
         case .withheld: return ReplicaRestriction(primaryKeys: primaryKeys, isWithheld: true)
         // The key has never matched one of the primary, so it has encrypted no replica.
         case .replicaAbsent where primaryKeys.keys.isEmpty: return nil
-        case .superseded, .replicaAbsent:
-            return ReplicaRestriction(primaryKeys: primaryKeys, isWithheld: primaryKeys.hasDisabledKey)
+        case .readable, .superseded, .replicaAbsent:
+            return ReplicaRestriction(primaryKeys: primaryKeys, isWithheld: primaryKeys.areUnusable)
         }
     }
 }

@@ -22,7 +22,7 @@ package struct StoredVersion: Equatable, Sendable {
     package var versionLastAccessedDay: UTCDay?
     /// See ``SecretRecord/areValuesWithheld``.
     var isWithheld = false
-    /// The primary's region if the secret is a standby replica. Not set for a read without authorization.
+    /// The primary's region if the secret is a standby replica. May be nil for a value under the default key.
     var standbyPrimaryRegion: String?
 }
 
@@ -94,7 +94,14 @@ extension StateStore {
             if isRequestedSecret, isForOwner,
                 try !tables.policies.raw.contains(StateKeys.number(selectedVersion.head.number).span.bytes, in: txn)
             {
-                return ValueLookup(try withValue(of: selectedVersion, selector, in: txn, body))
+                // The policy of the primary's key binds the owner too. Only an older version of a secret without a
+                // key of its own can be under a customer's key.
+                let head = selectedVersion.head
+                let needsPrimary =
+                    try (head.hasOwnKey || selector.id != nil || selector.label != nil)
+                    && primaryRegion(of: head, in: txn) != nil
+                let region = needsPrimary ? try accessAttributes(of: head, in: txn).standbyPrimaryRegion : nil
+                return ValueLookup(try withValue(of: selectedVersion, selector, primaryRegion: region, in: txn, body))
             }
             let attributes = try self.accessAttributes(of: selectedVersion.head, in: txn)
             if let denial = authorize(isRequestedSecret ? attributes : nil) { return .denied(denial) }
@@ -118,7 +125,7 @@ extension StateStore {
     }
 
     private func withValue<Output>(
-        of selection: VersionSelection, _ selector: VersionSelector, primaryRegion: String? = nil,
+        of selection: VersionSelection, _ selector: VersionSelector, primaryRegion: String?,
         in txn: borrowing ReadTransaction,
         _ body: (StoredVersion, LentValue) -> Output
     ) throws -> Result<Output, StoreFailure> {

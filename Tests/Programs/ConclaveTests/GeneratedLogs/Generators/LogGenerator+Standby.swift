@@ -36,6 +36,12 @@ extension LogGenerator {
         try proposeKeys(60, .storeOutgoingReport(region: peer, report))
         try proposeKeys(60, .storeIncomingReport(region: peer, session: session(of: peer), report))
         try proposeKeys(60, .storeRemoteKeys(region: peer, session: maybe(session(of: peer)), [key]))
+        let record = KeyRecord(id: KeyID(account: account, uuidValue: chance(50) ? 1 : 2), createdAt: now, policy: "{}")
+        let updates: [KeyCopyUpdate] = [
+            .put(KeyCopy(record: record, aliases: [alias], grants: []), part: 0, count: 1),
+            .complete(account, keys: [record.id]), .redelivered(account), .suspend(account),
+        ]
+        for update in updates { try proposeKeys(70, .updateCopies(region: peer, session: session(of: peer), [update])) }
         try proposeKeys(70, .requeue(region: peer, resourceNumbers: numbers))
         try submit(Command(ReadinessCommand(region: peer, session: maybe(session(of: peer)), json: Array("{}".utf8))))
 
