@@ -10,10 +10,14 @@ extension LogGenerator {
         for _ in 0..<3 {
             let requester = person()
             let id = AccessRequestRecord.idPrefix(of: requester.subject) + String(uniqueName().suffix(8))
-            let request = AccessRequestRecord(
+            var request = AccessRequestRecord(
                 id: id, account: account, grantID: commonName(), requester: requester, right: pick([.read, .write]),
                 pattern: "a*", reason: uniqueName(), durationSeconds: number(1...7_200), approvers: "team",
                 rotatesAfter: chance(80), createdAt: now, grantExpiresAt: maybe(now.adding(days: 1)))
+            if try store.level() >= .v0_11 {
+                request.approverList = maybe([.team("team"), .person(subject: commonName())])
+                request.unverifiedAddresses = chance(50) ? ["\(commonName())@example.org"] : []
+            }
             try propose(90, .create(request))
             try propose(20, .withdraw(id, by: requester.name))
             try propose(80, .answer(id, isApproved: chance(80), by: person(), team: "team"))
