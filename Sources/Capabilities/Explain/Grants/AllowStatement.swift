@@ -20,12 +20,16 @@ struct AllowStatement {
     }
 
     /// The actions and resources, such as `ssm:GetParameter on *`.
-    var summary: String {
-        func list(_ element: String) -> String {
-            texts(element)?.joined(separator: ", ")
-                ?? "everything but \((texts("Not" + element) ?? []).joined(separator: ", "))"
-        }
-        return "\(list("Action")) on \(list("Resource"))\(hasConditions ? ", under conditions" : "")"
+    var summary: String { "\(list("Action")) on \(list("Resource"))\(conditionSuffix)" }
+
+    /// Like ``summary``, for a resource's own policy.
+    var actionSummary: String { list("Action") + conditionSuffix }
+
+    private var conditionSuffix: String { hasConditions ? ", under conditions" : "" }
+
+    private func list(_ element: String) -> String {
+        texts(element)?.joined(separator: ", ")
+            ?? "everything but \((texts("Not" + element) ?? []).joined(separator: ", "))"
     }
 
     private static func values(_ value: JSONValue?) -> [JSONValue] {

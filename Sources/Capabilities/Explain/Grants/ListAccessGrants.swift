@@ -7,7 +7,7 @@ internal import SignIn
 internal import State
 
 /// Lists what `conclave access grant` and `conclave sign-in grant` have given in the caller's account, and whatever
-/// else the role that all people share allows.
+/// else is allowed to the role that all people share.
 enum ListAccessGrants: Operation {
     static let name = "ListAccessGrants"
     static let cost = CostClass.query
@@ -27,7 +27,8 @@ enum ListAccessGrants: Operation {
         guard let cursor = Base64URL.decode(token.utf8.span.bytes) else { throw .invalidNextToken }
         return try call.readOffloaded { store in
             let issuer = try store.signInSettings()?.issuerName
-            let rows = try call.services.identities.account(call.account).map { grants(of: $0.identities, call) } ?? []
+            let rows =
+                try call.services.identities.account(call.account).map { try grants(of: $0.identities, call) } ?? []
             let remaining = rows.map { (key: $0.sortKey, row: $0) }.filter { cursor.lexicographicallyPrecedes($0.key) }
                 .sorted { $0.key.lexicographicallyPrecedes($1.key) }
             var check = try GrantWarnings(call, store)
@@ -49,7 +50,7 @@ enum ListAccessGrants: Operation {
         }
     }
 
-    private static func grants(of identities: AccountIdentities, _ call: Call) -> [GrantOutput] {
+    private static func grants(of identities: AccountIdentities, _ call: Call) throws -> [GrantOutput] {
         var rows = identities.allGrants.filter { !$0.hasExpired(at: call.epochSeconds) }.map(GrantOutput.init)
         for (source, right, pattern) in identities.policyGrants {
             var row = GrantOutput(kind: source.holderKind, name: source.holderName, right: right.rawValue)
@@ -58,12 +59,16 @@ enum ListAccessGrants: Operation {
             rows.append(row)
         }
         // An inline and a managed policy may have the same name. They share a row, since paging needs unique keys.
-        for (name, policies) in Dictionary(grouping: identities.grantRolePolicies, by: \.source.policyName) {
+        var allowsByPolicy = Dictionary(grouping: identities.grantRolePolicies, by: \.source.policyName).mapValues {
+            $0.flatMap { AllowStatement.all(in: $0.document).map(\.summary) }
+        }
+        allowsByPolicy.merge(try SharedRoleAllows(identities: identities, store: call.store).byResource()) { $0 + $1 }
+        for (name, allows) in allowsByPolicy where !allows.isEmpty {
             var row = GrantOutput(kind: "role", name: AccessGrant.roleName, right: "policy")
             row.role = AccessGrant.roleName
             row.policyName = name
-            row.allows = policies.flatMap { AllowStatement.all(in: $0.document).map(\.summary) }
-            if !row.allows.isEmpty { rows.append(row) }
+            row.allows = allows
+            rows.append(row)
         }
         for (role, _) in identities.signInRoleNames.compactMap(identities.roleAndTrustPolicy) {
             for grant in role.signInGrants {
