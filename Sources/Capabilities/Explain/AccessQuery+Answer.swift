@@ -34,21 +34,24 @@ extension AccessQuery {
         query.context["groups"] = nil
         for caller in sessions { answers.append(try await query.answer(for: caller, by: services, within: account)) }
         let selectedIndex = answers.firstIndex(where: \.allowed) ?? 0
-        let roles = sessions.map(\.displayName).joined(separator: ", ")
-        answers[selectedIndex].notes.append(
-            (isSignedIn ? "They are signed in to \(roles)." : assumptionsNote)
-                + " This answer is for \(sessions[selectedIndex].displayName).")
         let selected = sessions[selectedIndex]
-        let identities = selected.account.identities
-        if let person = selected.person?.identity, !identities.grantsCount(inRole: selected.principal.ownerID),
-            identities.hasGrant(for: person, at: selected.now.millisecondsSince1970 / 1_000)
-        {
-            answers[selectedIndex].notes.append(AccessGrant.restrictedRoleNote)
+        var answer = answers[selectedIndex]
+        if selected.isDerivedFromSignIn {
+            answer.notes.append("A person assumed this role, so their claims count, but their grants do not.")
+        } else {
+            let roles = sessions.map(\.displayName).joined(separator: ", ")
+            answer.notes.append(
+                (isSignedIn ? "They are signed in to \(roles)." : assumptionsNote)
+                    + " This answer is for \(selected.displayName).")
+            if selected.lacksGrantsInThisRole { answer.notes.append(AccessGrant.restrictedRoleNote) }
         }
-        return answers[selectedIndex]
+        if let advice = try await query.signInAdvice(for: selected, insteadOf: answer, by: services, within: account) {
+            answer.changes = advice
+        }
+        return answer
     }
 
-    private func answer(for caller: QueriedCaller, by services: Services, within account: AccountID?) async throws
+    func answer(for caller: QueriedCaller, by services: Services, within account: AccountID?) async throws
         -> AccessAnswer
     {
         let action = try QueriedAction(action, on: resource, among: services.offeredServices)
@@ -66,7 +69,7 @@ extension AccessQuery {
                         : "It shows only secrets that the caller has rights to."),
                 notes: [])
         }
-        guard answer.allowed else { return answer }
+        if action.isAllowedUnlessDenied, !answer.allowed { return answer.keepingOnlyExclusions }
         func evaluate(_ otherAction: String, on text: String) async throws -> AccessAnswer {
             try Self.requireAccount(
                 text.split(separator: ":", omittingEmptySubsequences: false).dropFirst(4).first.map(String.init),
@@ -75,16 +78,20 @@ extension AccessQuery {
                 .answer(
                     for: caller, by: services, within: account)
         }
-        if let counterpart = action.awsCounterpart {
+        if answer.allowed, let counterpart = action.awsCounterpart {
             var counterpartAnswer = try await evaluate(counterpart.name, on: self.resource)
             counterpartAnswer.action = answer.action
             counterpartAnswer.reason = "A Deny of \(counterpart.name) counts for it. \(counterpartAnswer.reason)"
-            if counterpartAnswer.decision == .explicitDeny { return counterpartAnswer }
+            if counterpartAnswer.decision == .explicitDeny { return counterpartAnswer.keepingOnlyExclusions }
         }
         guard
             let dependency = resource.dependency
                 ?? action.additionalAction(on: resource).map({ (action: $0, resource: self.resource) })
         else { return answer }
+        guard answer.allowed else {
+            // The refusal stands even if the second permission cannot be evaluated.
+            return answer.addingSteps((try? await evaluate(dependency.action, on: dependency.resource))?.steps ?? [])
+        }
         var dependencyAnswer = try await evaluate(dependency.action, on: dependency.resource)
         dependencyAnswer.reason =
             "It needs \(dependencyAnswer.action) on \(dependencyAnswer.resource). \(dependencyAnswer.reason)"
@@ -162,7 +169,10 @@ extension AccessQuery {
             }
             return nil
         }
-        let overrides = try contextOverrides
+        var overrides = try contextOverrides
+        if let person = caller.person, case .text(let name)? = overrides[.known(.sourceIdentity)] {
+            overrides[.known(.sourceIdentity)] = person.conditionValue(ofName: name)
+        }
         let keyEvaluator = KeyAccessEvaluator(
             caller: caller, permissions: permissions, contextOverrides: overrides, services: services,
             onlyAccount: account, primaryRegion: resource.primaryRegion)
@@ -179,9 +189,11 @@ extension AccessQuery {
                 callerARN: permissions.arn, conditionValue: conditionValue)
         }
         var explainer = explain(resource, in: nil)
+        var steps = explainer.steps
         if let primary = resource.asPrimary {
             notes.append("This is a standby replica, so policies must also allow the call on \(primary.text).")
             let primaryExplainer = explain(primary, in: resource.primaryRegion)
+            steps += primaryExplainer.steps
             if primaryExplainer.explanation.decision.isStricter(than: explainer.explanation.decision) {
                 explainer = primaryExplainer
             }
@@ -202,11 +214,12 @@ extension AccessQuery {
             changes: isLockoutExemption ? [] : explainer.suggestedChanges, notes: notes + typoNotes,
             missingContext: requestOnlyKeys.map(\.name).sorted(),
             statements: explanation.statements.map(explainer.statement))
-        if answer.allowed, let key = resource.explainerDetails?.encryptionKey {
-            return try keyEvaluator.answer(answer, using: key, through: action.service)
-        }
-        guard answer.allowed, let address = resource.valueAddress else { return answer }
-        return try keyEvaluator.answer(answer, onValueAt: address, isRead: action.readsValue)
+        let combined = answer.addingSteps(steps)
+        guard !answer.allowed else { return try keyEvaluator.answer(combined, action, on: resource) }
+        var assumed = answer
+        assumed.decision = .allowed
+        // The refusal stands even if the key cannot be evaluated.
+        return combined.addingKeySteps((try? keyEvaluator.answer(assumed, action, on: resource))?.steps ?? [])
     }
 
     private var contextOverrides: [ConditionKey: ContextValue] {
@@ -220,6 +233,19 @@ extension AccessQuery {
             }
             return values
         }
+    }
+}
+
+extension KeyAccessEvaluator {
+    /// Checks the KMS key that an allowed call needs, if any.
+    fileprivate func answer(_ allowedAnswer: AccessAnswer, _ action: QueriedAction, on resource: QueriedResource) throws
+        -> AccessAnswer
+    {
+        if let key = resource.explainerDetails?.encryptionKey {
+            return try answer(allowedAnswer, using: key, through: action.service)
+        }
+        guard let address = resource.valueAddress else { return allowedAnswer }
+        return try answer(allowedAnswer, onValueAt: address, isRead: action.readsValue)
     }
 }
 

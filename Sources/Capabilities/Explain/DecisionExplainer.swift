@@ -1,6 +1,5 @@
 internal import API
 internal import Access
-internal import CommandLine
 internal import IAM
 internal import Identities
 internal import Policies
@@ -16,15 +15,16 @@ struct DecisionExplainer {
     let callerARN: String
     let conditionValue: RequestContext
 
-    /// People share their role, so advice for one of them must not widen it for the others.
-    private var isPerson: Bool { caller.person != nil || caller.isInSharedRole }
-    private var isSameAccount: Bool { resource.name.account == caller.principal.account }
-    private var applicableStatements: [Explanation.Statement] {
+    var encryptedItem: EncryptedItem? { resource.key == nil ? nil : EncryptedItem(conditionValue) }
+    var isSameAccount: Bool { resource.name.account == caller.principal.account }
+    var applicableStatements: [Explanation.Statement] {
         explanation.statements.filter { if case .applies = $0.applicability { true } else { false } }
     }
     /// The applicable Allow statements of identity and resource policies, regardless of boundaries.
-    private var grants: [Explanation.Statement] {
-        applicableStatements.filter { $0.isAllow && [.identity, .resource].contains($0.reference.kind) }
+    private var grants: [Explanation.Statement] { allows(of: .identity) + allows(of: .resource) }
+
+    func allows(of kind: PolicyKind) -> [Explanation.Statement] {
+        applicableStatements.filter { $0.isAllow && $0.reference.kind == kind }
     }
 
     // MARK: The reason
@@ -69,71 +69,21 @@ struct DecisionExplainer {
         switch explanation.decision {
         case .allowed: return grantRemovalNotes + explanation.statements.compactMap(inactiveDenyNote)
         case .tooCostly: return []
-        case .explicitlyDenied:
-            let denials = applicableStatements.filter { !$0.isAllow }.map {
-                isPerson
-                    ? "Exclude only this person from \(location(of: $0.reference)), with the condition "
-                        + #""StringNotEquals":{"aws:userid":"\#(caller.principal.ownerID):\#(personName)"}."#
-                    : "Remove \(location(of: $0.reference)), or exclude this request from it."
-            }
-            guard grants.isEmpty, caller.principal.kind != .root else { return denials }
-            return denials
-                + (isPerson
-                    ? allowSuggestions(lacking: .identity).map { "Besides: \($0)" }
-                    : ["Then add an Allow: no policy has one for this call."])
+        case .explicitlyDenied: return AdviceText.changes(of: steps)
         case .implicitlyDenied(lacking: let kind):
             let kinds = kind == .identity && isSameAccount ? [.identity, .resource] : [kind]
-            return explanation.statements.filter { $0.isAllow && kinds.contains($0.reference.kind) }.compactMap(
-                nearMissNote) + allowSuggestions(lacking: kind)
+            let candidates = explanation.statements.filter { $0.isAllow && kinds.contains($0.reference.kind) }
+            return candidates.compactMap(nearMissNote) + AdviceText.changes(of: steps)
         }
     }
 
-    private func allowSuggestions(lacking kind: PolicyKind) -> [String] {
-        let byGrant = kind == .identity ? grantSuggestions : []
-        return byGrant.isEmpty ? suggestions(lacking: kind) : byGrant
+    /// The changes that together would allow the request.
+    var steps: [String] {
+        explanation.decision.isAllowed || explanation.decision == .tooCostly ? [] : AccessAdvisor(explainer: self).steps
     }
-
-    /// Suggests to a person the request, or else the narrowest grant, that would allow the call.
-    private var grantSuggestions: [String] {
-        let identities = caller.account.identities
-        guard isPerson, isSameAccount,
-            identities.grantRole == nil || identities.grantsCount(inRole: caller.principal.ownerID)
-        else { return [] }
-        let request = AccessRequest(
-            caller: .roleSession(arn: caller.principal.arn, roleID: nil), action: action, resource: resource.name)
-        if let command = caller.grants?.requestCommand(for: request, context: conditionValue) {
-            return ["They can request it: \(command)"]
-        }
-        let arn = resource.name.text
-        let wildcard = action.name != "ssm:GetParametersByPath" ? "" : arn.hasSuffix("/") ? "*" : "/*"
-        guard let pattern = SecretPattern(arn: arn + wildcard) else { return [] }
-        let right = [SecretGrant.Access.read, .write].first { right in
-            let grant = SecretGrant(
-                access: right, pattern: pattern, partition: identities.partition, account: caller.principal.account)
-            guard let policy = try? Policy(stored: grant.document, for: .identity) else { return false }
-            return CallerPolicies(identity: PolicySet([policy])).decide(request, context: conditionValue).isAllowed
-        }
-        guard let right else { return [] }
-        let person = caller.person?.identity
-        let name = person.map { $0.email ?? AccessGrant.Grantee.person(subject: $0.subject).name } ?? "PERSON"
-        return ["Grant it: conclave access grant --person \(name.asShellWord) --\(right) \(pattern.text.asShellWord)"]
-    }
-
-    /// The person's `aws:SourceIdentity`, which tells apart the people in a role.
-    private var personName: String { caller.sessionName ?? "PERSON" }
 
     /// Whether the secret's or role's policy admits the caller or the caller's account.
-    private var isAllowedByResourcePolicy: Bool { grants.contains { $0.reference.kind == .resource } }
-
-    /// Suggests policy changes that would be sufficient to allow the call.
-    private func suggestions(lacking kind: PolicyKind) -> [String] {
-        guard kind == .identity, !isAllowedByResourcePolicy else { return [suggestion(for: kind)] }
-        // Within one account, a trust policy or key policy that names the caller is both necessary and sufficient.
-        if isSameAccount {
-            return [suggestion(for: resource.policy?.use == .trust || resource.key != nil ? .resource : .identity)]
-        }
-        return [suggestion(for: .identity), "Besides: \(suggestion(for: .resource))"]
-    }
+    private var isAllowedByResourcePolicy: Bool { !allows(of: .resource).isEmpty }
 
     private var grantRemovalNotes: [String] {
         let locations = grants.map { location(of: $0.reference) }
@@ -150,51 +100,25 @@ struct DecisionExplainer {
             .capitalizingFirstLetter
     }
 
-    /// Describes an Allow that covers the action but fails on its resource, its principal or a condition.
+    /// Describes an Allow that covers the action but fails on its resource or a condition.
     private func nearMissNote(_ statement: Explanation.Statement) -> String? {
         let locationText = location(of: statement.reference).capitalizingFirstLetter
         switch statement.applicability {
-        case .applies, .actionMismatch: return nil
-        // Extending a statement would give the right to everybody in the person's role.
-        case .resourceMismatch where isPerson, .principalMismatch where isPerson: return nil
-        case .resourceMismatch:
+        case .resourceMismatch where canBeExtended(statement):
             return "\(locationText) allows the action on something else: let its Resource cover \(resource.text), too."
-        // Do not suggest adding the caller to a key policy's statement: the default one allows everything, including
-        // deleting the key.
-        case .principalMismatch where resource.key != nil: return nil
-        case .principalMismatch: return "\(locationText) allows it to others: name \(callerARN) in its Principal, too."
+        case .applies, .actionMismatch, .resourceMismatch, .principalMismatch: return nil
         case .failedCondition:
             guard let condition = statement.failedCondition else { return nil }
             return "\(locationText) allows it only if this holds: \(condition). \(describeValue(testedBy: condition))"
         }
     }
 
-    /// Suggests a whole policy where a new one can be added; otherwise a statement for the existing policy. For a
-    /// person, it applies to nobody else in their role.
-    private func suggestion(for kind: PolicyKind) -> String {
-        let condition =
-            isPerson && !(kind == .identity && caller.isInSharedRole)
-            ? #","Condition":{"StringEquals":{"aws:SourceIdentity":"\#(personName)"}}"# : ""
-        let statementPrefix = #"{"Effect":"Allow","Action":"\#(action.name)"\#(condition)"#
-        func policy(_ statement: String) -> String { #"{"Version":"2012-10-17","Statement":[\#(statement)]}"# }
-        switch kind {
-        case .resource:
-            let isSecret = resource.policyLabel == QueriedResource.secretPolicyLabel
-            let statement =
-                #"\#(statementPrefix),"Principal":{"AWS":"\#(callerARN)"}\#(isSecret || resource.key != nil ? #","Resource":"*""# : "")}"#
-            return isSecret && resource.policy == nil
-                ? "Give the secret this policy: \(policy(statement))"
-                : "Put this statement into \(resource.policyLabel): \(statement)"
-        case .identity:
-            let document = policy(#"\#(statementPrefix),"Resource":"\#(resource.text)"}"#)
-            guard caller.isInSharedRole else { return "Give \(caller.displayName) this policy: \(document)" }
-            let grantee = caller.person?.identity.email.map { "--email \($0.asShellWord)" } ?? "--group GROUP"
-            return "Admit them to a role of their own (conclave sign-in grant --role ROLE \(grantee)), "
-                + "and give that role this policy: \(document)"
-        case .permissionsBoundary, .session:
-            return
-                #"Put this statement into \#(policyName(for: kind)): \#(statementPrefix),"Resource":"\#(resource.text)"}"#
-        }
+    /// Whether one more resource in the statement would allow only this action, and only to the caller.
+    private func canBeExtended(_ statement: Explanation.Statement) -> Bool {
+        guard statement.reference.kind == .identity, !caller.isPerson, encryptedItem == nil else { return false }
+        let source = caller.policySources[statement.reference.position.policyIndex]
+        return source.arn == nil && source.holderKind != "group" && statement.conditionKeys.isEmpty
+            && statement.actions(notMatching: []) == [action.name.lowercased()]
     }
 
     /// Describes the request's value for the key that a condition tests.
@@ -240,8 +164,8 @@ struct DecisionExplainer {
         StatementLocator(
             callerName: caller.displayName, sources: caller.policySources, resourcePolicyLabel: resource.policyLabel)
     }
-    private func location(of reference: StatementReference) -> String { locator.location(of: reference) }
-    private func policyName(for kind: PolicyKind) -> String { locator.policyName(for: kind) }
+    func location(of reference: StatementReference) -> String { locator.location(of: reference) }
+    func policyName(for kind: PolicyKind) -> String { locator.policyName(for: kind) }
 }
 
 /// Describes in words where a policy statement is located.

@@ -12,6 +12,7 @@ internal import State
 struct KeyAccessEvaluator {
     /// Prefixes of the actions that require an enabled key.
     private static let cryptoActionPrefixes = ["kms:Encrypt", "kms:Decrypt", "kms:ReEncrypt", "kms:GenerateDataKey"]
+    static let withheldReason = "This standby replica has no usable counterpart of its primary's KMS key."
     private static let withheldAdvice = "Fix the cause that 'conclave status' shows in the primary's region."
 
     let caller: QueriedCaller
@@ -23,7 +24,7 @@ struct KeyAccessEvaluator {
     /// The primary's region if the call is on a standby replica.
     let primaryRegion: String?
 
-    /// Evaluates a direct KMS call.
+    /// Evaluates a direct KMS call, or with `kms:ViaService` one that a service makes for the caller.
     func answer(_ action: Action, on key: LoadedKey, alias: String?) throws -> AccessAnswer {
         var pairs: [Tag] = []
         for case (.other(let name), .text(let value)) in contextOverrides where name.hasPrefix(KeyUse.contextPrefix) {
@@ -35,6 +36,10 @@ struct KeyAccessEvaluator {
             [.decrypt, .reEncryptFrom].contains(action)
             ? try services.replicaRestriction(on: nil, context: context, under: key) : nil
         var use = KeyUse(context: hasContext ? context : nil, alias: alias)
+        if case .text(let host)? = contextOverrides[ConditionKey("kms:ViaService")] {
+            let via = KeyUse.ViaService(String(host.prefix { $0 != "." }), in: services.scope.region) { context }
+            use = KeyUse(through: via, alias: alias)
+        }
         use.primaryKeys = restriction?.primaryKeys
         let answer = try answer(action, on: key, use)
         guard answer.allowed, restriction?.isWithheld == true else { return answer }
@@ -45,8 +50,10 @@ struct KeyAccessEvaluator {
     /// call.
     func answer(_ allowedAnswer: AccessAnswer, onValueAt address: SecretAddress, isRead: Bool) throws -> AccessAnswer {
         let store = services.state.store
-        guard let record = try store.record(at: address) else { return allowedAnswer }
-        let version = isRead ? record.version(labelled: .current) : nil
+        guard let record = try store.record(at: address, withDeprecated: contextOverrides[.known(.versionID)] != nil)
+        else { return allowedAnswer }
+        if isRead, record.areValuesWithheld { return allowedAnswer.refused(Self.withheldReason, Self.withheldAdvice) }
+        let version = isRead ? requestedVersion(of: record) : nil
         var name = record.hasOwnKey ? try KeyName(record.kmsKeyID ?? "", for: record.account, in: store.scope) : nil
         if let version { name = try store.keyID(of: version).map { .key($0) } }
         guard let name else { return answerForDefaultKey(allowedAnswer, record) }
@@ -61,6 +68,16 @@ struct KeyAccessEvaluator {
         return try answer(
             allowedAnswer, needing: isRead ? [.decrypt] : [.generateDataKey, .decrypt], on: key, use,
             keyLabel: "the secret's key")
+    }
+
+    private func requestedVersion(of record: SecretRecord) -> SecretVersion? {
+        if case .text(let id)? = contextOverrides[.known(.versionID)] {
+            return record.versions.first { $0.id.rawValue == id }
+        }
+        guard case .text(let label)? = contextOverrides[.known(.versionStage)] else {
+            return record.version(labelled: .current)
+        }
+        return record.versions.first { $0.labels.contains { $0.rawValue == label } }
     }
 
     /// Checks the KMS key for an allowed call to another service that uses the key on the caller's behalf.
@@ -90,6 +107,7 @@ struct KeyAccessEvaluator {
         _ allowedAnswer: AccessAnswer, needing actions: [Action], on key: LoadedKey, _ use: KeyUse, keyLabel: String
     ) throws -> AccessAnswer {
         var combinedAnswer = allowedAnswer
+        var refusal: AccessAnswer?
         for action in actions {
             var keyAnswer = try answer(action, on: key, use)
             if let onlyAccount, key.id.account != onlyAccount {
@@ -106,9 +124,14 @@ struct KeyAccessEvaluator {
             keyAnswer.reason = "It needs \(action.name) on \(keyLabel), \(key.arn). \(keyAnswer.reason)"
             keyAnswer.action = allowedAnswer.action
             keyAnswer.resource = allowedAnswer.resource
-            guard keyAnswer.allowed else { return keyAnswer }
+            // The advice may follow a reason that does not name the key.
+            keyAnswer.changes = keyAnswer.changes.map {
+                $0.replacing(QueriedResource(key).policyLabel, with: "the policy of the key \(key.arn)")
+            }
+            if !keyAnswer.allowed { refusal = refusal?.addingKeySteps(keyAnswer.steps) ?? keyAnswer }
             combinedAnswer.notes.append(keyAnswer.reason)
         }
+        if let refusal { return refusal }
         guard use.primaryKeys?.areUnusable == true else { return combinedAnswer }
         return allowedAnswer.refused("The KMS key of this standby replica's primary is unusable.", Self.withheldAdvice)
     }
@@ -150,6 +173,10 @@ struct KeyAccessEvaluator {
         if primaryCheck != nil {
             answer.reason =
                 "The primary's key, \(resource.text), also decides for this standby replica. \(answer.reason)"
+            if check.policy == nil { answer = answer.keepingOnlyExclusions }
+            var localUse = use
+            localUse.primaryKeys = nil
+            return answer.addingSteps(try self.answer(action, on: key, localUse).steps)
         } else if check.isWaitingForPrimaryKey {
             return answer.refused(
                 "The primary's region has not reported its key with the same alias, which may refuse the caller.",
@@ -166,12 +193,12 @@ struct KeyAccessEvaluator {
             return answer.refused(
                 "Only the key's own account can do this.", "Call as somebody of the account \(key.id.account).")
         }
-        guard answer.allowed, let failure = key.failure,
-            Self.cryptoActionPrefixes.contains(where: action.name.hasPrefix)
-        else { return answer }
+        guard let failure = key.failure, Self.cryptoActionPrefixes.contains(where: action.name.hasPrefix) else {
+            return answer
+        }
         let remedy = key.record.state == .disabled ? "Enable it" : "Cancel its deletion, then enable it"
-        return answer.refused(
-            "The key \(failure)", "\(remedy): " + AWSCommand.text("kms", "enable-key", "--key-id", key.arn))
+        let step = "\(remedy): " + AWSCommand.text("kms", "enable-key", "--key-id", key.arn)
+        return answer.allowed ? answer.refused("The key \(failure)", step) : answer.addingSteps([step])
     }
 }
 

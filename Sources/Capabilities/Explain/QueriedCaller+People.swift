@@ -18,7 +18,7 @@ extension AccessQuery {
         var seenRoleARNs: Set<String> = []
         let sessions = try services.signIns(of: principal, in: account)
             .filter { seenRoleARNs.insert($0.role.arn).inserted }
-            .map { try QueriedCaller(of: $0.person, $0.reference, inRole: $0.role.name, settings, services) }
+            .map { try QueriedCaller(of: $0.person.attributes, $0.reference, inRole: $0.role.name, settings, services) }
         guard sessions.isEmpty, let person = assumedPerson(settings, at: services.now()) else {
             return (sessions, true)
         }
@@ -40,17 +40,26 @@ extension AccessQuery {
             return ([], false)
         }
         let account = caller.account.basis.account
+        let sourceIdentity = context.first { $0.key.lowercased() == "aws:sourceidentity" }?.value.first
         let signIns = try services.state.store.signIns(at: caller.now) {
-            $0.person.name == name && $0.role.account == account
+            $0.person.name == sourceIdentity ?? name && $0.role.account == account
         }.sorted { $0.startedAt > $1.startedAt }
         // Only people can enter the shared role, so a sign-in to any role tells their teams. In another role, the
         // session may come from AssumeRole, where grants do not count.
-        if let signIn = signIns.first(where: { $0.role.name == role }) ?? (caller.isInSharedRole ? signIns.first : nil)
+        if let signIn = signIns.first(where: { $0.role.name == role }) ?? (caller.isInSharedRole ? signIns.first : nil),
+            signIn.person.name == name
         {
-            return ([try QueriedCaller(of: signIn.person, signIn.reference, inRole: role, settings, services)], true)
+            return (
+                [try QueriedCaller(of: signIn.person.attributes, signIn.reference, inRole: role, settings, services)],
+                true
+            )
+        }
+        if sourceIdentity != nil, let signIn = signIns.first {
+            let partition = services.scope.partition
+            return ([caller.signedIn(as: signIn.person.attributes, signIn.reference, nil, partition: partition)], true)
         }
         let wasSignIn =
-            signIns.isEmpty && context["aws:SourceIdentity"] == [name]
+            sourceIdentity == name
             && caller.account.identities.signInRoleNames.contains(role)
         var query = self
         query.principal = name
@@ -87,6 +96,27 @@ extension QueriedCaller {
     /// Whether this is a session of the role that everybody with a grant shares.
     var isInSharedRole: Bool { account.identities.grantRole?.id == principal.ownerID }
 
+    var isPerson: Bool { person != nil || isInSharedRole }
+
+    /// Whether a person got this session through AssumeRole. It has their claims, but not their grants.
+    var isDerivedFromSignIn: Bool { person != nil && !principal.isDirectSignIn }
+
+    /// Whether the person has grants that do not count in this session.
+    var lacksGrantsInThisRole: Bool {
+        guard let person, isDerivedFromSignIn || !account.identities.grantsCount(inRole: principal.ownerID) else {
+            return false
+        }
+        return account.identities.hasGrant(for: person.identity, at: now.millisecondsSince1970 / 1_000)
+    }
+
+    /// Returns the same person, signed in to the role that everybody with a grant shares.
+    func inSharedRole(_ services: Services) throws -> QueriedCaller? {
+        guard let person, let signIn = principal.session?.signIn,
+            let settings = try services.state.store.signInSettings()
+        else { return nil }
+        return try QueriedCaller(of: person, signIn, inRole: AccessGrant.roleName, settings, services)
+    }
+
     /// Nil unless the query names a particular session.
     var sessionName: String? { principal.session.flatMap { $0.name == Self.placeholderSessionName ? nil : $0.name } }
 
@@ -97,20 +127,20 @@ extension QueriedCaller {
         let signIn = Session.SignIn(
             id: [], account: account.description, personName: person.name, hasSecondFactor: false,
             expiresAt: services.now().millisecondsSince1970 / 1_000)
-        try self.init(of: person, signIn, inRole: role, settings, services)
+        try self.init(of: person.attributes, signIn, inRole: role, settings, services)
     }
 
     fileprivate init(
-        of person: Person, _ signIn: Session.SignIn, inRole role: String, _ settings: SignInSettings,
+        of person: SignedInPerson, _ signIn: Session.SignIn, inRole role: String, _ settings: SignInSettings,
         _ services: Services
     ) throws {
         let partition = services.scope.partition
         let provider = settings.providerARN(account: signIn.account, partition: partition)
         let caller = try QueriedCaller(
-            "arn:\(partition):sts::\(signIn.account):assumed-role/\(role)/\(person.name)", services
+            "arn:\(partition):sts::\(signIn.account):assumed-role/\(role)/\(signIn.personName)", services
         ).signedIn(
-            as: person.attributes, signIn,
-            Session.WebIdentity(provider: provider, subject: person.subject, audience: settings.clientId),
+            as: person, signIn,
+            Session.WebIdentity(provider: provider, subject: person.identity.subject, audience: settings.clientId),
             partition: partition)
         self = caller.withGrants(
             try services.identities.grants(of: caller.principal, caller.person, in: caller.account))

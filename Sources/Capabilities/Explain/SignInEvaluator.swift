@@ -56,7 +56,7 @@ struct SignInEvaluator {
             answer.reason =
                 "\(place) \(answer.allowed ? "admits them, and nothing forbids it." : "forbids it. A Deny overrides any Allow.")"
                 .capitalizingFirstLetter
-            answer.changes = answer.allowed ? [] : ["Remove \(place), or exclude this person from it."]
+            answer.changes = answer.allowed ? [] : ["\(AdviceText.exclusion)person from \(place)."]
             return answer
         }
         answer.reason = "No statement of \(Self.policyLabel) admits them."

@@ -1,4 +1,5 @@
 import Identities
+import Policies
 import Testing
 
 @testable import API
@@ -67,10 +68,29 @@ struct AccessQueryTests {
         let answer = try await explain(service)
         #expect(answer.decision == .explicitDeny)
         #expect(answer.reason == "Statement 1 of the secret's own policy forbids it. A Deny overrides any Allow.")
-        #expect(answer.changes == ["Remove statement 1 of the secret's own policy, or exclude this request from it."])
+        let exclusion =
+            "Exclude only this caller from statement 1 of the secret's own policy, with the condition "
+            + #""StringNotEquals":{"aws:PrincipalArn":"\#(Self.user)"}."#
+        #expect(answer.changes == [exclusion])
         let root = "arn:aws:iam::\(TestService.account):root"
         #expect(try await explain(service, root).decision == .explicitDeny)
         #expect(try await explain(service, root, "secretsmanager:PutResourcePolicy").decision == .allowed)
+    }
+
+    @Test func `advice does not extend a statement that allows other actions`() async throws {
+        let service = try TestService(otherState: [SignInState.description])
+        let arn = try await service.makeSecret("db")
+        _ = try await service.makeUser("ann", policy: D.of(D.statement("Allow", ["secretsmanager:*"], on: arn + "x")))
+        #expect(try await explain(service).changes.map { $0.hasPrefix("Give the user ann this policy") } == [true])
+    }
+
+    @Test(arguments: [("db", true), ("*", false), (#"db"},"Principal":"x"#, false)])
+    func `advice quotes only an encryption context that names one item`(name: String, isQuoted: Bool) {
+        let item = EncryptedItem {
+            $0 == ConditionKey(EncryptedItem.parameterKey)
+                ? .text("arn:aws:ssm:us-east-1:123456789012:parameter/\(name)") : nil
+        }
+        #expect((item != nil) == isQuoted)
     }
 
     @Test func `missing context keys are reported`() async throws {
@@ -103,6 +123,7 @@ struct AccessQueryTests {
         let bounded = try await explain(service)
         #expect(bounded.decision == .implicitDeny)
         #expect(bounded.reason == "The permissions boundary of the user ann does not allow it.")
+        #expect(bounded.changes.map { $0.contains(#""aws:PrincipalArn":"\#(Self.user)""#) } == [true])
         try await service.changeIdentities { try $0.setBoundary(nil, ofUser: "ann") }
         let answer = try await explain(service)
         #expect(
@@ -119,13 +140,13 @@ struct AccessQueryTests {
         let bob = "arn:aws:iam::\(TestService.otherAccount):user/bob"
         let refused = try await explain(service, bob, on: arn)
         #expect(refused.reason == "Nothing lets the user bob in from the other account.")
-        #expect(refused.changes.last?.hasPrefix("Give the secret this policy: {") == true)
-        #expect(refused.changes.last?.contains(#""Principal":{"AWS":"\#(bob)"}"#) == true)
+        #expect(refused.changes.first?.hasPrefix("Give the secret this policy: {") == true)
+        #expect(refused.changes.first?.contains(#""Principal":{"AWS":"\#(bob)"}"#) == true)
         _ = try await service.makeUser("eve", in: TestService.otherAccount)
         let both = try await explain(service, "arn:aws:iam::\(TestService.otherAccount):user/eve", on: arn).changes
         #expect(
-            both.count == 2 && both[0].hasPrefix("Give the user eve this policy")
-                && both[1].hasPrefix("Besides: Give the secret this policy"))
+            both.count == 3 && both[0].hasPrefix("Give the user eve this policy")
+                && both[1].hasPrefix("Besides: Give the secret this policy") && both[2].contains("make a KMS key"))
         try await service.attach(D.of(D.statement(principal: #"{"AWS":"\#(bob)"}"#)), to: "db")
         #expect(try await explain(service, bob, "secretsmanager:DescribeSecret", on: arn).decision == .allowed)
         #expect(

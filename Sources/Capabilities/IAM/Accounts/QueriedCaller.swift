@@ -93,8 +93,10 @@ package struct QueriedCaller: RequestOrigin {
     }
 
     /// Returns a copy of this role session that belongs to the given signed-in person.
+    ///
+    /// - Parameter identity: Nil for a session that the person got through AssumeRole.
     package func signedIn(
-        as person: SignedInPerson, _ signIn: Session.SignIn, _ identity: Session.WebIdentity, partition: String
+        as person: SignedInPerson, _ signIn: Session.SignIn, _ identity: Session.WebIdentity?, partition: String
     ) -> QueriedCaller {
         guard var session = principal.session else { return self }
         session.signIn = signIn

@@ -50,6 +50,7 @@ final class ParameterExplainer: ResourceExplainer, DescribePermissionSource {
         if action == .getParametersByPath {
             resource.caveat =
                 "The answer leaves out each parameter on which a policy denies this action, ssm:GetParameter or ssm:GetParameters."
+                + " With decryption, the call also needs kms:Decrypt on the key of each parameter that it returns."
         } else if let secret = SecretParameter(path) {
             resource.dependentPermission = ("secretsmanager:GetSecretValue", secret.secretID)
         } else if let name = try? ParameterName(path), path.utf8.count <= ParameterName.byteCountMax {
@@ -64,6 +65,14 @@ final class ParameterExplainer: ResourceExplainer, DescribePermissionSource {
             }
             resource.primaryRegion = try store.environment.read { txn in try store.primaryRegion(of: record, in: txn) }
             resource.encryptionKey = key(of: record.currentVersion, arn, for: action)
+            if resource.encryptionKey?.action == .decrypt,
+                record.withheldVersions.contains(record.currentVersion.number)
+            {
+                resource.blocker = (
+                    "This standby replica has no usable counterpart of its primary's KMS key.",
+                    "Fix the cause that 'conclave status' shows in the primary's region."
+                )
+            }
         } else {
             throw OperatorError("'\(text)' is neither the name nor the ARN of a parameter")
         }

@@ -1,0 +1,33 @@
+internal import API
+internal import Access
+internal import IAM
+internal import Identities
+internal import State
+
+extension AccessQuery {
+    /// Returns advice to sign in differently, if the person then needs fewer changes by an administrator. Otherwise the
+    /// advice would bypass the second factor, approval or limits that come with a grant which they already have.
+    func signInAdvice(
+        for caller: QueriedCaller, insteadOf refusal: AccessAnswer, by services: Services, within account: AccountID?
+    ) async throws -> [String]? {
+        let secondFactorKey = "aws:MultiFactorAuthPresent"
+        var withSecondFactor = self
+        withSecondFactor.context = context.filter { $0.key.lowercased() != secondFactorKey.lowercased() }
+        withSecondFactor.context[secondFactorKey] = ["true"]
+        var options = [(how: "with a second factor", query: withSecondFactor, caller: caller)]
+        if caller.lacksGrantsInThisRole, let shared = try caller.inSharedRole(services) {
+            let how = "to the role \(AccessGrant.roleName)"
+            options += [(how, self, shared), (how + " with a second factor", withSecondFactor, shared)]
+        }
+        func changeCount(_ answer: AccessAnswer) -> Int { answer.steps.count { !$0.hasPrefix(AdviceText.request) } }
+        var fewestChanges = changeCount(refusal)
+        var advice: [String]?
+        for (how, query, caller) in options where fewestChanges > 0 {
+            let answer = try await query.answer(for: caller, by: services, within: account)
+            guard answer.allowed || !answer.steps.isEmpty, changeCount(answer) < fewestChanges else { continue }
+            fewestChanges = changeCount(answer)
+            advice = AdviceText.changes(of: ["They can sign in \(how)."] + answer.steps)
+        }
+        return advice
+    }
+}
