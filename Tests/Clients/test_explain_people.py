@@ -14,7 +14,7 @@ import pytest
 from support.explain import READ, explain
 from support.functions import policy
 from support.grants import DENIED, ROLE, OnRequest, Person, access, new_folder, node_with_sign_in, put_grant
-from support.keys import outcome
+from support.keys import allow_statement, outcome
 from support.marks import LONG
 from support.node import ACCOUNT, new_name
 from support.operator import conclave
@@ -159,3 +159,30 @@ def test_list_shows_every_allow_of_the_shared_role(node, team):
     assert "without approval" in text and "without approval" in warning
     rows = json.loads(access(node, "list", "--format", "json").stdout)["grants"]
     assert {"inline", "managed"} <= {row["policy_name"] for row in rows if row.get("allows")}
+
+
+@LONG
+def test_advice_keeps_the_second_factor_of_a_grant(node, provider, team):
+    secret = new_folder(node, "db") + "/db"
+    put_grant(node, Team=team, Pattern=secret, RequireMfa=True)
+    person = Person(node, provider, team)
+    assert person.read(secret) == DENIED
+    assert last_denied(node, person)["changes"] == ["They can sign in with a second factor."]
+
+
+@LONG
+def test_who_can_knows_claims_and_grants_in_other_roles(node, provider, team):
+    folder = new_folder(node, "claim", "role")
+    put_grant(node, Team=team, Pattern=f"{folder}/*")
+    assert administer(node, "grant", "--group", team, "--role", team).returncode == 0
+    denies = {
+        "claim": allow_statement("*", READ, Condition={"ForAnyValue:StringEquals": {f"{provider.host}:groups": team}}),
+        "role": allow_statement(f"arn:aws:iam::{ACCOUNT}:role/{ROLE}", READ),
+    }
+    person = Person(node, provider, team, signs_in=False).sign_in(team)
+    for name, deny in denies.items():
+        secret = f"{folder}/{name}"
+        node.client().put_resource_policy(SecretId=secret, ResourcePolicy=policy({**deny, "Effect": "Deny"}))
+        assert person.read(secret) == ("ok" if name == "role" else DENIED)
+        entries = json.loads(access(node, "who-can", secret, "--format", "json").stdout)["principals"]
+        assert [entry["read"] for entry in entries if entry["principal"] == team] == ["conditional"]

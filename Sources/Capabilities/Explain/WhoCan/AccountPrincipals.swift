@@ -1,5 +1,7 @@
 internal import API
 internal import Access
+internal import AccessRequests
+internal import Encodings
 internal import IAM
 internal import Identities
 internal import Policies
@@ -12,6 +14,7 @@ internal import State
 struct AccountPrincipals {
     let services: Services
     let account: IdentityCache.Account
+    let signInSettings: SignInSettings?
 
     private var partition: String { services.scope.partition }
     private var accountID: String { account.basis.account.description }
@@ -28,8 +31,8 @@ struct AccountPrincipals {
     }
 
     /// The teams and people of the current issuer whose unexpired grants may concern a secret.
-    func grantees(of secretName: String) throws -> [AnalyzedPrincipal.Name] {
-        let issuer = try services.state.store.signInSettings()?.issuerName
+    func grantees(of secretName: String) -> [AnalyzedPrincipal.Name] {
+        let issuer = signInSettings?.issuerName
         let now = services.now().millisecondsSince1970 / 1_000
         let grants = account.identities.allGrants.filter {
             $0.issuer == issuer && !$0.hasExpired(at: now) && $0.overlaps(secretName)
@@ -37,6 +40,18 @@ struct AccountPrincipals {
         return Dictionary(grouping: grants, by: \.grantee).map { grantee, grants in
             AnalyzedPrincipal.Name(
                 kind: grantee.kind == .team ? .team : .person, text: grantee.name, grantIDs: grants.map(\.id))
+        }
+    }
+
+    /// Names the people whose approved requests may concern a secret.
+    func approvalNotes(for secretName: String) throws -> [String] {
+        try services.state.store.openAccessRequests(in: account.basis.account).filter {
+            $0.state == .approved && $0.expiresAt > services.now()
+                && (try? SecretPattern($0.pattern))?.matches(secretName) == true
+        }.map {
+            let end = UTCTime(millisecondsSince1970: $0.expiresAt.millisecondsSince1970).text.prefix(19)
+            return
+                "\($0.requester.name) has the approved request \($0.id) for \($0.right) on \($0.pattern), until \(end)Z."
         }
     }
 
@@ -69,25 +84,28 @@ struct AccountPrincipals {
     /// - Returns: Nil if the principal cannot sign calls, for example because it no longer exists or has an unreadable
     ///   policy.
     func resolve(_ name: AnalyzedPrincipal.Name) throws -> AnalyzedPrincipal? {
-        switch name.kind {
-        case .root, .user, .role, .session:
-            try name.text.contains(":sts::\(accountID):federated-user/") ? placeholder(for: name) : localPrincipal(name)
-        case .account, .external, .public: try placeholder(for: name)
-        case .team, .person: try grantee(name)
-        case .service, .provider: nil
-        }
+        if name.kind == .team || name.kind == .person { return try grantee(name, inRole: AccessGrant.roleName) }
+        if name.kind == .service || name.kind == .provider { return nil }
+        let isLocal =
+            [.root, .user, .role, .session].contains(name.kind)
+            && !name.text.contains(":sts::\(accountID):federated-user/")
+        var principal = try isLocal ? localPrincipal(name) : placeholder(for: name)
+        principal?.signInSettings = signInSettings
+        return principal
     }
 
-    /// Evaluates a team or a person as a session in `conclave-people`.
-    private func grantee(_ name: AnalyzedPrincipal.Name) throws -> AnalyzedPrincipal? {
+    /// Evaluates a team or a person as a session in a role. Returns nil if grants do not count there.
+    func grantee(_ name: AnalyzedPrincipal.Name, inRole roleName: String) throws -> AnalyzedPrincipal? {
         let identities = account.identities
-        guard !identities.isDisabled, let role = identities.grantRole else { return nil }
+        guard !identities.isDisabled, let role = identities.roleAndTrustPolicy(ofRole: roleName)?.role.identity,
+            identities.grantsCount(inRole: role.id)
+        else { return nil }
         let caller = try QueriedCaller(role.arn, services)
             .withGrants(identities.analyzedGrants(name.grantIDs.compactMap(identities.grant(id:)), inRole: role.id))
         return CallerPermissions(caller.principal, in: account, grants: caller.grants).map {
             AnalyzedPrincipal(
                 name: name, principal: caller.principal, permissions: $0, now: caller.now, region: caller.region,
-                localCaller: caller)
+                localCaller: caller, signInSettings: signInSettings)
         }
     }
 

@@ -3,6 +3,7 @@ internal import Access
 internal import IAM
 internal import Identities
 internal import Policies
+internal import SignIn
 internal import State
 
 /// A principal whose access is being analyzed. It also knows which condition keys of its calls are undetermined.
@@ -42,6 +43,8 @@ struct AnalyzedPrincipal: RequestOrigin {
     var role: Role?
     /// Whether sessions can have tags, which override those of the role.
     var allowsSessionTags = false
+    /// Set if people can sign in. Any session may then be a person's, and have their claims.
+    var signInSettings: SignInSettings?
 
     var sourceAddress: String? { nil }
     var userAgent: String? { nil }
@@ -61,7 +64,10 @@ struct AnalyzedPrincipal: RequestOrigin {
         case .known(.principalAccount), .other("kms:calleraccount"): return name.kind == .public
         case .principalTag: return localCaller == nil || allowsSessionTags
         case ConditionKey(PersonGrants.approvalKey): return true
-        case .other: return hasSessions && key.isWebIdentitySessionClaim
+        case .known(.signIn): return hasSessions && signInSettings != nil
+        case .other, .known(.multiFactorAuthAge):
+            return hasSessions
+                && (key.isWebIdentitySessionClaim || key.dependsOnSignIn && key.canBePresent(under: signInSettings))
         case .known, .requestTag, .resourceTag: return false
         }
     }

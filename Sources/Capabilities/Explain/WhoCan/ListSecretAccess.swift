@@ -69,7 +69,7 @@ struct ListSecretAccess: AdminQuery {
     }
 
     private func page(of analyzer: SecretAccessAnalyzer) throws -> SecretAccess {
-        var page = SecretAccess(secret: analyzer.secretAttributes.arn, notes: analyzer.notes)
+        var page = SecretAccess(secret: analyzer.secretAttributes.arn, notes: try analyzer.notes())
         let remainingNames = try analyzer.candidates().filter { name in nextToken.map { name.sortKey > $0 } ?? true }
         let deadline = ContinuousClock.now + Self.pageTimeLimit
         var trustAnalyzer = RoleTrustAnalyzer(analyzer.accountPrincipals)

@@ -4,6 +4,7 @@ internal import KMS
 internal import Keyring
 internal import Policies
 internal import Secrets
+internal import SignIn
 internal import State
 
 /// Determines what principals may do to one secret, based on its policy, their policies and its KMS keys.
@@ -36,7 +37,8 @@ struct SecretAccessAnalyzer {
             let account = try services.identities.account(record.account)
         else { return nil }
         secretAttributes = services.identities.attributes(of: storedAttributes)
-        accountPrincipals = AccountPrincipals(services: services, account: account)
+        accountPrincipals = AccountPrincipals(
+            services: services, account: account, signInSettings: try store.signInSettings())
         self.record = record
         self.onlyAccount = onlyAccount
         let actionNames = services.offeredServices.flatMap { service in
@@ -61,7 +63,7 @@ struct SecretAccessAnalyzer {
         if readKeys.isEmpty { readKeys = [writeKey] }
     }
 
-    var notes: [String] {
+    func notes() throws -> [String] {
         var notes =
             record.deletion == nil
             ? [] : ["The secret is scheduled for deletion: nobody can read it before somebody restores it."]
@@ -76,7 +78,8 @@ struct SecretAccessAnalyzer {
                 notes.append(note)
             }
         }
-        return notes
+        if record.areValuesWithheld { notes.append(KeyAccessEvaluator.withheldReason) }
+        return try notes + accountPrincipals.approvalNotes(for: record.name.rawValue)
     }
 
     /// Returns all principals that may have access, in the order of the answer.
@@ -92,7 +95,7 @@ struct SecretAccessAnalyzer {
         }
         let names = Set(
             [accountPrincipals.root] + accountPrincipals.usersAndRoles
-                + (try accountPrincipals.grantees(of: record.name.rawValue))
+                + accountPrincipals.grantees(of: record.name.rawValue)
                 + (try namedPrincipals.compactMap(accountPrincipals.name)))
         return names.map { ($0.sortKey, $0) }.sorted { $0.0 < $1.0 }.map(\.1)
     }
@@ -100,8 +103,7 @@ struct SecretAccessAnalyzer {
     /// - Returns: Nil if the principal can neither read nor change the secret.
     func entry(for principal: AnalyzedPrincipal) throws -> SecretAccess.Entry? {
         var grants: [SecretAccess.Grant] = []
-        for action in actions {
-            guard let reasons = try reasons(for: action, of: principal) else { continue }
+        for (action, reasons) in try permittedActions(of: principal) {
             let access = action.readsValue ? SecretAccess.Access.read : .change
             if let matchingIndex = grants.firstIndex(where: {
                 $0.access == access && $0.statements == reasons.statements && $0.onlyIf == reasons.requiredConditions
@@ -115,6 +117,26 @@ struct SecretAccessAnalyzer {
             }
         }
         return grants.isEmpty ? nil : SecretAccess.Entry(principal.name, grants: grants)
+    }
+
+    /// For a team or a person, includes what their grants allow only in a role other than the shared one. That happens
+    /// if the policy of the secret or of its key names roles.
+    private func permittedActions(of principal: AnalyzedPrincipal) throws -> [(QueriedAction, AccessReasons)] {
+        var found = try actions.map { try reasons(for: $0, of: principal) }
+        let identities = accountPrincipals.account.identities
+        let labels = Set(principal.name.grantIDs.compactMap { identities.grant(id: $0)?.label })
+        let hasPolicies = secretAttributes.policy != nil || (readKeys + [writeKey]).contains { $0.key != nil }
+        for role in hasPolicies && !labels.isEmpty ? identities.signInRoleNames : [] {
+            guard let session = try accountPrincipals.grantee(principal.name, inRole: role) else { continue }
+            for index in found.indices where found[index] == nil {
+                guard var reasons = try reasons(for: actions[index], of: session),
+                    reasons.statements.contains(where: { labels.contains($0.place) })
+                else { continue }
+                reasons.requiredConditions.append("they sign in to another role, such as \(role)")
+                found[index] = reasons
+            }
+        }
+        return zip(actions, found).compactMap { action, reasons in reasons.map { (action, $0) } }
     }
 
     /// - Returns: Nil if no call of that action is allowed.
@@ -135,6 +157,7 @@ struct SecretAccessAnalyzer {
             return nil
         }
         guard action.needsValue else { return allReasons }
+        if action.readsValue, record.areValuesWithheld { return nil }
         for (index, versionKey) in (action.readsValue ? readKeys : [writeKey]).enumerated() {
             guard
                 let keyReasons = try reasons(
@@ -179,16 +202,16 @@ struct SecretAccessAnalyzer {
             "the key \(key.arn) allows it; the key's account can see its policy"
         ])
         guard mayRevealKey(key) || principal.localCaller != nil else { return redactedReasons }
-        guard key.failure == nil else { return nil }
+        let primaryKeys = try accountPrincipals.services.primaryKeys(
+            matching: key, in: secretAttributes.standbyPrimaryRegion, named: record.kmsKeyID)
+        guard key.failure == nil, primaryKeys?.areUnusable != true else { return nil }
         let check = KeyCheck(
             principal, principal.permissions, key,
             KeyUse(
                 secret: accountPrincipals.services.state.store.arn(of: record), version: versionKey.version,
-                alias: name.aliasName,
-                primaryKeys: try accountPrincipals.services.primaryKeys(
-                    matching: key, in: secretAttributes.standbyPrimaryRegion)))
+                alias: name.aliasName, primaryKeys: primaryKeys))
         var allReasons = AccessReasons()
-        for keyAction in keyActions {
+        for (check, keyAction) in check.requiredChecks.flatMap({ check in keyActions.map { (check, $0) } }) {
             let (evaluation, grant) = try check.conditionalAccess(of: keyAction) {
                 principal.isUndetermined($0) || $0 == .other(KeyUse.contextPrefix + "secretversionid")
             }
@@ -197,9 +220,11 @@ struct SecretAccessAnalyzer {
                 if !evaluation.isCertain { allReasons.add(redactedReasons) }
                 continue
             }
-            var reasons = principal.reasons(evaluation, resourcePolicy: "the policy of the key \(key.arn)")
+            var reasons = principal.reasons(evaluation, resourcePolicy: "the policy of the key \(check.name.text)")
             if let grant {
-                reasons.statements = [SecretAccess.Statement(place: "the grant \(grant.id) on the key \(key.arn)")]
+                reasons.statements = [
+                    SecretAccess.Statement(place: "the grant \(grant.id) on the key \(check.name.text)")
+                ]
             }
             allReasons.add(reasons)
         }
