@@ -75,7 +75,7 @@ struct AccessCommands: AsyncParsableCommand {
             var reader = try await TrailReader(transport, command: "explain")
             var refusals = [PastRefusal]()
             for record in try await reader.newestRecords(requestId == nil ? 5 : 1, of: search) {
-                refusals.append(try await PastRefusal(record, using: transport, context: context))
+                refusals += try await PastRefusal.all(in: record, using: transport, context: context)
             }
             let text =
                 refusals.isEmpty

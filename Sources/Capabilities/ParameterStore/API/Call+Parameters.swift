@@ -88,7 +88,10 @@ extension Call {
         primaryRegion: String? = nil, keyName: String? = nil, _ permissions: CallerPermissions
     ) throws(APIError) -> (key: LoadedKey, material: KeyMaterial) {
         func refusal(_ decision: Decision, on key: String) -> APIError {
-            state.audit?.add { $0.add(.detail, "keyRefused=\(action.name) on \(key)") }
+            state.audit?.add {
+                $0.add(.detail, "keyRefused=\(action.name) on \(key)")
+                $0.add(.detail, "keyRefusedFor=\(arn)")
+            }
             let message = decision.refusal(of: action, to: principal.arn, on: key) ?? ""
             return APIError(
                 .accessDenied, "\(message) \(KMS.messageSuffix(forError: "AccessDeniedException", in: requestID))")

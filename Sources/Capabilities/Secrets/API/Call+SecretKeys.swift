@@ -129,7 +129,10 @@ extension Call {
             let verdict = try check.decide(action)
             isCacheable = isCacheable && verdict.isCacheable
             if verdict.isAllowed { continue }
-            state.audit?.add { $0.add(.detail, "keyRefused=\(action.name) on \(key.arn)") }
+            state.audit?.add {
+                $0.add(.detail, "keyRefused=\(action.name) on \(key.arn)")
+                $0.add(.detail, "keyRefusedFor=\(secret)")
+            }
             throw .keyNotAllowed
         }
         return isCacheable

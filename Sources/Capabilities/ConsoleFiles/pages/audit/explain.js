@@ -8,6 +8,58 @@ import { problem } from "../ui/problem.js";
 import { caller } from "./records.js";
 import { inTurn } from "./search.js";
 
+/** The request members that are condition keys of the same name, by service. */
+const CONDITION_MEMBERS = {
+  secretsmanager: [
+    "versionId",
+    "versionStage",
+    "kmsKeyId",
+    "description",
+    "forceDeleteWithoutRecovery",
+    "recoveryWindowInDays",
+    "rotationLambdaARN",
+    "rotateImmediately",
+    "blockPublicPolicy",
+    "forceOverwriteReplicaSecret",
+  ],
+  ssm: ["recursive", "overwrite"],
+  sts: ["roleSessionName"],
+  iam: ["policyArn"],
+};
+
+/** Turns pairs of a condition key and its values into a query's context, without the absent values. */
+function contextOf(pairs) {
+  const lists = pairs.map(([key, value]) => [key, [value ?? []].flat().map(String)]);
+  return Object.fromEntries(lists.filter(([, values]) => values.length > 0));
+}
+
+function callerConditions({ sourceIPAddress, userAgent, userIdentity: { sessionContext: session } }) {
+  return Object.entries({
+    "aws:SourceIp": sourceIPAddress,
+    "aws:UserAgent": userAgent,
+    "aws:SourceIdentity": session?.sourceIdentity,
+    "aws:FederatedProvider": session?.webIdFederationData?.federatedProvider,
+    "aws:TokenIssueTime": session?.attributes.creationDate,
+    "aws:MultiFactorAuthPresent": session?.attributes.mfaAuthenticated,
+  });
+}
+
+function requestConditions({ eventName, errorMessage, requestParameters }, service) {
+  const defaults = { GetParametersByPath: { recursive: false }, PutParameter: { overwrite: false } };
+  const members = { ...defaults[eventName], ...requestParameters };
+  // The trail has a text in place of a member that was too long.
+  const list = (value) => (Array.isArray(value) ? value : []);
+  const pairs = Object.entries(members.encryptionContext instanceof Object ? members.encryptionContext : {});
+  const tags = list(members.tags).map((tag) => [tag.key ?? tag.tagKey, tag.value ?? tag.tagValue ?? ""]);
+  return [
+    ...(CONDITION_MEMBERS[service] ?? []).map((name) => [`${service}:${name}`, members[name]]),
+    ...pairs.map(([name, value]) => [`kms:EncryptionContext:${name}`, value]),
+    ...tags.map(([key, value]) => [`aws:RequestTag/${key}`, value]),
+    ["aws:TagKeys", [...list(members.tagKeys), ...tags.map(([key]) => key)]],
+    ["conclave:RemovesProtection", errorMessage?.includes("(conclave:RemovesProtection)") || null],
+  ];
+}
+
 /**
  * Builds the ExplainAccess requests for a record, as `conclave access explain --request-id` does. A batch call yields
  * one request per denied secret.
@@ -15,26 +67,30 @@ import { inTurn } from "./search.js";
 function questionsOf(record) {
   const { userIdentity: who, errorMessage = "" } = record;
   const service = record.eventSource.split(".")[0];
-  const known = {
-    "aws:SourceIp": record.sourceIPAddress,
-    "aws:UserAgent": record.userAgent,
-    "aws:SourceIdentity": who.sessionContext?.sourceIdentity,
-    "aws:MultiFactorAuthPresent": who.sessionContext?.attributes.mfaAuthenticated,
-    "conclave:RemovesProtection": errorMessage.includes("(conclave:RemovesProtection)") && "true",
-  };
-  const context = Object.fromEntries(Object.entries(known).flatMap(([key, value]) => (value ? [[key, [value]]] : [])));
+  const context = contextOf([...callerConditions(record), ...requestConditions(record, service)]);
   const principal = (service === "signin" ? who.userName : who.arn) ?? who.principalId ?? "";
-  const { denied } = record.additionalEventData;
+  const { denied, keyRefused, keyRefusedFor } = record.additionalEventData;
   if (Array.isArray(denied)) return denied.map((resource) => ({ principal, action: "secretsmanager:GetSecretValue", resource, context }));
   // A call may need several permissions. The error message names the missing one.
   const action = service === "signin" ? "SignIn" : (errorMessage.match(/perform: (\S+)/)?.[1] ?? `${service}:${record.eventName}`);
+  const item = keyRefusedFor?.split(" ").at(-1) ?? record.resources.findLast(({ ARN }) => ARN.includes(":parameter/"))?.ARN;
+  // The query for a secret's value includes its key. Any other call names the key in its input, or uses several.
+  if (keyRefused && item && !action.endsWith("SecretValue")) {
+    const words = keyRefused.split(" ");
+    const keyContext = contextOf([
+      ...callerConditions(record),
+      ["kms:ViaService", `${service}.${record.awsRegion}.amazonaws.com`],
+      [`kms:EncryptionContext:${service === "ssm" ? "PARAMETER_ARN" : "SecretARN"}`, item],
+    ]);
+    return [{ principal, action: words[0], resource: words.at(-1), context: keyContext }];
+  }
   const resource = errorMessage.match(/resource: (arn:\S+)/)?.[1] ?? record.secrets[0] ?? record.resources[0]?.ARN ?? "*";
   return [{ principal, action, resource, context }];
 }
 
 /** Renders a suggested change: a sentence, optionally followed by a policy document. */
 function change(text) {
-  const [, words, policy] = text.match(/^(.*?)(\{"Version".*\})?$/s);
+  const [, words, policy] = text.match(/^(.*?)(\{"(?:Version|Effect)".*\})?$/s);
   return h("li", words.replaceAll("-url ENDPOINT", `-url '${location.origin}'`), policy && h("pre", policy));
 }
 
@@ -60,8 +116,9 @@ async function explain(record, opener) {
     `Why ${record.eventName} was denied`,
     facts({ Caller: caller(record), Time: time(record.eventTime), From: record.sourceIPAddress }),
     record.errorMessage && h("details", h("summary", "What the caller was told"), h("pre", record.errorMessage)),
+    record.errorMessage?.includes(" session policy") && notice("bad", "The session's own policy denied this."),
     answers,
-    quiet("The policies may have changed since the call. This check leaves out session policies and the tags of the request."),
+    quiet("The policies may have changed since the call. This check leaves out the session's own policies and tags."),
   );
 }
 
