@@ -49,6 +49,20 @@ struct BackupVerifierTests {
         #expect(BackupCatalog(of: stored).ranges.map(\.range.end) == [50, 80].map(StoredTimeline.time))
     }
 
+    /// The keys are rotated twice between two snapshots. Each bit of `keptFiles` stands for one keyring.
+    @Test(arguments: 0..<8)
+    func aLostKeyringIsAFindingIfNoOtherHasItsKeys(keptFiles: Int) {
+        var stored = stored
+        let olderTerms: [ClosedRange<UInt32>] = [1...2, 2...2, 2...3]
+        let keptTerms = olderTerms.indices.filter { keptFiles >> $0 & 1 == 1 }.map { olderTerms[$0] }
+        for terms in keptTerms + [3...3] {
+            let keyring = KeyringName(index: 30, keys: KeyringVersion(terms: terms, seals: "ab"), byteCount: 90)
+            stored.files.append(ChangeFile(name: keyring.text(in: stored.schedule), byteCount: 90))
+        }
+        stored.save(40, at: 80, keys: KeyringVersion(terms: 3...3, seals: "ab"))
+        #expect(findings(stored) == (keptTerms.isEmpty ? ["backup-incomplete"] : []))
+    }
+
     @Test func aDeletedSnapshotIsAFindingUnlessItWasPruned() {
         var stored = stored
         stored.save(40, at: 80)

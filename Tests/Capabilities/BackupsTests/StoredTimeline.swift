@@ -25,10 +25,10 @@ struct StoredTimeline {
 
     var timeline: Timeline { Timeline(schedule, files: files) }
 
-    mutating func save(_ index: UInt64, at seconds: Int64) {
+    mutating func save(_ index: UInt64, at seconds: Int64, keys: KeyringVersion = Self.keys) {
         let time = Self.time(seconds)
         let base = BaseName(
-            index: index, time: time, savedAt: time, keys: Self.keys, snapshotByteCount: 900, byteCount: 90)
+            index: index, time: time, savedAt: time, keys: keys, snapshotByteCount: 900, byteCount: 90)
         snapshots.append((schedule.fileName(at: time), 900))
         files.append(ChangeFile(name: base.text(in: schedule), byteCount: 90))
     }

@@ -143,6 +143,17 @@ struct Timeline: Sendable {
         return chains
     }
 
+    /// Returns the chain's snapshots after which the changes use a key term that no stored keyring has.
+    ///
+    /// The newest snapshot is never among them, since a key rotation ends with a snapshot.
+    func basesWithLostKeyring(in chain: Chain) -> [BaseName] {
+        zip(chain.bases, chain.bases.dropFirst()).filter { base, next in
+            stride(from: next.keys.terms.upperBound, to: base.keys.terms.upperBound, by: -1).contains { term in
+                !keyrings.contains { $0.keys.terms.contains(term) }
+            }
+        }.map(\.0)
+    }
+
     /// Returns the files that no restore needs any more, oldest first: those before the oldest verified snapshot.
     ///
     /// - Parameter isShipping: If false, and no snapshot from the time of shipping is left, all files are obsolete.

@@ -114,9 +114,12 @@ final class BackupVerifier: Sendable {
                 "'\(reader.address(of: $0))' is missing"
             }
         }
+        let chains = timeline.chains(snapshots: Set(listing.map(\.name)).subtracting(damagedSnapshots))
+        losses += chains.flatMap(timeline.basesWithLostKeyring).map {
+            "a keyring for the changes after \($0.time.rfc3339) is missing"
+        }
         // A chain that has the last segment is not broken: the next snapshot has only overtaken the shipper.
-        for chain in timeline.chains(snapshots: Set(listing.map(\.name)).subtracting(damagedSnapshots))
-        where chain.lastIndex < timeline.segments.last?.lastIndex ?? 0 {
+        for chain in chains where chain.lastIndex < timeline.segments.last?.lastIndex ?? 0 {
             let end = timeline.lastTime(upTo: chain.lastIndex) ?? chain.bases[0].time
             losses.append("changes after \(end.rfc3339) are missing")
         }
