@@ -8,6 +8,7 @@ import re
 import shutil
 import signal
 from collections.abc import Iterator
+from datetime import UTC, datetime
 from pathlib import Path
 
 import pytest
@@ -18,7 +19,7 @@ from support.copies import command_output, run
 from support.findings import WATCHED, wait_for_finding, warnings
 from support.marks import LONG
 from support.metrics import metrics
-from support.node import Node, new_name
+from support.node import ACCOUNT, Node, new_name
 from support.regions import AWAY, HOME, THIRD
 from support.release import previous_executable
 from support.standby import secret_value, wait_for_value
@@ -213,6 +214,38 @@ def test_returning_original_is_fenced_and_can_take_over_again(scene: Scene, dial
         resume(original)
     scene.assert_replicates(original)
     wait_for_finding(successor, "cluster-superseded")
+
+
+@LONG
+def test_advice_of_a_fenced_original_lists_its_last_writes_and_revocations(scene: Scene) -> None:
+    scene.start()
+    original = scene.home
+    iam = original.client(service="iam")
+    iam.create_user(UserName="leaver")
+    key = iam.create_access_key(UserName="leaver")["AccessKey"]["AccessKeyId"]
+    root_key_command = ("operator", "account", "root-key", ACCOUNT)
+    root_key = json.loads(command_output(original, *root_key_command, "--format", "json"))["access_key_id"]
+    successor = scene.restore(original)
+    since = datetime.now(UTC).isoformat(timespec="milliseconds").replace("+00:00", "Z")
+    original.client().create_secret(Name="late-secret", SecretString="only here")
+    original.client(service="ssm").put_parameter(Name="late-parameter", Value="only here", Type="SecureString")
+    iam.delete_access_key(UserName="leaver", AccessKeyId=key)
+    command_output(original, *root_key_command, "--disable", root_key)
+    assert secret_value(original, "db") == "1"
+    original.kill()
+    resume(successor)
+
+    advice = wait_for_finding(original.start(), "cluster-superseded")["advice"]
+    ((command, pattern),) = re.findall(r"'conclave ([^']+) \| grep (\S+)'", advice)
+    records = command_output(original, *command.replace("TIME", since).split()).splitlines()
+    writes = "\n".join(record for record in records if re.search(pattern, record))
+    assert [name for name in ("late-secret", "late-parameter", key, root_key) if name not in writes] == []
+    assert "GetSecretValue" not in writes and "CreateUser" not in writes
+    snapshot = scene.save(original)
+    for name in ("late-secret", "late-parameter"):
+        command_output(successor, "operator", "snapshot", "restore-secret", name, "--from", snapshot)
+    parameter = successor.client(service="ssm").get_parameter(Name="late-parameter", WithDecryption=True)["Parameter"]
+    assert secret_value(successor, "late-secret") == parameter["Value"] == "only here"
 
 
 @LONG
