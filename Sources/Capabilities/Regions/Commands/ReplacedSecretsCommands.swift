@@ -47,11 +47,16 @@ struct ReplacedSecretsCommands: AsyncParsableCommand {
                   conclave region replaced restore arn:aws:secretsmanager:eu-west-1:123456789012:secret:shop/db-AbCdEf --data-dir /var/lib/conclave
                 """)
         @OptionGroup var node: LocalNodeOptions
-        @Argument(help: "Its ARN, as 'list' shows it.")
+        @Argument(help: "Its ARN, as 'list' shows it, or its name.")
         var arn: String
 
         func run() async throws {
-            _ = try node.sendRequest(RegionRequest.restoreReplaced(arn: arn.trimmed))
+            var arn = arn.trimmed
+            if !arn.contains(":") {
+                let response = try node.sendRequest(RegionRequest.replacedSecrets(prefix: arn))
+                arn = try JSONText.value(ReplacedSecrets.self, from: response).arn(named: arn)
+            }
+            _ = try node.sendRequest(RegionRequest.restoreReplaced(arn: arn))
             node.printSuccess(
                 arn.split(separator: ":").dropFirst(2).first == "ssm"
                     ? "The parameter is back. If it had expired, it has no policies now."
@@ -91,6 +96,19 @@ struct ReplacedSecrets: Codable, Sendable {
     var parameters: [Row]?
     /// The number of further matches beyond ``listedMax`` of each kind; nil if there are none.
     var omitted: Int?
+
+    /// - Throws: Unless exactly one ARN has that name.
+    func arn(named name: String) throws(CommandFailure) -> String {
+        let path = name.hasPrefix("/") ? name : "/" + name
+        let rows =
+            secrets.filter { $0.arn.dropLast("-AbCdEf".count).hasSuffix(":secret:" + name) }
+            + (parameters ?? []).filter { $0.arn.hasSuffix(":parameter" + path) }
+        if let arn = rows.first?.arn, omitted == nil, rows.allSatisfy({ $0.arn == arn }) { return arn }
+        let cause =
+            rows.isEmpty && omitted == nil
+            ? "no replaced secret or parameter has that name" : "several replaced items match that name"
+        throw CommandFailure(description: "\(cause); give an ARN that 'conclave region replaced list' shows")
+    }
 
     var text: String {
         let tables = [("SECRET", secrets), ("PARAMETER", parameters ?? [])].filter { !$1.isEmpty }.map { kind, rows in
