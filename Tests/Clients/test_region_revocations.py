@@ -135,6 +135,20 @@ def test_keys_revoked_after_a_snapshot_stay_revoked(regions: Regions, tmp_path: 
     assert len(home.client(service="iam").list_users()["Users"]) == (7 if takes_newer else 3)
 
 
+def test_key_deleted_after_leaving_stays_revoked_when_the_account_is_replaced(regions: Regions) -> None:
+    home, away = regions.nodes
+    key = new_user_key(home)
+    wait_for_keys(regions, [key], working=True)
+    regions.region_command(away, "accounts", "leave")
+    away.client(service="iam").delete_access_key(UserName=key["UserName"], AccessKeyId=key["AccessKeyId"])
+    regions.region_command(away, "accounts", "follow", HOME)
+    wait_for(lambda: "contested" in regions.region_command(away, "accounts", "show"), 30, "the account", every=0.5)
+    assert key["AccessKeyId"] in regions.region_command(away, "accounts", "replace", ACCOUNT) and works(home, key)
+    regions.region_command(away, "accounts", "replace", ACCOUNT, "--accept-data-loss")
+    wait_for_keys(regions, [new_user_key(home)], working=True)
+    wait_for_keys(regions, [key], working=False)
+
+
 def test_rejoin_names_policies_and_deletions_before_it_reverts_them(regions: Regions) -> None:
     home, away = regions.nodes
     secrets, ssm = home.client(), home.client(service="ssm")

@@ -200,6 +200,23 @@ def test_a_resume_after_a_promotion_advises_the_rejoin(regions: Regions) -> None
     assert f"conclave region rejoin {AWAY}" in plan and "Nothing is lost" not in plan
 
 
+def test_names_a_deletion_whose_name_the_standby_has_reused(regions: Regions) -> None:
+    home, away = regions.nodes
+    write(home, "db", "1")
+    with missing_from_backup(regions):
+        delete(home, "db")
+    write(away, "db", "own")
+    assert item_names(resume(home, "--dry-run")["regions"][0]["lost"]) == ["db"]
+
+    delete(away, "db")
+    restore = ("region", "replaced", "restore")
+    for name, error in {"d": "no replaced secret or parameter", "db": "several replaced items"}.items():
+        assert error in run(away, *restore, name).stderr
+    assert "The parameter is back" in command_output(away, *restore, "/db")
+    assert "The secret is back" in command_output(away, *restore, "db")
+    assert values(away, "db") == {"1"}
+
+
 def test_takes_items_that_exceed_one_message(regions: Regions) -> None:
     home = regions.home
     secrets = {f"label{number}": str(number).ljust(65_000, "x") for number in range(18)}
@@ -232,13 +249,19 @@ def test_an_item_without_its_key_holds_the_region_until_the_key_exists(regions: 
     with missing_from_backup(regions):
         create_key(home)
         home.client().create_secret(Name="guarded", SecretString="1", KmsKeyId="alias/prod")
+        home.client(service="ssm").put_parameter(Name="guarded", Value="1", Type="SecureString", KeyId="alias/prod")
         write(home, "plain", "1")
+    (plan,) = resume(home, "--dry-run")["regions"]
+    missing = [row for row in plan["notes"] if row["effects"] == ["kms-key-missing"]]
+    assert item_names(missing) == ["guarded"] and all(row["attributes"] == ["alias/prod"] for row in missing)
+    assert "kms-key-missing" not in str(resume(home, "--dry-run", "--keep-restored"))
     done = run(home, "operator", "resume", "--yes")
     assert done.returncode == 1 and "guarded" in done.stderr and "KMS key" in done.stderr
     assert secret_value(home, "guarded") is None and values(home, "plain") == {"1"}
     create_key(home)
     result = resume(home, "--yes")
-    assert len(result["regions"][0]["taken"]) == 1 and result["rotation"]["done"]
+    assert len(result["regions"][0]["taken"]) == 2 and result["rotation"]["done"]
+    assert "kms-key-missing" not in str(result)
     assert secret_value(home, "guarded") == "1"
     assert home.client().describe_secret(SecretId="guarded")["KmsKeyId"] == "alias/prod"
 

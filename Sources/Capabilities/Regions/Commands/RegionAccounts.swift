@@ -15,6 +15,8 @@ struct RegionAccounts: Codable, Sendable {
 
         var account: String
         var state: State
+        /// The keys that were revoked here while the account was not shared; nil if there are none.
+        var revokedAccessKeys: [String]?
     }
 
     /// The home region of the accounts; nil if this region does not share accounts.
@@ -32,11 +34,20 @@ struct RegionAccounts: Codable, Sendable {
         sharedWith = shared.home?.sharedWithRegions ?? []
         isSuperseded = shared.home?.isSuperseded ?? false
         accounts = shared.accounts.map {
-            Row(account: $0.description, state: $1 == nil ? .own : $1 == .follows ? .follows : .contested)
+            Row(
+                account: $0.description, state: $1 == nil ? .own : $1 == .follows ? .follows : .contested,
+                revokedAccessKeys: shared.locallyRevokedKeyIDs[$0])
         }
     }
 
     var contestedAccounts: [String] { accounts.filter { $0.state == .contested }.map(\.account) }
+
+    /// Says what replacing the account does to the keys that were revoked here.
+    func revocationsText(of account: String) -> String {
+        guard let keyIDs = accounts.first(where: { $0.account == account })?.revokedAccessKeys else { return "" }
+        return "These access keys were revoked here, and will be deactivated in all regions: "
+            + "\(keyIDs.joined(separator: ", ")). If the home runs release 0.10.0, they work again instead.\n"
+    }
 
     var text: String {
         guard let home else {

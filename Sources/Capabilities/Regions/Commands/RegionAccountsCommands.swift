@@ -77,6 +77,8 @@ struct RegionAccountsCommands: AsyncParsableCommand {
         @OptionGroup var confirmation: Confirmation
 
         func run() async throws {
+            let accounts = try JSONText.value(RegionAccounts.self, from: try node.sendRequest(RegionRequest.accounts))
+            if node.format == .text { FileHandles.print(accounts.revocationsText(of: account)) }
             try confirmation.run(typing: account, node.format) { isConfirmed in
                 guard isConfirmed else {
                     let plan =

@@ -11,6 +11,7 @@ extension RegionHandler {
         package var home: AccountsHome?
         /// All accounts of this region. `syncState` is nil if only this region has the account.
         package var accounts: [(account: AccountID, syncState: AccountSyncState?)]
+        package var locallyRevokedKeyIDs: [AccountID: [String]]
     }
 
     package func accounts() async throws -> SharedAccounts {
@@ -19,7 +20,9 @@ extension RegionHandler {
         let home = try store.accountsHome()
         let syncStates = Dictionary(
             uniqueKeysWithValues: try store.accountSyncStates().map { ($0.account, $0.syncState) })
-        return SharedAccounts(home: home, accounts: try store.accounts().map { ($0, syncStates[$0]) })
+        return SharedAccounts(
+            home: home, accounts: try store.accounts().map { ($0, syncStates[$0]) },
+            locallyRevokedKeyIDs: try store.locallyRevokedKeyIDs())
     }
 
     package func shareAccounts(with region: String) async throws {

@@ -74,6 +74,7 @@ package struct ResumePlan: Codable, Sendable {
     /// What is left for the operator to do, as clauses.
     var warnings: [String] {
         linkWarnings + regions.compactMap(\.takeoverWarning) + regions.compactMap(\.wideningWarning)
+            + regions.compactMap(\.revocationWarning)
     }
 
     /// One clause for each region that was not compared, or that the leader will resume later.
@@ -108,13 +109,22 @@ extension ResumePlan.PausedRegion {
             "Region \(region) cannot be compared, because an upgrade is not finished here or there. Its replicas and "
                 + "accounts will go back to the restored time: newer values and revocations may be lost.\n"
         case .compared:
-            "Region \(region) will be resumed.\((taken + lost + notes).isEmpty ? " Nothing is lost." : "")\n"
+            "Region \(region) will be resumed.\(losesNothing ? " Nothing is lost." : "")\n"
                 + takenText + lostText + notes.text(itemsMax: .max) + (takeoverWarning.map { "Note: \($0).\n" } ?? "")
         }
     }
 
+    private var losesNothing: Bool { (taken + lost + notes).allSatisfy { $0.effects == [.rootKeyStaysLocal] } }
+
+    fileprivate var revocationWarning: String? {
+        let keyIDs = notes.filter { $0.effects == [.accessKeyRevokedElsewhere] }.map(\.name)
+        guard !keyIDs.isEmpty else { return nil }
+        return "region \(region) has left the shared accounts, and has revoked access keys that work here: "
+            + keyIDs.joined(separator: ", ")
+    }
+
     fileprivate var takeoverWarning: String? {
-        guard notes.contains(where: { $0.effects.contains(.primaryDiffers) }) else { return nil }
+        guard (notes + lost).contains(where: { $0.effects.contains(.primaryDiffers) }) else { return nil }
         return "region \(region) no longer follows this one for some items; if it has taken over, keep clients away "
             + "from this cluster, and run 'conclave region rejoin \(region)' after the resume"
     }

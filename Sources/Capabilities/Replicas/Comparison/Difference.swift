@@ -24,11 +24,20 @@ package struct Difference: Codable, Equatable, Sendable {
         case accessKeyRevived = "access-key-revived"
         case accessKeyStaysRevoked = "access-key-stays-revoked"
         case accessKeyLost = "access-key-lost"
+        case accessKeyRevokedElsewhere = "access-key-revoked-elsewhere"
+        case rootKeyStaysLocal = "root-key-stays-local"
         case noRootKey = "no-root-key"
+        case kmsKeyMissing = "kms-key-missing"
         case kmsKeyDeleted = "kms-key-deleted"
         case settingReverted = "setting-reverted"
         case replicaOrphaned = "replica-orphaned"
         case primaryDiffers = "primary-differs"
+
+        /// The effects that discard nothing.
+        fileprivate static let notes: Set<Effect> = [
+            .accessKeyStaysRevoked, .accessKeyRevokedElsewhere, .rootKeyStaysLocal, .noRootKey, .kmsKeyMissing,
+            .primaryDiffers, .replicaOrphaned,
+        ]
 
         fileprivate var title: String {
             switch self {
@@ -39,6 +48,10 @@ package struct Difference: Codable, Equatable, Sendable {
             case .accessKeyRevived: "Access keys that work again"
             case .accessKeyStaysRevoked: "Access keys that stay revoked"
             case .accessKeyLost: "Access keys that no longer work"
+            case .accessKeyRevokedElsewhere:
+                "Access keys that work here, but are revoked in the other region, which does not follow their account"
+            case .rootKeyStaysLocal: "Root keys that keep working outside the home, which lacks and cannot revoke them"
+            case .kmsKeyMissing: "Items that cannot be taken until this cluster has an enabled KMS key with that name"
             case .noRootKey:
                 "Accounts that keep no root key, until you run 'conclave operator account root-key ACCOUNT'"
             case .kmsKeyDeleted: "KMS keys whose deletion is not repeated"
@@ -86,9 +99,7 @@ package struct Difference: Codable, Equatable, Sendable {
     }
 
     /// Whether discarding the change needs the operator's consent.
-    package var isLoss: Bool {
-        effects.contains { ![.accessKeyStaysRevoked, .noRootKey, .primaryDiffers, .replicaOrphaned].contains($0) }
-    }
+    package var isLoss: Bool { !effects.allSatisfy(Effect.notes.contains) }
 
     package var isOrphan: Bool { effects == [.replicaOrphaned] }
 

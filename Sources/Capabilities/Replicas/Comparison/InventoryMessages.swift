@@ -13,8 +13,10 @@ struct InventoryRequest: Equatable {
         /// The row's access keys, of which the response names the revoked ones.
         var accessKeyIDs: [String] = []
         var account: AccountID
-        /// Set if the item may never have arrived. Its absence then counts only if the region has seen it deleted.
-        var unconfirmed: ReplicatedResource?
+        /// Set for an item in a resume.
+        var resource: ReplicatedResource?
+        /// Whether the item may never have arrived. Its absence then counts only if the region has seen it deleted.
+        var isUnconfirmed = false
     }
 
     var purpose: ComparisonPurpose
@@ -35,8 +37,12 @@ struct InventoryResponse: Equatable {
         var key: [UInt8]
         var row: InventoryRow
         var revokedKeyIDs: [String] = []
-        /// Set for a row of an account, if known.
+        /// Set for a row of an account, if known. For a rejoin, it is the last version that the region has received.
         var accountVersion: AccountVersion?
+        /// For a resume: whether the listed item is gone, and another one has its name.
+        var isOtherItem = false
+        /// For a resume: set for a replica of the asking region.
+        var keyName: ReplicaKeyName?
     }
 
     /// The response stops after the row that exceeds this, well below the limit of a frame.
@@ -92,7 +98,8 @@ extension InventoryRequest {
             rows: try reader.list(max: Inventory.pageRowCountMax) { reader throws(DecodingFailure) in
                 Row(
                     key: try reader.rowKey(), digest: try reader.digest(), accessKeyIDs: try reader.keyIDs(),
-                    account: try reader.account(), unconfirmed: try reader.optionalResource())
+                    account: try reader.account(), resource: try reader.optionalResource(),
+                    isUnconfirmed: try reader.flag())
             })
         for _ in 0..<(try reader.count(max: Inventory.pageRowCountMax)) {
             let account = try reader.account()
@@ -108,7 +115,8 @@ extension InventoryRequest.Row {
         bytes.write(digest)
         bytes.write(list: accessKeyIDs) { $0.write($1) }
         bytes.write(account)
-        bytes.write(optionalResource: unconfirmed)
+        bytes.write(optionalResource: resource)
+        bytes.write(isUnconfirmed)
     }
 }
 
@@ -126,7 +134,9 @@ extension InventoryResponse {
             rows: try reader.list(max: 2 * Inventory.pageRowCountMax) { reader throws(DecodingFailure) in
                 Row(
                     key: try reader.rowKey(), row: try reader.inventoryRow(), revokedKeyIDs: try reader.keyIDs(),
-                    accountVersion: try reader.flag() ? try reader.accountVersion() : nil)
+                    accountVersion: try reader.flag() ? try reader.accountVersion() : nil,
+                    isOtherItem: try reader.flag(),
+                    keyName: try reader.flag() ? try reader.replicaKeyName() : nil)
             })
     }
 }
@@ -148,6 +158,11 @@ extension InventoryResponse.Row {
         }
         bytes.write(list: revokedKeyIDs) { $0.write($1) }
         bytes.write(optional: accountVersion) { $0.write($1) }
+        bytes.write(isOtherItem)
+        bytes.write(optional: keyName) {
+            $0.write(optional: $1.name) { $0.write($1) }
+            $0.write($1.isRuleReplica)
+        }
     }
 }
 
@@ -189,6 +204,10 @@ extension ByteReader {
         try list(max: Self.memberCountMax) { reader throws(DecodingFailure) in
             try reader.text(max: Inventory.accessKeyIDBytesMax)
         }
+    }
+
+    fileprivate mutating func replicaKeyName() throws(DecodingFailure) -> ReplicaKeyName {
+        ReplicaKeyName(name: try optionalText(max: StateLimits.kmsKeyIDBytesMax), isRuleReplica: try flag())
     }
 
     fileprivate mutating func inventoryRow() throws(DecodingFailure) -> InventoryRow {

@@ -10,9 +10,11 @@ package import State
 /// Then a row without a queued change is at the same position in both regions, however busy the clients are.
 package struct RegionComparison: Sendable {
     package let purpose: ComparisonPurpose
+    /// Whether this cluster has lost part of its own timeline, so that positions prove no ancestry.
+    package var isAfterRollback = false
     package private(set) var pageCount: UInt64 = 0
     package private(set) var isFinished = false
-    /// The numbers of this region's differing primaries, by ARN. Filled in for a verification only.
+    /// The numbers of this region's differing primaries, by ARN. Filled in for a verification, or after a rollback.
     package private(set) var resourceNumbers: [String: UInt64] = [:]
 
     private let store: StateStore
@@ -60,11 +62,10 @@ package struct RegionComparison: Sendable {
                     key: key, digest: entry.digest(key: digestKey),
                     accessKeyIDs: entry.summary.accessKeys.keys.sorted(),
                     account: entry.account)
-                // Only a rule's replica leaves a trace when it is deleted.
-                if purpose == .resume, let replica = replica(in: local.role?.replication), replica.isUnconfirmed,
-                    replica.isRuleReplica
-                {
-                    row.unconfirmed = entry.resource
+                if purpose == .resume, let replica = replica(in: local.role?.replication) {
+                    row.resource = entry.resource
+                    // Only a rule's replica leaves a trace when it is deleted.
+                    row.isUnconfirmed = replica.isUnconfirmed && replica.isRuleReplica
                 }
                 request.rows.append(row)
                 row.write(to: &encodedRows)
@@ -85,11 +86,13 @@ package struct RegionComparison: Sendable {
         let digestKey = HMACKey(request.digestKey.span.bytes)
         try store.environment.read { txn in
             var inventory = Inventory(request.section, of: store, sharedWith: peer, for: purpose)
+            var standbyKeys = StandbyKeyResolver(store: store)
             var queuedRemovals: Set<String>?
             for remote in response.rows {
                 let (row, role) = try inventory.row(at: remote.key, withHistory: true, in: txn)
                 let local = row.entry?.withDigestedAttributes(key: digestKey)
-                guard let subject = remote.row.entry ?? local else { continue }
+                let isForeign = remote.isOtherItem && remote.row.entry?.primary != primary
+                guard let subject = isForeign ? local : remote.row.entry ?? local else { continue }
                 guard let resource = subject.resource else {
                     guard try inventory.home(of: subject.account, in: txn) == primary else { continue }
                     try addAccountRow(local, remote, of: subject.account, in: txn)
@@ -101,11 +104,19 @@ package struct RegionComparison: Sendable {
                 }
                 let item = Item(
                     local: local, remote: remote.row, number: role?.number, replication: role?.replication,
-                    isRemovalQueued: local?.resource != resource && queuedRemovals?.contains(arn) == true)
+                    isRemovalQueued: local?.resource != resource && queuedRemovals?.contains(arn) == true,
+                    isOtherItem: remote.isOtherItem)
                 guard var difference = try difference(of: item, in: txn) else { continue }
                 (difference.name, difference.resource, difference.account) = (arn, resource, subject.account)
                 rowDifferences.append(difference)
-                if purpose == .verification, local != nil { resourceNumbers[arn] = role?.number }
+                if let replicaKey = remote.keyName,
+                    let name = try standbyKeys.recoveryKeyName(of: resource, replicaKey, in: txn),
+                    case .unusable = try store.replicaKey(named: name, for: subject.account, in: txn)
+                {
+                    (difference.attributes, difference.versions, difference.effects) = ([name], nil, [.kmsKeyMissing])
+                    rowDifferences.append(difference)
+                }
+                if purpose == .verification || isAfterRollback, local != nil { resourceNumbers[arn] = role?.number }
             }
         }
         pageCount += 1
@@ -128,6 +139,8 @@ package struct RegionComparison: Sendable {
         var replication: SecretReplication?
         /// Whether this region is about to remove the other region's item.
         var isRemovalQueued: Bool
+        /// See ``InventoryResponse/Row/isOtherItem``.
+        var isOtherItem: Bool
 
         /// The difference if this region's state is kept.
         var overwrite: Difference? {
@@ -165,15 +178,18 @@ package struct RegionComparison: Sendable {
 
     private func planResume(of item: Item, in txn: borrowing ReadTransaction) throws -> Difference? {
         guard var difference = item.overwrite, !difference.effects.isEmpty else { return nil }
-        if difference.effects == [.primaryDiffers] { return difference }
         let timeline = try store.timeline(in: txn)
-        guard let remote = item.remote.entry else {
-            guard let replica = replica(in: item.replication) else { return nil }
-            let isNew = timeline.parent.map { replica.requestIndex > $0.index } ?? true
-            return replica.isUnconfirmed && isNew && !replica.isRuleReplica ? nil : difference
+        let replica = replica(in: item.replication)
+        let mayHaveArrived = replica?.mayHaveArrived(before: timeline) == true
+        if difference.effects == [.primaryDiffers] {
+            if item.isOtherItem, mayHaveArrived, replica?.status != .failed(.nameTaken) {
+                (difference.change, difference.effects) = (.deleted, [.deletionReverted, .primaryDiffers])
+            }
+            return difference
         }
+        guard let remote = item.remote.entry else { return mayHaveArrived ? difference : nil }
         difference.position = remote.position
-        let isAncestor = remote.position.map(timeline.includes) == true
+        let isAncestor = !isAfterRollback && remote.position.map(timeline.includes) == true
         if item.isRemovalQueued {
             // This region's own deletion is no reason to take the item back.
             (difference.change, difference.attributes, difference.effects) = (.changed, ["deletion"], [.valueLost])
@@ -220,7 +236,13 @@ package struct RegionComparison: Sendable {
             let key = PendingAccount.key(of: peer, account)
             if try store.tables.regions.raw.contains(key.span.bytes, in: txn) { return }
         case .resume:
-            if request.section == .identities, try store.includes(remote.accountVersion, of: account, in: txn) {
+            if remote.row == .unshared, let local {
+                let ids = remote.revokedKeyIDs.filter { local.summary.accessKeys[$0] == true }
+                return addNotes(onKeys: ids, of: local, .deactivated, .accessKeyRevokedElsewhere)
+            }
+            if request.section == .identities, !isAfterRollback,
+                try store.includes(remote.accountVersion, of: account, in: txn)
+            {
                 return
             }
         case .rejoin:
@@ -228,17 +250,43 @@ package struct RegionComparison: Sendable {
         }
         let (kept, discarded) = purpose == .rejoin ? (remote.row.entry, local) : (local, remote.row.entry)
         if request.section == .rootKeys {
-            let isSharedAndActive = discarded.map { !$0.isStandalone && $0.summary.accessKeys.values.contains(true) }
-            guard kept != nil || isSharedAndActive == true else { return }
-            return rootKeys.add(kept: kept?.summary, discarded: discarded?.summary, in: account)
+            let activeIDs = discarded?.summary.accessKeys.filter(\.value).map(\.key) ?? []
+            if kept != nil || discarded?.isStandalone == false && !activeIDs.isEmpty {
+                rootKeys.add(kept: kept?.summary, discarded: discarded?.summary, in: account)
+            } else if let discarded, purpose != .verification {
+                // A key that was shared before `FeatureLevel.v0_11` cannot be told from one of that region's operator.
+                addNotes(onKeys: activeIDs, of: discarded, .created, .rootKeyStaysLocal)
+            }
+            return
         }
-        if purpose == .resume { remoteVersions[account] = remote.accountVersion }
+        if purpose != .verification { remoteVersions[account] = remote.accountVersion }
         remotelyRevokedKeyIDs.formUnion(remote.revokedKeyIDs)
         userKeys.add(kept: kept?.summary, discarded: discarded?.summary, in: account)
         guard var difference = Difference(kept: kept?.summary, discarded: discarded?.summary) else { return }
         difference.account = account
         difference.accountVersion = remoteVersions[account]
         rowDifferences.append(difference)
+    }
+
+    /// Leaves the notes without an account, since a resume has nothing to fetch for them.
+    private mutating func addNotes(
+        onKeys ids: [String], of owner: InventoryEntry, _ change: Difference.Change, _ effect: Difference.Effect
+    ) {
+        rowDifferences += ids.map {
+            Difference(type: "access-key", name: $0, owner: owner.summary.name, change: change, effects: [effect])
+        }
+    }
+
+    /// Whether the discarded side is known never to have had a key that it lacks, and that has no revocation.
+    private func isNewKey(_ id: String, of account: AccountID, in txn: borrowing ReadTransaction) throws -> Bool {
+        switch purpose {
+        case .verification: false
+        case .resume: try store.wasKeyCreatedDuringHold(id, of: account, in: txn)
+        // A received version shows that the deletions from before `FeatureLevel.v0_11`, which have no record, arrived.
+        case .rejoin:
+            try store.accountVersion(of: account, in: txn) != nil
+                && (remoteVersions[account] ?? store.receivedAccountVersion(of: account, in: txn)) != nil
+        }
     }
 
     private func userKeyDifferences() throws -> [Difference] {
@@ -252,10 +300,7 @@ package struct RegionComparison: Sendable {
                         || store.isAccessKeyRevoked(difference.name, of: account, in: txn)
                     {
                         difference.effects = [.accessKeyStaysRevoked]
-                    } else if purpose == .rejoin, difference.change == .deleted,
-                        try store.accountVersion(of: account, in: txn) != nil
-                    {
-                        // This region has recorded its revocations, so the key is a new one of the other region.
+                    } else if difference.change == .deleted, try isNewKey(difference.name, of: account, in: txn) {
                         continue
                     }
                 }
@@ -297,4 +342,9 @@ package struct RegionComparison: Sendable {
 extension SecretReplication.Replica {
     /// Whether the replica's region has never confirmed a delivery.
     fileprivate var isUnconfirmed: Bool { deliveredUpToValueNumber == nil && status != .inSync }
+
+    /// False if the replica was requested only after the restore that began the timeline.
+    fileprivate func mayHaveArrived(before timeline: ClusterTimeline) -> Bool {
+        !isUnconfirmed || isRuleReplica || timeline.parent.map { requestIndex <= $0.index } ?? false
+    }
 }

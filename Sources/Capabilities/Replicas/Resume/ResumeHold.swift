@@ -76,6 +76,15 @@ extension StateStore {
             try ByteReader.decode(row.span.bytes) { reader throws(DecodingFailure) in try ResumeHold(from: &reader) }
         }
     }
+
+    func wasKeyCreatedDuringHold(_ keyID: String, of account: AccountID, in txn: borrowing ReadTransaction) throws
+        -> Bool
+    {
+        let timelines = try recoveryRows(RecoveryRow.createdKey.key(account, name: keyID), in: txn) {
+            reader throws(DecodingFailure) in try reader.timelineID()
+        }
+        return timelines == [try timeline(in: txn).id]
+    }
 }
 
 extension Transition {
@@ -95,10 +104,20 @@ extension Transition {
         try removeResumeHold(of: region, in: &txn)
     }
 
-    /// Removes all ``RecoveryMark``s with the last hold.
+    /// Records a new access key while a region is held, so that no plan mistakes it for one that the region has deleted.
+    mutating func recordKeyCreation(_ keyID: String, in txn: inout WriteTransaction) throws {
+        let timeline = try store.timeline(in: txn).id
+        for record in try store.regions(in: txn) where try store.resumeHold(of: record.region.name, in: txn) != nil {
+            let key = RecoveryRow.createdKey.key(mutation.account, name: keyID)
+            return try saveRecoveryRow(key, in: &txn) { $0.write(timeline) }
+        }
+    }
+
+    /// Removes all ``RecoveryMark``s and records of new keys with the last hold.
     mutating func removeResumeHold(of region: String, in txn: inout WriteTransaction) throws {
         try deleteRegionRows(StateKeys.resumeHold(of: region), in: &txn)
         guard try store.regionRows(prefix: StateKeys.resumeHolds, in: txn).isEmpty else { return }
         try deleteRegionRows(RecoveryMark.keyPrefix, in: &txn)
+        try deleteRegionRows(RecoveryRow.createdKey.key(), in: &txn)
     }
 }

@@ -65,7 +65,9 @@ extension StateStore {
     package func encrypt(_ item: PlaintextRecoveredItem) throws -> EncryptedRecoveredItem {
         switch item.content {
         case .secret(let key, let suffix, var content):
-            content.kmsKeyID = try recoveryKeyName(of: key, replicaKey: content.kmsKeyID, item.source)
+            let replicaKey = ReplicaKeyName(name: content.kmsKeyID, isRuleReplica: item.source.isRuleReplica)
+            var keys = StandbyKeyResolver(store: self)
+            content.kmsKeyID = try environment.read { try keys.recoveryKeyName(of: item.resource, replicaKey, in: $0) }
             do {
                 let material = try material(ofKeyNamed: content.kmsKeyID, for: key.account)
                 let copy = encrypt(SecretCopy(key, suffix, content), under: material)
@@ -77,21 +79,6 @@ extension StateStore {
             let (encrypted, keyFailure) = try encrypt(content, for: id)
             guard let encrypted else { throw keyFailure.map { DeliveryResult($0) } ?? .keyNotFound }
             return RecoveredItem(source: item.source, content: .parameter(id, suffix, encrypted))
-        }
-    }
-
-    /// A restored secret keeps its key, unless a rule's replica shows that the primary had moved to another alias. The
-    /// key of a requested replica says nothing about that of its primary.
-    private func recoveryKeyName(of key: SecretKey, replicaKey: String?, _ source: RecoverySource) throws -> String? {
-        try environment.read { txn in
-            guard let record = try record(key, in: txn) else { return replicaKey }
-            var keys = StandbyKeyResolver(store: self)
-            if source.isRuleReplica, case let localKey = try keys.key(of: record, in: txn), localKey.refusal == nil,
-                localKey.name != replicaKey
-            {
-                return replicaKey
-            }
-            return record.hasOwnKey ? record.kmsKeyID : nil
         }
     }
 }

@@ -50,6 +50,8 @@ package struct ResumeChanges: Equatable, Sendable {
         let takenRootKeys = taken.filter { $0.change == .created && $0.owner?.hasSuffix(":root") == true }
         let accountsWithKey = Set(takenRootKeys.map(\.account))
         notes.removeAll { $0.effects == [.noRootKey] && accountsWithKey.contains($0.account) }
+        let takenNames = Set(taken.map(\.name))
+        notes.removeAll { $0.effects == [.kmsKeyMissing] && !takenNames.contains($0.name) }
     }
 }
 

@@ -125,6 +125,39 @@ struct AccountRecoveryTests {
         #expect(try b.store.keyRevocations(after: nil).revocations.isEmpty)
     }
 
+    @Test(
+        "a key that was revoked after leaving stays so when the account is replaced", arguments: histories,
+        [true, false])
+    func revocationAfterLeaving(history: [KeyChange], deletesUser: Bool) throws {
+        try b.apply(.accounts(.leave))
+        try b.change(history)
+        if deletesUser, history == [.delete] { try b.edit { try $0.deleteUser("app") } }
+        let isActive = try b.isKeyActive() == true
+        try b.apply(.accounts(.follow("a")))
+        try a.sendAccount(to: b)
+        try b.sendRevocations(to: a)
+        #expect(try a.isKeyActive() == true && (b.isKeyActive() == true) == isActive)
+        #expect(try b.store.locallyRevokedKeyIDs() == (isActive ? [:] : [account: ["KEY"]]))
+
+        try b.apply(.accounts(.replaceAccount))
+        try a.sendAccount(to: b)
+        #expect(try b.isKeyActive() == isActive)
+        try b.sendRevocations(to: a)
+        #expect(try a.rows() == b.rows())
+        if !isActive { try a.change([.activate]) }
+        try a.sendAccount(to: b)
+        #expect(try b.isKeyActive() == true)
+    }
+
+    @Test("a home that shares its accounts again sends the revocations that it made meanwhile")
+    func revocationBetweenSharings() throws {
+        try a.apply(.accounts(.leave))
+        try a.change([.delete])
+        try a.apply(.accounts(.share(with: "b")))
+        try a.sendRevocations(to: b)
+        #expect(try b.isKeyActive() == false)
+    }
+
     @Test("after an early rejoin, an account is read-only until the new home has sent all", arguments: [true, false])
     func earlyRejoin(homeHasAccount: Bool) throws {
         func isWritable() throws -> Bool { try a.edit { _ = try $0.createUser("new", id: "AIDANEW", at: 0) } == .done }
@@ -210,7 +243,7 @@ struct AccountRecoveryTests {
 
 extension RegionFixture {
     @discardableResult
-    fileprivate func edit(_ change: (inout AccountIdentities) throws -> Void) throws -> Outcome {
+    func edit(_ change: (inout AccountIdentities) throws -> Void) throws -> Outcome {
         var (identities, revision) = try store.loadIdentities()
         try change(&identities)
         let rows = identities.takeChanges().map { ChangeIdentities.Row(key: $0.key, content: $0.content) }
@@ -218,7 +251,7 @@ extension RegionFixture {
         return try fixture.apply(.changeIdentities(ChangeIdentities(basis: basis, rows: rows)))
     }
 
-    fileprivate func change(_ history: [AccountRecoveryTests.KeyChange]) throws {
+    func change(_ history: [AccountRecoveryTests.KeyChange]) throws {
         for change in history {
             try edit {
                 switch change {
@@ -231,40 +264,42 @@ extension RegionFixture {
         }
     }
 
-    fileprivate func putRootKey(_ id: String, isActive: Bool) throws {
+    func putRootKey(_ id: String, isActive: Bool) throws {
         try fixture.apply(.putAccessKey(PutAccessKey(id: id, wrappedSecret: [1], isActive: isActive))).throwIfRefused()
     }
 
     /// Returns nil if the key is deleted.
-    fileprivate func isKeyActive() throws -> Bool? { try store.loadIdentities().identities.signingKey("KEY")?.isActive }
+    func isKeyActive() throws -> Bool? { try store.loadIdentities().identities.signingKey("KEY")?.isActive }
 
-    fileprivate func rows() throws -> [ChangeIdentities.Row] {
+    func rows() throws -> [ChangeIdentities.Row] {
         try (store.identities(of: StoreFixture.account, after: 0)?.changedRows ?? []).map {
             ChangeIdentities.Row(key: $0.key, content: $0.content)
         }
     }
 
-    fileprivate func session(of sender: RegionFixture) throws -> UInt64 {
+    func session(of sender: RegionFixture) throws -> UInt64 {
         try apply(.beginSession(from: sender.region))
         return try #require(try store.region(sender.region)).session
     }
 
-    fileprivate func announce(to other: RegionFixture) throws {
+    func announce(to other: RegionFixture) throws {
         let home = try #require(try store.accountsHome())
         try other.apply(.accounts(.announceHome(home, session: other.session(of: self))))
     }
 
     @discardableResult
-    fileprivate func sendRevocations(to other: RegionFixture) throws -> Outcome {
+    func sendRevocations(to other: RegionFixture) throws -> Outcome {
         let revocations = try store.keyRevocations(after: nil).revocations
         return try other.apply(
             .accounts(.mergeRevocations(revocations, from: region, session: other.session(of: self))))
     }
 
-    fileprivate func sendAccount(to other: RegionFixture, isVersioned: Bool = true) throws {
+    func sendAccount(to other: RegionFixture, isVersioned: Bool = true) throws {
         try announce(to: other)
         if isVersioned { try sendRevocations(to: other) }
-        let version = try store.environment.read { try store.accountVersion(of: StoreFixture.account, in: $0) }
+        let version =
+            try store.environment.read { try store.accountVersion(of: StoreFixture.account, in: $0) }
+            ?? .initial(in: store)
         let deletions = try other.rows().map { ChangeIdentities.Row(key: $0.key, content: nil) }
         for part in try AccountPart.split(deletions + rows(), store.accessKeys(), version: isVersioned ? version : nil)
         {

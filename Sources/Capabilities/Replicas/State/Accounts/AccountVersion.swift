@@ -8,11 +8,13 @@ package struct AccountVersion: Equatable, Sendable {
     /// Needed besides the timeline, since the first timelines of all clusters have the same ID.
     var region: String
     var position: TimelinePosition
+    /// Whether the identities have not changed since they were shared, or since the upgrade. The position is then the
+    /// one at which the home sent them.
+    var isInitial = false
 
-    /// The version of identities that have not changed since they were shared, or since the upgrade.
     package static func initial(in store: StateStore) throws -> AccountVersion {
-        AccountVersion(
-            region: store.scope.region, position: TimelinePosition(timeline: try store.timeline().id, index: 0))
+        let position = TimelinePosition(timeline: try store.timeline().id, index: try store.committedIndex())
+        return AccountVersion(region: store.scope.region, position: position, isInitial: true)
     }
 }
 
@@ -20,12 +22,13 @@ extension ByteWriter {
     package mutating func write(_ version: AccountVersion) {
         write(version.region)
         write(version.position)
+        write(version.isInitial)
     }
 }
 
 extension ByteReader {
     package mutating func accountVersion() throws(DecodingFailure) -> AccountVersion {
-        AccountVersion(region: try regionName(), position: try timelinePosition())
+        AccountVersion(region: try regionName(), position: try timelinePosition(), isInitial: try flag())
     }
 }
 
@@ -37,14 +40,24 @@ extension StateStore {
         try version(.accountVersion, of: account, in: txn)
     }
 
+    /// Returns nil unless the identities last arrived from a home that records its revocations.
+    func receivedAccountVersion(of account: AccountID, in txn: borrowing some Transaction & ~Copyable) throws
+        -> AccountVersion?
+    {
+        try version(.receivedAccountVersion, of: account, in: txn)
+    }
+
     /// Whether the account's identities here descend from those with the given version. False if that is unknown.
     package func includes(
         _ version: AccountVersion?, of account: AccountID, in txn: borrowing some Transaction & ~Copyable
     ) throws -> Bool {
         guard let version else { return false }
-        // An initial version precedes every recorded one, but may be later than a backup that has none.
-        if version.position.index == 0 { return try accountVersion(of: account, in: txn) != nil }
-        if let received = try self.version(.receivedAccountVersion, of: account, in: txn),
+        // An initial version precedes every recorded one, unless this region sent it after the time of its backup.
+        if version.isInitial {
+            guard try accountVersion(of: account, in: txn) != nil else { return false }
+            if version.region != scope.region { return true }
+        }
+        if let received = try receivedAccountVersion(of: account, in: txn),
             received.region == version.region, received.position.timeline == version.position.timeline,
             received.position.index >= version.position.index
         {
@@ -59,7 +72,7 @@ extension StateStore {
     ) throws -> Bool {
         let timeline = try timeline(in: txn)
         guard let local = try accountVersion(of: account, in: txn) else {
-            if let version, version.position.index > 0 { return try !includes(version, of: account, in: txn) }
+            if let version, !version.isInitial { return try !includes(version, of: account, in: txn) }
             // Neither side has recorded a change, so only the queue shows whether this one may be ahead.
             return try !regionRows(prefix: PendingAccount.keyPrefix, in: txn).contains { _, row in
                 let pending = try decode(tables.regions) { try PendingAccount(decoding: row.span.bytes) }

@@ -25,6 +25,12 @@ enum RecoveryRow: UInt8 {
     case lastFetch = 10
     /// By period and hash of the resource: the ``PromotionRank`` under which it was removed.
     case tombstone = 11
+    /// Empty: this region has once stopped sharing its accounts.
+    case leftAccounts = 12
+    /// By account and key ID: a ``LocalRevocation``.
+    case localRevocation = 13
+    /// By account and key ID: the timeline on which a user's key was created while a region had a ``ResumeHold``.
+    case createdKey = 14
 
     fileprivate static let format: UInt8 = 1
 

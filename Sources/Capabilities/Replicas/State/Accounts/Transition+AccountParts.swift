@@ -66,6 +66,7 @@ extension Transition {
     private func isContested(by part: AccountPart, in txn: borrowing WriteTransaction) throws -> Bool {
         if mutation.level >= .v0_11 {
             if try store.isRejoiningAccounts(in: txn) { return false }
+            if try !store.localRevocations(of: mutation.account, in: txn).isEmpty { return true }
             // A former home may have deleted all identities of the account on purpose.
             if !part.rows.isEmpty, try store.accountsHome(in: txn)?.isSuperseded == true,
                 try store.accountRevision(of: mutation.account, in: txn) != nil

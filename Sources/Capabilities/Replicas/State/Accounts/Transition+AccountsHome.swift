@@ -17,6 +17,7 @@ extension Transition {
             }
             home.sharedWithRegions.append(name)
             try save(home, in: &txn)
+            try shareLocalRevocations(of: nil, in: &txn)
             try markAllAccountsPending(for: [name], in: &txn)
         case .follow(let name):
             guard storedHome?.region != name else { break }
@@ -29,6 +30,7 @@ extension Transition {
             }
             try endSession(of: storedHome.region, in: &txn)
             try save(.follows, of: mutation.account, in: &txn)
+            try shareLocalRevocations(of: mutation.account, in: &txn)
             try deleteRegionRows(RecoveryRow.oversizedAccount.key(mutation.account), in: &txn)
         case .leave: try leaveAccounts(in: &txn)
         case .announceHome(var home, let session):
@@ -113,6 +115,7 @@ extension Transition {
             AccountsHome(
                 region: store.scope.region, promotionEpoch: max(promotionEpoch, formerHome.rank.nextPromotionEpoch),
                 sharedWithRegions: Array(recipientRegions)), in: &txn)
+        try shareLocalRevocations(of: nil, in: &txn)
         try markAllAccountsPending(for: Array(recipientRegions), in: &txn)
     }
 
@@ -147,6 +150,9 @@ extension Transition {
 
     /// Makes the accounts and their root keys this region's own.
     private mutating func leaveAccounts(in txn: inout WriteTransaction) throws {
+        if mutation.level >= .v0_11, try store.accountsHome(in: txn) != nil {
+            try saveRecoveryRow(RecoveryRow.leftAccounts.key(), in: &txn)
+        }
         try stopSharingAllAccounts(in: &txn)
         for row in [RecoveryRow.sharedRootKey, .accountVersion, .receivedAccountVersion] {
             try deleteRegionRows(row.key(), in: &txn)

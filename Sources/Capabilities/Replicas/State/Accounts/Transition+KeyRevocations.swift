@@ -43,8 +43,7 @@ extension Transition {
     /// Compares rows that are about to be written with the stored ones. All rows count together, since renaming a user
     /// moves its keys to another row.
     ///
-    /// - Parameter isShared: If false, revocations are only lifted, so that none is stale when sharing begins again.
-    ///   None is recorded, or a region that leaves and empties its accounts would later delete the home's keys.
+    /// - Parameter isShared: If false, a revoked key becomes a ``LocalRevocation``.
     mutating func recordKeyChanges(in rows: [ChangeIdentities.Row], isShared: Bool, in txn: inout WriteTransaction)
         throws
     {
@@ -63,8 +62,14 @@ extension Transition {
                     try save(revocation, in: &txn)
                 }
             }
-            if isShared, isActive[id] != true {
+            let localRevocation = LocalRevocation(account: mutation.account, keyID: id)
+            if isActive[id] == true {
+                try deleteRegionRows(localRevocation.key, in: &txn)
+                if isShared, wasActive[id] == nil { try recordKeyCreation(id, in: &txn) }
+            } else if isShared {
                 try recordRevocation(isActive[id] == nil ? .deleted : .deactivated, of: id, in: &txn)
+            } else {
+                try save(localRevocation, in: &txn)
             }
         }
     }
@@ -75,7 +80,7 @@ extension Transition {
         try save(KeyRevocation(account: mutation.account, keyID: keyID, id: mutation.id.low, status: status), in: &txn)
     }
 
-    private mutating func save(_ revocation: KeyRevocation, in txn: inout WriteTransaction) throws {
+    mutating func save(_ revocation: KeyRevocation, in txn: inout WriteTransaction) throws {
         try seal(tables.regions, key: revocation.key.span.bytes, in: &txn) { revocation.encode(to: &$0) }
         try saveRecoveryRow(RecoveryRow.lastRevocation.key(), in: &txn)
     }
