@@ -32,6 +32,8 @@ NO_PERMISSION_NEEDED = {
     "SearchParameters",
     "ListAccessRequests",
     "ListRequestableAccess",
+    "ListRequestableNames",
+    "DescribeOwnAccess",
     "GetCallerIdentity",
     "GetSessionToken",
     "GetConsoleSession",

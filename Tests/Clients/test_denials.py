@@ -336,7 +336,7 @@ OTHERS = {
     "conclave": """
         CheckStandby DescribeBackups DescribeRotationSchedule ListRunners ListSeals
         DescribePerson ListExposedValues
-        DeleteAccessGrant ListAccessGrants PutAccessGrant ListRequestableAccess
+        DeleteAccessGrant ListAccessGrants PutAccessGrant ListRequestableAccess ListRequestableNames DescribeOwnAccess
         ApproveAccessRequest CreateAccessRequest DenyAccessRequest EndAccessRequest ListAccessRequests
         DescribeCluster DescribeRotation ExplainAccess GetAuditCost GetClusterStatus GetFunctionCode GetSecretUsage GetStatus ListRegions
         DescribeSignIn ListRotations ListSecretAccess ListSignInSessions ListSnapshots SearchAuditRecords SearchSecrets VerifyAuditTrail

@@ -72,6 +72,8 @@ CONCLAVE_INPUTS = {
     ),
     "ListAccessGrants": lambda stock: {"NextToken": "A" * 8_192},
     "ListRequestableAccess": lambda stock: {"Name": "*?" * 256},
+    "ListRequestableNames": lambda stock: {"Prefix": "a" * 511, "Text": text(1_024)},
+    "DescribeOwnAccess": lambda stock: {},
     "CreateAccessRequest": lambda stock: {"Pattern": "*?" * 256, "Reason": text(500)},
     "ListAccessRequests": lambda stock: {"IncludeEnded": True},
     **dict.fromkeys(ANSWERS_TO_REQUESTS, lambda stock: {"RequestId": "a" * 64}),

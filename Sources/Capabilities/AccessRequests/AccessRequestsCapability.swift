@@ -11,7 +11,7 @@ package struct AccessRequestsCapability: SimpleCapability {
     package static var operations: [any Operation.Type] {
         [
             ListRequestableAccess.self, CreateAccessRequest.self, ListAccessRequests.self, ApproveAccessRequest.self,
-            DenyAccessRequest.self, EndAccessRequest.self,
+            DenyAccessRequest.self, EndAccessRequest.self, DescribeOwnAccess.self,
         ]
     }
 

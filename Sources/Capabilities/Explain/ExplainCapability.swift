@@ -8,7 +8,10 @@ package import State
 package struct ExplainCapability: SimpleCapability {
     package static var stateDescription: StateDescription { .none }
     package static var services: [Service] {
-        [.adminQueries(ExplainAccess.self, ListSecretAccess.self), .conclavePermissionCheck, .accessGrants]
+        [
+            .adminQueries(ExplainAccess.self, ListSecretAccess.self), .conclavePermissionCheck, .accessGrants,
+            .requestableNames,
+        ]
     }
     package static var auditActions: [any DocumentedAuditAction] { [] }
     package static var findingCodes: [any FindingCode] { ExplainFindingCode.allCases }

@@ -49,7 +49,8 @@ package enum RequestCommands {
 
         func run() async throws {
             let seconds = try duration.map(DurationText.seconds)
-            let answer = try await options.client().callAccessAPI("CreateAccessRequest") { json in
+            let client = try options.client()
+            let answer = try await client.callAccessAPI("CreateAccessRequest") { json in
                 json.member("Right", admin ? "admin" : write ? "write" : "read")
                 json.member("Pattern", ifPresent: pattern)
                 json.member("Reason", reason)
@@ -65,6 +66,7 @@ package enum RequestCommands {
                   conclave access approve \(request.id)
 
                 """)
+            await client.printMatchingNames(ofRequest: request.id, pattern: request.pattern)
         }
     }
 
@@ -78,6 +80,9 @@ package enum RequestCommands {
                   conclave access requests --all
                 """)
 
+        /// Limits the calls that look up matching names, one for each request.
+        private static let matchedRequestsMax = 10
+
         @Argument(help: "Show only this request, even if it has ended.")
         var id: String?
 
@@ -87,10 +92,12 @@ package enum RequestCommands {
         @OptionGroup var options: ClientOptions
 
         func run() async throws {
-            let requests = try await options.client().listAll("Requests", of: "ListAccessRequests") { json in
+            let client = try options.client()
+            let entries = try await client.listAll("Requests", of: "ListAccessRequests") { json in
                 json.member("RequestId", ifPresent: id)
                 json.member("IncludeEnded", all)
-            }.map(RequestSummary.init)
+            }
+            let requests = entries.map(RequestSummary.init)
             let rows = requests.map {
                 [$0.id, $0.who, $0.access, $0.duration, $0.stateText, $0.endedAt ?? $0.expiresAt ?? "", $0.reason]
             }
@@ -99,6 +106,11 @@ package enum RequestCommands {
                 requests.isEmpty
                     ? "There are no \(all ? "" : "open ")requests.\n"
                     : TextTable.text(["ID", "PERSON", "ACCESS", "FOR", "STATE", "UNTIL", "REASON"], rows))
+            guard options.format == .text else { return }
+            let matched = entries.filter { $0.isTrue(id == nil ? "CanApprove" : "CanEnd") }
+            for request in matched.prefix(Self.matchedRequestsMax).map(RequestSummary.init) {
+                await client.printMatchingNames(ofRequest: request.id, pattern: request.pattern)
+            }
         }
     }
 
@@ -144,12 +156,15 @@ struct RequestTarget: ParsableArguments {
     @OptionGroup var options: ClientOptions
 
     fileprivate func call(_ operation: String, sentence: (RequestSummary) -> String) async throws {
-        let answer = try await options.client().callAccessAPI(operation) { $0.member("RequestId", id) }
+        let client = try options.client()
+        let answer = try await client.callAccessAPI(operation) { $0.member("RequestId", id) }
         let request = RequestSummary(answer["Request"] ?? .null)
         options.printResult(request, sentence(request).asOneLine + "\n")
         for warning in answer.list("Warnings").compactMap(\.text) {
             FileHandles.printToStandardError("Warning: \(warning)")
         }
+        guard request.state == "approved" else { return }
+        await client.printMatchingNames(ofRequest: id, pattern: request.pattern)
     }
 }
 

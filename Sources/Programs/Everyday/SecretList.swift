@@ -25,6 +25,11 @@ struct SecretList: AsyncParsableCommand {
         }
     }
 
+    private struct Listing: Encodable {
+        let secrets: [Entry]
+        let requestable: [String]?
+    }
+
     @Argument(help: "Any part of a name, in any case. (default: all secrets)", completion: .secretName)
     var text: String?
 
@@ -45,14 +50,24 @@ struct SecretList: AsyncParsableCommand {
 
     func run() async throws {
         let client = try options.client()
-        let searchResult = try await client.search(
-            SecretSearch(text: text ?? "", prefix: prefix ?? "", includesDeleted: deleted))
-        let entries = searchResult.secrets.map(Entry.init).filter { ($0.deleted != nil) == deleted }
-        guard !entries.isEmpty || options.format == .json else {
-            return FileHandles.printToStandardError(
+        let search = SecretSearch(text: text ?? "", prefix: prefix ?? "", includesDeleted: deleted)
+        let results = try await client.search(search)
+        let entries = results.secrets.map(Entry.init).filter { ($0.deleted != nil) == deleted }
+        let offer = deleted ? nil : await client.requestOffer(for: search, beyond: results, pagesMax: .max)
+        let requestable = offer?.names ?? []
+        if !entries.isEmpty || options.format == .json {
+            let listing = Listing(secrets: entries, requestable: requestable.isEmpty ? nil : requestable)
+            options.printResult(listing, tree ? NameTree.text(entries.map(\.name)) : table(entries))
+        } else if requestable.isEmpty {
+            FileHandles.printToStandardError(
                 "No secret was found. The list has only those for which you have secretsmanager:DescribeSecret.")
+            if let advice = offer?.advice { FileHandles.printToStandardError(advice) }
         }
-        options.printResult(["secrets": entries], tree ? NameTree.text(entries.map(\.name)) : table(entries))
+        guard !requestable.isEmpty, options.format == .text else { return }
+        // Scripts take standard output for the secrets that they can use.
+        FileHandles.printToStandardError(
+            "On request, with 'conclave access request NAME --reason TEXT':"
+                + requestable.map { "\n  " + $0.asOneLine }.joined())
     }
 
     private func table(_ entries: [Entry]) -> String {

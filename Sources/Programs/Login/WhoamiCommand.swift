@@ -9,7 +9,8 @@ package struct WhoamiCommand: AsyncParsableCommand {
     package static let configuration = CommandConfiguration(
         commandName: "whoami", abstract: "Show your identity, the cluster, and where each setting comes from.",
         discussion: """
-            Needs no permission. If the cluster does not confirm the identity, the command still shows the settings, and exits with 1.
+            Needs no permission. A person who has signed in also sees their teams and grants. \
+            If the cluster does not confirm the identity, the command still shows the settings, and exits with 1.
 
             Example:
               conclave whoami --profile staging
@@ -22,6 +23,7 @@ package struct WhoamiCommand: AsyncParsableCommand {
         /// The nodes of each service, by signing name.
         let endpoints: [String: [String]]
         let settings: [ResolvedSetting]
+        var access: OwnAccessReport?
     }
 
     @Option(help: "Output: text or json.")
@@ -48,11 +50,16 @@ package struct WhoamiCommand: AsyncParsableCommand {
         let arn = try await client.callerARN()
         report.arn = arn
         report.account = arn.split(separator: ":", omittingEmptySubsequences: false).dropFirst(4).first.map(String.init)
+        guard arn.contains(":assumed-role/") else { return }
+        do { report.access = try await OwnAccessReport(asking: client) } catch {
+            FileHandles.printToStandardError("Warning: cannot show your teams and grants: \(error)")
+        }
     }
 
     private static func text(_ report: Report, at endpoint: APIEndpoint) -> String {
         let rows = report.settings.map { [$0.name, $0.value.asOneLine, $0.origin.asOneLine] }
-        return "Identity: \(report.arn?.asOneLine ?? "unknown")\nCluster:  \(endpoint.url) in \(report.region)\n\n"
+        return "Identity: \(report.arn?.asOneLine ?? "unknown")\nCluster:  \(endpoint.url) in \(report.region)\n"
+            + (report.access?.text ?? "") + "\n"
             + TextTable.text(["SETTING", "VALUE", "FROM"], rows)
     }
 }

@@ -17,9 +17,10 @@ struct ShippedServicesTests {
         #expect(
             deciding == [
                 "conclave:ApproveAccessRequest", "conclave:CreateAccessRequest", "conclave:DenyAccessRequest",
-                "conclave:EndAccessRequest", "conclave:EndConsoleSession", "conclave:ListAccessRequests",
-                "conclave:ListMissingRights", "conclave:ListRequestableAccess", "conclave:RenewConsoleSession",
-                "conclave:SearchParameters",
+                "conclave:DescribeOwnAccess", "conclave:EndAccessRequest", "conclave:EndConsoleSession",
+                "conclave:ListAccessRequests",
+                "conclave:ListMissingRights", "conclave:ListRequestableAccess", "conclave:ListRequestableNames",
+                "conclave:RenewConsoleSession", "conclave:SearchParameters",
                 "conclave:SearchSecrets", "conclave:WatchSecrets", "ssm:GetParameters", "sts:AssumeRole",
                 "sts:AssumeRoleWithWebIdentity",
                 "sts:GetConsoleSession", "sts:GetFederationToken", "sts:GetSessionToken",

@@ -16,7 +16,7 @@ package enum GrantShapes {
     package static let approvalSeconds = IntegerShape(range: 1...approvalSecondsMax)
     package static let approvalSecondsDefault: Int64 = 3_600
     static let pattern = StringShape(1...1_024)
-    static let requestID = StringShape(1...64)
+    package static let requestID = StringShape(1...64)
 }
 
 /// The members `Right` and `Pattern`.

@@ -1,26 +1,26 @@
-internal import API
+package import API
 internal import Access
-internal import AuditRecords
+package import AuditRecords
 internal import Identities
 internal import JSON
 internal import Policies
 internal import State
 
 /// An operation on access requests. It needs no permission: grants and teams decide. A Deny of its action counts.
-protocol RequestOperation: Operation where Output == ClosureOutput {
+package protocol RequestOperation: Operation where Output == ClosureOutput {
     static func run(_ input: Input, as caller: RequestCaller) throws(APIError) -> Reply<ClosureOutput>
 }
 
 extension RequestOperation {
-    static var cost: CostClass { .light }
-    static var isSelfAuthorizing: Bool { true }
+    package static var cost: CostClass { .light }
+    package static var isSelfAuthorizing: Bool { true }
 
-    static func resource(of input: Input, _ call: Call) -> Resource { .any }
+    package static func resource(of input: Input, _ call: Call) -> Resource { .any }
 
     /// Calls that change nothing count against the audit quota, since they need no permission.
-    static func countsAgainstRefusalAuditQuota(_ record: AuditFields) -> Bool { true }
+    package static func countsAgainstRefusalAuditQuota(_ record: AuditFields) -> Bool { true }
 
-    static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<ClosureOutput> {
+    package static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<ClosureOutput> {
         try run(input, call, attemptsLeft: Authorizer.attemptsMax)
     }
 
@@ -40,9 +40,9 @@ extension RequestOperation {
 }
 
 /// The caller of a ``RequestOperation``, and what they may see and do.
-struct RequestCaller: Sendable {
+package struct RequestCaller: Sendable {
     /// The call, with a permit that refuses its write if the account changes meanwhile.
-    let call: Call
+    package let call: Call
     /// Nil unless the caller is a person's own sign-in session.
     let identity: PersonIdentity?
     /// Every name of the person that looks like an address, verified or not, in lower case.
@@ -122,7 +122,7 @@ struct RequestCaller: Sendable {
     }
 
     /// Returns the request, and names it in the call's audit record.
-    func find(_ id: String) throws(APIError) -> AccessRequestRecord {
+    package func find(_ id: String) throws(APIError) -> AccessRequestRecord {
         guard let request = try call.store.runQuery({ try $0.accessRequest(id, in: call.account) }), canSee(request)
         else {
             throw APIError(

@@ -1,37 +1,51 @@
+package import API
 internal import ByteCodec
-internal import LMDB
-internal import State
+package import LMDB
+package import State
 
 /// The table of parameters, which is keyed by name.
-struct ParameterNameIndex: NameIndex {
-    static let table = TableDescription.parameters
-    static let truncatedNameByteCount = ParameterID.truncatedNameByteCount
-    static let folderBytesMax = Int.max
-    static let costs = (stepMax: 20_000, record: 75)
+package struct ParameterNameIndex: NameIndex {
+    package static let table = TableDescription.parameters
+    package static let truncatedNameByteCount = ParameterID.truncatedNameByteCount
+    package static let folderBytesMax = Int.max
+    package static let costs = (stepMax: 20_000, record: 75)
     private static let arnResourceType = Array("parameter".utf8)
 
-    static func keyPrefix(of account: AccountID) -> [UInt8] { StateKeys.account(account).array }
+    package init() {}
 
-    static func isTruncated(_ key: UnsafeRawBufferPointer) -> Bool {
+    package static func keyPrefix(of account: AccountID) -> [UInt8] { StateKeys.account(account).array }
+
+    package static func isTruncated(_ key: UnsafeRawBufferPointer) -> Bool {
         key.count > truncatedNameByteCount && key[truncatedNameByteCount] == UInt8(ascii: "~")
     }
 
-    static func namePrefixes(within allowedPrefixes: Set<[UInt8]>, for _: NameQuery, in _: StateStore) -> [[UInt8]] {
+    package static func namePrefixes(within allowedPrefixes: Set<[UInt8]>, for _: NameQuery, in _: StateStore)
+        -> [[UInt8]]
+    {
         allowedPrefixes.filter { $0.starts(with: arnResourceType) || arnResourceType.starts(with: $0) }
             .map { Array($0.dropFirst(arnResourceType.count)) }
     }
 
-    func record(at key: RawSpan, value: RawSpan, in store: StateStore, _: borrowing ReadTransaction) throws
+    package func record(at key: RawSpan, value: RawSpan, in store: StateStore, _: borrowing ReadTransaction) throws
         -> ParameterRecord?
     {
         try store.parameter(sealed: value, at: key)
     }
 
-    static func complete(_: inout ParameterRecord, in _: StateStore, _: borrowing ReadTransaction) {}
-    static func name(of record: ParameterRecord) -> String { record.id.name.path }
+    package static func complete(_: inout ParameterRecord, in _: StateStore, _: borrowing ReadTransaction) {}
+    package static func name(of record: ParameterRecord) -> String { record.id.name.path }
 
-    static func byteCount(of record: ParameterRecord) -> Int {
+    package static func byteCount(of record: ParameterRecord) -> Int {
         4_096 + record.currentVersion.settings.tier.charactersMax + 512 * record.tags.count
+    }
+
+    /// Returns the parameter as policies see it.
+    package static func resource(of record: ParameterRecord, _ call: Call, _ txn: borrowing ReadTransaction) throws -> (
+        resource: Resource, arn: String
+    ) {
+        let attributes = try call.store.accessAttributes(of: record, in: txn)
+        let resource = ParameterResource([record.id], tags: attributes.tags, primaryRegion: attributes.primaryRegion)
+        return (.capability(resource), record.id.arn(in: call.services.scope))
     }
 }
 

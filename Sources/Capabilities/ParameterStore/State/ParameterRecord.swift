@@ -67,7 +67,7 @@ struct ParameterLabel: Equatable, Sendable {
 
 /// A parameter with its newest version: one row, which is all that most reads need. Each older version has a row of its
 /// own.
-struct ParameterRecord: Equatable, Sendable {
+package struct ParameterRecord: Equatable, Sendable {
     static let versionsMax: Int64 = 100
     static let labelsPerVersionMax = 10
     static let tagsMax = 50

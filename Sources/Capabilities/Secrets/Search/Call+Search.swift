@@ -1,6 +1,6 @@
 package import API
 internal import Access
-internal import LMDB
+package import LMDB
 internal import Policies
 package import State
 
@@ -13,15 +13,24 @@ extension Call {
                 permissions.caller.kind == .root ? [[]] : permissions.policies.allowedResourcePrefixes(of: action)
             try store.runQuery { store in
                 try scan.step(within: allowedPrefixes, of: store) { record, txn in
-                    let secret = try store.accessAttributes(of: record, in: txn)
-                    let attributes = services.identities.attributes(of: secret)
-                    let address = SecretAddress(
-                        key: SecretKey(account: secret.arn.account, name: secret.arn.name), suffix: secret.arn.suffix)
-                    let resource = Resource.secret(.local(address), id: attributes.arn, attributes: attributes)
+                    let resource = try SecretNameIndex.resource(of: record, self, txn).resource
                     return try AccessCheck(self, permissions, on: resource) { _ in nil }.isAllowed(action)
                 }
             }
             return scan.isDone ? scan : nil
         }
+    }
+}
+
+extension SecretNameIndex {
+    /// Returns the secret as policies see it.
+    package static func resource(of record: SecretRecord, _ call: Call, _ txn: borrowing ReadTransaction) throws -> (
+        resource: Resource, arn: String
+    ) {
+        let secret = try call.store.accessAttributes(of: record, in: txn)
+        let attributes = call.services.identities.attributes(of: secret)
+        let address = SecretAddress(
+            key: SecretKey(account: secret.arn.account, name: secret.arn.name), suffix: secret.arn.suffix)
+        return (.secret(.local(address), id: attributes.arn, attributes: attributes), attributes.arn)
     }
 }

@@ -1,5 +1,6 @@
 package import API
 package import AuditRecords
+internal import Identities
 internal import JSON
 package import NIOCore
 internal import Policies
@@ -131,9 +132,11 @@ package enum SearchSecrets: Operation {
                 if folder.hasMore { json.member("HasMoreSecrets", true) }
             }
         }
+        let canRequestAccess = try call.services.authorizer.permissions(of: call).grants?.requestable.isEmpty == false
         return ClosureOutput { json in
             json.member("SecretList", objects: secrets)
             if input.includesFolders { json.member("Folders", objects: folders) }
+            if canRequestAccess { json.member("CanRequestAccess", true) }
             json.member("NextToken", ifPresent: nextToken)
         }.encoded
     }

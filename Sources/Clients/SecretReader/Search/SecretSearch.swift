@@ -12,6 +12,8 @@ package struct SecretSearch: Sendable {
         package var folders: [String] = []
         /// False if the search stopped at the page limit.
         package var isComplete = false
+        /// Whether the caller has any grant on request.
+        var canRequestAccess = false
 
         package var names: [String] { secrets.compactMap { $0["Name"]?.text } }
     }
@@ -114,6 +116,7 @@ extension APIClient {
             }.successBody()
             results.secrets += page.list("SecretList")
             results.folders += page.list("Folders").compactMap { $0["Name"]?.text }
+            results.canRequestAccess = page["CanRequestAccess"] != nil
             token = page["NextToken"]?.text
             results.isComplete = token == nil
             if results.isComplete { break }

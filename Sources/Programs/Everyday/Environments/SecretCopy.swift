@@ -98,7 +98,7 @@ struct SecretCopy: AsyncParsableCommand {
         let jobs = try await from.list().sorted { $0.key < $1.key }.map {
             SecretCopier.Job(source: $0.value, sourceName: $0.key, target: to.id + $0.key)
         }
-        guard let first = jobs.first else { throw from.emptyFolderError }
+        guard let first = jobs.first else { throw await from.emptyFolderError() }
         if let job = jobs.first(where: { $0.target.hasPrefix(from.id) }), try await isSameAccount(first.source, to) {
             throw CommandFailure(
                 description: "the copy \(job.target) would be inside its source \(from.id); choose another folder")

@@ -71,7 +71,7 @@ struct SecretDiff: AsyncParsableCommand {
         defer { progress.end() }
         let (fromSide, toSide) = (try await DiffSide(from), try await DiffSide(to))
         let names = fromSide.names.union(toSide.names).sorted()
-        guard !names.isEmpty else { throw (from.isFolder ? from : to).emptyFolderError }
+        guard !names.isEmpty else { throw await (from.isFolder ? from : to).emptyFolderError() }
         let folders = [(from, fromSide), (to, toSide)].filter { $0.0.isFolder }
         for (folder, side) in folders where side.names.isEmpty {
             FileHandles.printToStandardError("Warning: \(folder.label) holds no secret that you can see.")

@@ -84,7 +84,7 @@ struct SecretExport: AsyncParsableCommand {
         let progress = ProgressLine("Listing")
         defer { progress.end() }
         let names = try await folder.list().keys.sorted()
-        guard !names.isEmpty else { throw folder.emptyFolderError }
+        guard !names.isEmpty else { throw await folder.emptyFolderError() }
         var variables: [Variable] = []
         var denials: [String] = []
         for (index, name) in names.enumerated() {

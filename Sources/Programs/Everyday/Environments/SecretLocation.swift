@@ -47,8 +47,15 @@ struct SecretLocation {
         } catch { throw error.withContext("cannot list \(label)") }
     }
 
-    var emptyFolderError: CommandFailure {
-        CommandFailure(
+    func emptyFolderError() async -> CommandFailure {
+        let search = SecretSearch(prefix: id)
+        // If this search fails, the general advice still holds.
+        if let results = try? await client.search(search, pagesMax: 1),
+            let advice = await client.requestOffer(for: search, beyond: results).advice
+        {
+            return CommandFailure(description: "found no secret in \(label) that you may read. \(advice)")
+        }
+        return CommandFailure(
             description: "found no secret in \(label); check the name, and that you are allowed "
                 + "secretsmanager:DescribeSecret there")
     }

@@ -35,11 +35,14 @@ struct VariableFetcher: Sendable {
         let deletionReports = deletions.reports
         var versions = FetchedVersions()
         var listings: [SecretSelection.Group: [ValueReference]] = [:]
+        var warnings: [String] = []
         for group in selection.groups {
             switch group {
             case .members: break
             case .folder(let folder):
-                listings[group] = try await listSecretNames(in: folder).map { ValueReference(id: $0) }
+                let listing = try await listSecretNames(in: folder, warnsOfOmissions: current == nil)
+                listings[group] = listing.names.map { ValueReference(id: $0) }
+                warnings += listing.warnings
             case .parameterPath(let path): listings[group] = try await fetchParameters(below: path, into: &versions)
             }
         }
@@ -57,7 +60,9 @@ struct VariableFetcher: Sendable {
             }
         }
         versions = try await client.read(listed, adding: versions)
-        return try makeVariables(from: versions, listings: listings)
+        var variables = try makeVariables(from: versions, listings: listings)
+        variables.warnings += warnings
+        return variables
     }
 
     private func makeVariables(from versions: FetchedVersions, listings: [SecretSelection.Group: [ValueReference]])
@@ -107,14 +112,24 @@ struct VariableFetcher: Sendable {
         return variables
     }
 
-    private func listSecretNames(in folder: String) async throws(ClientFailure) -> [String] {
-        let names = try await client.search(SecretSearch(prefix: folder)).names
-        guard !names.isEmpty else {
+    /// - Parameter warnsOfOmissions: Whether to look for secrets of the folder that need a request.
+    private func listSecretNames(in folder: String, warnsOfOmissions: Bool) async throws(ClientFailure) -> (
+        names: [String], warnings: [String]
+    ) {
+        let search = SecretSearch(prefix: folder)
+        let results = try await client.search(search)
+        guard results.secrets.isEmpty || warnsOfOmissions else { return (results.names, []) }
+        let offer = await client.requestOffer(for: search, beyond: results)
+        guard !results.secrets.isEmpty else {
+            if let advice = offer.advice {
+                throw ClientFailure("found no secret in '\(folder)' that you may read. \(advice)")
+            }
             let advice = "check the name, and that you are allowed secretsmanager:DescribeSecret there"
             let hint = folder.hasPrefix("/") ? "; for parameters, write ssm: before the path" : ""
             throw ClientFailure("found no secret in '\(folder)'; \(advice)\(hint)")
         }
-        return names
+        guard let name = offer.names.first, let advice = offer.advice else { return (results.names, []) }
+        return (results.names, ["secrets on request, such as '\(name.asOneLine)', are left out. \(advice)"])
     }
 
     private func fetchParameters(below path: String, into fetchedVersions: inout FetchedVersions)
@@ -147,6 +162,9 @@ struct VariableFetcher: Sendable {
                     "cannot read the secret for \(assignment.variable) in \(assignment.location ?? "--env"): the cluster refuses: \(failure.code ?? "no reason given")"
             }
             if isMissingOrDenied { text += "; the text after '=' must name a secret that you may read" }
+            if failure.description.contains("conclave access request '") {
+                text += ". You can request access: conclave access request NAME --reason TEXT"
+            }
         }
         return ClientFailure(text + (suggestion.map { (text.hasSuffix(".") ? " " : ". ") + $0 } ?? ""))
     }

@@ -1,0 +1,51 @@
+internal import AWSClient
+internal import CommandLine
+internal import HTTPClient
+internal import JSON
+
+/// What a person can request among the secrets that a search has left out.
+package struct RequestOffer: Sendable {
+    private static let patternsShown = 5
+
+    /// The names that grants show, sorted.
+    package fileprivate(set) var names: [String] = []
+    package fileprivate(set) var patterns: [String] = []
+
+    /// A sentence with the commands that request the patterns; nil if there are none.
+    package var advice: String? {
+        guard !patterns.isEmpty else { return nil }
+        let commands = patterns.prefix(Self.patternsShown).map {
+            "conclave access request '\($0.asOneLine)' --reason TEXT"
+        }
+        return "You can request access: " + commands.joined(separator: ", or ")
+            + (patterns.count > Self.patternsShown ? "; 'conclave whoami' shows more" : "")
+    }
+}
+
+extension APIClient {
+    /// Asks what the caller can request beyond the results of a search. Makes no call unless the results say that the
+    /// caller has a grant on request. The offer is only a hint, so a failure is reported as a warning.
+    package func requestOffer(for search: SecretSearch, beyond results: SecretSearch.Results, pagesMax: Int = 1) async
+        -> RequestOffer
+    {
+        var offer = RequestOffer()
+        guard results.canRequestAccess, search.prefix.hasOnlySecretNameCharacters else { return offer }
+        var token: String?
+        do {
+            for _ in 0..<pagesMax {
+                let members = ["Prefix": search.prefix, "Text": search.text, "NextToken": token]
+                let page = try await callConclave("ListRequestableNames", members)
+                offer.names += page.list("Names").compactMap(\.text)
+                offer.patterns = page.list("Patterns").compactMap(\.text)
+                token = page["NextToken"]?.text
+                if token == nil { break }
+            }
+        } catch { FileHandles.printToStandardError("Warning: cannot tell what you can request: \(error)") }
+        // A wildcard can stand for any text, so prefer the patterns that spell it out.
+        let likely = offer.patterns.filter { $0.lowercased().firstRange(of: search.text.lowercased()) != nil }
+        if !search.text.isEmpty {
+            offer.patterns = likely.isEmpty ? offer.patterns.filter { $0.contains(where: "*?".contains) } : likely
+        }
+        return offer
+    }
+}
