@@ -175,3 +175,67 @@ def test_the_menu_follows_an_approval_and_a_denial_gives_nothing(window, node, p
     expect(dev.control("Parameters", "link")).to_have_count(0)
     dev.go("requests", "0" * 16)
     dev.assert_text("There is no such request that you may see")
+
+
+@LONG
+def test_lists_and_locked_cells_offer_a_request(window, node, provider, sm, team):
+    dev_folder, prod_folder = f"{team.name}/dev/", f"{team.name}/prod/"
+    for name in f"{dev_folder}db", f"{prod_folder}db", f"{prod_folder}signing":
+        sm.create_secret(Name=name, SecretString=new_value())
+    node.client(service="ssm").put_parameter(Name=f"/{prod_folder}host", Value="h", Type="String")
+    put_grant(node, Team=team.name, Pattern=f"{dev_folder}*")
+    put_grant(node, Team=team.name, Pattern=f"{prod_folder}*", Approvers=team.approvers)
+    dev = window().load("secrets", folder=prod_folder).sign_in_as(provider, team.dev)
+    dev.assert_no_text("signing")
+    dev.press(f"Request {prod_folder}*", "Cancel")
+    dev.follow("Environments")
+    dev.press(f"Request {prod_folder}db", "Cancel")
+    dev.assert_no_text("signing")
+
+    for pattern in f"{prod_folder}*", f"ssm:/{prod_folder}*":
+        put_grant(node, Team=team.name, Pattern=pattern, Approvers=team.approvers, ShowNames=True)
+    dev.press("Refresh", f"Request {prod_folder}signing", "Cancel")
+    check_accessibility(dev, "environments-on-request")
+    dev.go("requests")
+    expect(dev.row(f"{dev_folder}*")).to_contain_text(f"ReadTeam {team.name}No end")
+    check_accessibility(dev, "own-grants")
+    dev.row("ssm:").get_by_role("link", name="See the names").click()
+    dev.press(f"Request ssm:/{prod_folder}host", "Cancel")
+
+    lead = window().load("requests").sign_in_as(provider, team.lead)
+    for name, verdict in ("singing", "matches no name that you can see"), ("s*", f"it matches:{prod_folder}signing"):
+        dev.go("secrets", folder=prod_folder)
+        check_accessibility(dev, "secrets-on-request")
+        dev.press(f"Request {prod_folder}signing")
+        dev.enter("Secrets", prod_folder + name)
+        dev.enter("Reason", "Incident 12")
+        dev.press("Send request")
+        dev.assert_text(verdict)
+        lead.press(f"Approve read {prod_folder}{name} for {team.dev}@example.org")
+        lead.assert_text(verdict)
+        check_accessibility(lead, "approve-dialog")
+        lead.press("Cancel")
+
+
+@LONG
+def test_a_grant_names_its_approvers_and_shows_its_warning(window, node, provider, team):
+    console = sign_in_as_root(window().load("access"))
+    start_grant(console, "Team", team.name, team.secret)
+    console.tick("Only on request")
+    console.press("Grant")
+    console.assert_text("Name a team or people who approve")
+    console.enter("People who approve", f"{team.lead}@example.org")
+    console.tick("Show the matching names to grantees and approvers")
+    console.press("Grant")
+    expect(console.row(team.secret)).to_contain_text(f"Names visiblethe person {team.lead}@example.org approves")
+
+    dev = window().load("secrets").sign_in_as(provider, team.dev)
+    dev.press(f"Request {team.secret}")
+    dev.enter("Reason", "Incident 12")
+    dev.press("Send request")
+    dev.assert_text("Waiting", f"This needs approval by the person {team.lead}@example.org")
+
+    start_grant(console, "Team", team.name, f"{team.name}/*")
+    console.press("Grant")
+    expect(console.row("On request").filter(has_text=team.secret)).to_contain_text("Warning")
+    check_accessibility(console, "grant-warning")

@@ -285,6 +285,12 @@ static const ConsoleFile files[] = {
     {"parameters/write.js", (Text){
         #embed "pages/parameters/write.js" suffix(, 0)
     }},
+    {"requests/names.js", (Text){
+        #embed "pages/requests/names.js" suffix(, 0)
+    }},
+    {"requests/own-access.js", (Text){
+        #embed "pages/requests/own-access.js" suffix(, 0)
+    }},
     {"requests/request-form.js", (Text){
         #embed "pages/requests/request-form.js" suffix(, 0)
     }},

@@ -31,7 +31,7 @@ function destinations() {
     administrative("Policies", "access/policies", "access iam policy", ["iam:ListPolicies"]),
     administrative("Signed in", "access/sessions", "people sessions", ["conclave:ListSignInSessions", "*"]),
     user && page("My keys and policies", `access/users/${user}`, "", ["iam:GetUser", session.arn], ["iam:ListAccessKeys", session.arn]),
-    page("Requests", "requests", "access approve", ...(session.isPerson ? [] : [["conclave:ListAccessGrants", "*"]])),
+    page("Requests", "requests", "access approve whoami", ...(session.isPerson ? [] : [["conclave:ListAccessGrants", "*"]])),
     administrative("Audit", "audit", "trail activity log", ["conclave:SearchAuditRecords", "*"]),
     administrative("Keys", "keys", "kms", ["kms:ListKeys", "*"]),
     administrative("Cluster", "cluster", "nodes regions backups snapshots seals", ["conclave:DescribeCluster", "*"]),

@@ -16,11 +16,16 @@ function rightOf(grant) {
   const approval = grant.Approvers && `${grant.Approvers} approves up to ${durationText(grant.MaxDurationSeconds)}`;
   const marks = [
     grant.Approvers && badge("On request"),
+    grant.ShowNames && badge("Names visible"),
     grant.RequireMfa && badge("Second factor"),
     grant.OtherIssuer && badge("No effect: other provider", "warn"),
     grant.Kind === "role" && grant.Name === "conclave-people" && badge("Everybody with a grant, no approval", "warn"),
   ];
-  return [h(".row", h("span", RIGHTS[grant.Right] ?? (grant.Allows ? "Policy" : "Sign in")), marks), approval && h("small", approval, grant.RotateAfter && ", then rotation")];
+  return [
+    h(".row", h("span", RIGHTS[grant.Right] ?? (grant.Allows ? "Policy" : "Sign in")), marks),
+    approval && h("small", approval, grant.RotateAfter && ", then rotation"),
+    grant.Warnings?.map((text) => h("small", badge("Warning", "warn"), " ", text)),
+  ];
 }
 
 function whatOf(grant) {

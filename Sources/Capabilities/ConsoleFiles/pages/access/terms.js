@@ -25,3 +25,8 @@ export const scopeOf = ({ Pattern }) => (Pattern ? h("code", Pattern) : "Everyth
 
 /** Returns a phrase such as "read prod/db". */
 export const accessText = ({ Right, Pattern }) => `${RIGHTS[Right].toLowerCase()} ${Pattern ?? "everything"}`;
+
+/** Says who must approve. If there are several approvers or a named person, `Approvers` is a phrase, and else a team. */
+export function approvalText({ Approvers, ApproverTeams, ApproverPeople }) {
+  return ApproverTeams || ApproverPeople ? `This needs approval by ${Approvers}.` : `A member of ${Approvers} must approve.`;
+}

@@ -4,6 +4,7 @@
 import { missingRight } from "../api/rights.js";
 import { ifAllowed, secrets } from "../api/services.js";
 import { ownARN, session } from "../api/session.js";
+import { requestable } from "../requests/names.js";
 import { isReplica } from "../secrets/badges.js";
 import { needs } from "../secrets/needs.js";
 import { mayList, searchUpTo } from "../secrets/search.js";
@@ -39,16 +40,33 @@ async function listedNames(folder) {
   return names;
 }
 
+/** Returns the `names` and `patterns` that the caller can request in the folder. */
+async function offersIn(Prefix) {
+  const names = [];
+  let page;
+  do {
+    // The page is useful without offers, so their failure does not stop it.
+    page = await requestable({ Prefix, NextToken: page?.NextToken }).catch(() => ({ Names: [], Patterns: [] }));
+    names.push(...page.Names);
+    if (names.length > SECRETS_MAX) throw tooMany(Prefix);
+  } while (page.NextToken);
+  return { names, patterns: page.Patterns };
+}
+
 /** A slot's `state` is "present", "empty" (no value yet), "deleted", "missing", or "hidden" if it may not be described. */
 async function newSlot(name, secret, isListed) {
   if (secret) return { name, secret, exists: !secret.DeletedDate, state: secret.DeletedDate ? "deleted" : versionOf(secret) ? "present" : "empty" };
   return { name, exists: isListed, state: isListed || (await missingRight(["secretsmanager:DescribeSecret", arnFor(name)])) ? "hidden" : "missing" };
 }
 
-/** Lists the folders. Returns `entries`, a map by name, and `entry`, which adds an entry unless it exists. */
+/**
+ * Lists the folders. Returns `entries`, a map by name; `entry`, which adds an entry unless it exists; and the `patterns`
+ * that the caller can request.
+ */
 export async function loadEntries(folders, stagedNames) {
+  const offers = await Promise.all(folders.map(offersIn));
   // ListSecrets goes first, so that a secret created between the two calls is not taken for a hidden one.
-  const listed = new Set((await Promise.all(folders.map(listedNames))).flat());
+  const listed = new Set([...(await Promise.all(folders.map(listedNames))), ...offers.map(({ names }) => names)].flat());
   const described = new Map((await Promise.all(folders.map(secretsIn))).flat().map((secret) => [secret.Name, secret]));
   const entries = new Map();
 
@@ -61,7 +79,7 @@ export async function loadEntries(folders, stagedNames) {
   const inUse = [...[...described.values()].filter((secret) => !secret.DeletedDate).map((secret) => secret.Name), ...listed, ...stagedNames];
   const names = folders.flatMap((folder) => inUse.filter((name) => name.startsWith(folder)).map((name) => name.slice(folder.length)));
   await Promise.all([...new Set(names)].map(entry));
-  return { entries, entry };
+  return { entries, entry, patterns: [...new Set(offers.flatMap(({ patterns }) => patterns))] };
 }
 
 export const writeNeeds = ({ name, secret }) =>

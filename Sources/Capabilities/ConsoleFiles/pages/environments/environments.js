@@ -2,6 +2,7 @@
 
 import { session } from "../api/session.js";
 import { draftAddress } from "../drafts.js";
+import { offerTable } from "../requests/names.js";
 import { button, openDialog, say } from "../ui/actions.js";
 import { fill, h } from "../ui/dom.js";
 import { asFolder } from "../ui/folders.js";
@@ -82,7 +83,7 @@ async function boardPage(askedFolders) {
   const changes = new Map();
   const pinned = new Set();
   /**
-   * What the grid and the dialogs share: the `folders`, their short `labels`, `entries` and `entry` from `loadEntries`,
+   * What the grid and the dialogs share: the `folders`, their short `labels`, the result of `loadEntries`,
    * the staged `changes` by secret name, and functions that update the page.
    */
   const board = { folders: [], changes, draw, compare, inBulk, afterStaging, showStaged, holdFor, pin: (entry) => pinned.add(entry.name) };
@@ -177,7 +178,9 @@ async function boardPage(askedFolders) {
   }
 
   function emptyNotice(totals, text) {
-    if (!totals.All && !text) return quiet("These folders have no secret that you may see. Folder names are case-sensitive.");
+    if (!totals.All && !text) {
+      return [quiet("These folders have no secret that you may see. Folder names are case-sensitive."), board.patterns.length > 0 && offerTable(board.patterns)];
+    }
     const caveat = totals["Not compared"] > 0 && ` Not compared yet: ${count(totals["Not compared"], "variable")}.`;
     return quiet("No variable matches.", caveat, text && " Members of JSON secrets are found once their values are read.");
   }

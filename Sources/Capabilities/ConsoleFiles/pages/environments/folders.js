@@ -1,6 +1,7 @@
 // Chooses the folders that are shown as columns, and suggests them from their names.
 
 import { conclave } from "../api/services.js";
+import { requestable } from "../requests/names.js";
 import { button, openDialog } from "../ui/actions.js";
 import { h } from "../ui/dom.js";
 import { asFolder } from "../ui/folders.js";
@@ -48,9 +49,17 @@ async function findFolders(near) {
   return found;
 }
 
+/** Returns the folders of the patterns and the first names that the caller can request. A search does not find them. */
+async function requestableFolders() {
+  const { Names, Patterns } = await requestable({});
+  const starts = [...Names, ...Patterns].map((name) => name.replace(/[*?].*/, ""));
+  return starts.flatMap((start) => [...start.matchAll(/\//g)].map(({ index }) => start.slice(0, index + 1)));
+}
+
 /** Returns the `known` folders, and the `sets` of folders whose names differ only in the environment. */
 export async function suggestFolders(near = "") {
-  const known = await findFolders(near).catch(() => []);
+  const found = await Promise.all([findFolders(near), requestableFolders()].map((search) => search.catch(() => [])));
+  const known = [...new Set(found.flat())];
   const groups = [...Map.groupBy(known.map(stageOf).filter(Boolean), (stage) => stage.pattern)].sort(([one], [other]) => (one < other ? -1 : 1));
   const inOrder = (stages) => stages.sort((one, other) => one.rank - other.rank).map((stage) => stage.folder);
   return { known, sets: groups.map(([, stages]) => inOrder(stages).slice(-FOLDERS_MAX)).filter((set) => set.length > 1) };

@@ -1,5 +1,6 @@
 // Renders one page of rows as a table, with a column for each folder.
 
+import { matchesPattern, requestNameButton } from "../requests/names.js";
 import { isReplica } from "../secrets/badges.js";
 import { marked } from "../secrets/list-rows.js";
 import { valueText } from "../secrets/list-value.js";
@@ -112,13 +113,18 @@ export function newGrid(board) {
     return isWhole && secret.RotationEnabled && h("span.quiet.rotates", { role: "img", "aria-label": "Rotates", title: "Rotates" }, icon("rotates"));
   }
 
+  function requestButton({ state, slot, key }) {
+    const isLocked = key === WHOLE && (state === "hidden" || state === "denied");
+    return isLocked && board.patterns.some((pattern) => matchesPattern(pattern, slot.name)) && requestNameButton(slot.name, "plain");
+  }
+
   function valueCell(row, column) {
     const cell = row.cells[column];
     const shown = hasValue(cell) && revealerOf(cell);
     const copier = shown && iconButton("copy", "Copy", () => copy(read(cell).then((part) => part.text)), { of: cellName(cell) });
     const content = shown ? [letter(row, cell), shown.place] : LABELS[cell.state](cell);
     const buttons = h(".icon-buttons", shown && shown.toggle, copier, changeButtons(row, column));
-    return h(`td.${cell.isStaged ? "staged" : ""}`, { "data-label": board.labels[column] }, h(".cell", h(".cell-value", content, marks(cell)), buttons));
+    return h(`td.${cell.isStaged ? "staged" : ""}`, { "data-label": board.labels[column] }, h(".cell", h(".cell-value", content, marks(cell), requestButton(cell)), buttons));
   }
 
   function verdict(row) {

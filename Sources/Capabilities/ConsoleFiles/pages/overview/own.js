@@ -3,7 +3,7 @@
 
 import { now } from "../api/node.js";
 import { conclave } from "../api/services.js";
-import { accountOf } from "../api/session.js";
+import { accountOf, session } from "../api/session.js";
 import { h } from "../ui/dom.js";
 import { card, count, link, quiet } from "../ui/layout.js";
 import { problem } from "../ui/problem.js";
@@ -65,9 +65,10 @@ export function statusOf({ secrets, more }, refused) {
 
 export function foldersCard({ secrets, more, error }) {
   if (error) return card("Your secrets", [], problem(error));
-  if (!secrets.length) return card("Your secrets", [], quiet("You can see no secret yet. Ask an administrator for access to a folder."));
+  const grants = session.isPerson && h("p", link("Your teams and grants, and what you can request", "requests"));
+  if (!secrets.length) return card("Your secrets", [], quiet("You can see no secret yet. Ask an administrator for access to a folder."), grants);
   const folders = [...Map.groupBy(secrets, ({ Name }) => Name.slice(0, Name.lastIndexOf("/") + 1))];
   const row = ([folder, found]) =>
     h("li", link(folder || "Outside folders", "secrets", { folder }), !more && h("small", count(found.length, "secret")));
-  return card("Your secrets", link("Browse all", "secrets"), h("ul.entries", folders.slice(0, FOLDERS_SHOWN).map(row)));
+  return card("Your secrets", link("Browse all", "secrets"), h("ul.entries", folders.slice(0, FOLDERS_SHOWN).map(row)), grants);
 }

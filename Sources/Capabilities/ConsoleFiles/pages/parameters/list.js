@@ -1,6 +1,7 @@
 // The parameter list. The node runs the search, the browser holds one page of results, and the URL holds the query.
 
 import { conclave } from "../api/services.js";
+import { offerSection } from "../requests/names.js";
 import { marked, tagChips } from "../secrets/list-rows.js";
 import { listValue } from "../secrets/list-value.js";
 import { button } from "../ui/actions.js";
@@ -8,7 +9,7 @@ import { fill, h } from "../ui/dom.js";
 import { asFolder, folderCrumbs, folderIcon, openByName } from "../ui/folders.js";
 import { field, input } from "../ui/forms.js";
 import { address, ago, asked, badge, count, heading, keepInAddress, link, paged, quiet, table } from "../ui/layout.js";
-import { problem } from "../ui/problem.js";
+import { attempt, problem } from "../ui/problem.js";
 import { expiryBadge, folderAddress } from "./marks.js";
 import { fetchValue, needs, pathOf, SECURE } from "./store.js";
 
@@ -21,6 +22,7 @@ export async function listPage() {
   const folder = pathOf(asFolder(asked().folder));
   const text = input({ type: "search", value: asked().q, maxlength: 1024, placeholder: folder !== "/" && `In ${folder}`, oninput });
   const [crumbs, status, results] = [h("div"), h("small", { role: "status" }), h(".results.parameter-list.stack")];
+  const offers = h("div", { hidden: true });
   let latest;
 
   const searchFor = () => (latest = { folder, q: text.value.trim() });
@@ -36,13 +38,16 @@ export async function listPage() {
 
   async function show(search) {
     const report = (summary) => search === latest && fill(status, summary);
-    const content = await paged((start) => page(search, start, report)).catch((error) => {
+    const offer = await attempt(() => offerSection(`ssm:${folder}`, search.q));
+    const content = await paged((start) => page({ ...search, hasOffer: Boolean(offer) }, start, report)).catch((error) => {
       report();
       return [problem(error), error.code === "AccessDenied" && byName()];
     });
     if (search !== latest) return;
     fill(crumbs, folderCrumbs(folder.slice(1), (to) => folderAddress(to, search.q), "All parameters"));
     fill(results, content);
+    fill(offers, offer);
+    offers.hidden = !offer;
     results.ariaBusy = null;
   }
 
@@ -50,7 +55,7 @@ export async function listPage() {
   const create = () => (location.hash = address("parameters", { create: folder }));
   const actions = button("Store a new parameter", create, { tone: "primary", needs: ["ssm:PutParameter"] });
   const controls = h("div", { role: "search", "aria-label": "Parameters" }, field("Search", text));
-  return [heading("Parameters", { actions }), h(".card.stack", controls, h(".row.spread", crumbs, status), results)];
+  return [heading("Parameters", { actions }), h(".card.stack", controls, h(".row.spread", crumbs, status), results, offers)];
 }
 
 /** Loads one page of the list. A text search includes all subfolders. */
@@ -81,7 +86,8 @@ function nameCell(entry, { folder, q }) {
 }
 
 /** Renders the empty state: why the list is empty, and what to try. */
-function nothing({ folder, q }) {
+function nothing({ folder, q, hasOffer }) {
+  if (hasOffer && !q) return quiet("There is no parameter here that you can open now.");
   const limit = quiet("Without ssm:DescribeParameters, the list has only the parameters that you may read.");
   if (q) {
     const wider = folder !== "/" && h("p", link("Search all folders", "parameters", { q }));

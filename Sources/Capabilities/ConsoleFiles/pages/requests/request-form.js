@@ -1,6 +1,6 @@
 // Requests access under a grant that needs approval.
 
-import { ADMIN_WARNING, DAY, durationSelect, HOUR, RIGHTS } from "../access/terms.js";
+import { ADMIN_WARNING, approvalText, DAY, durationSelect, HOUR, RIGHTS } from "../access/terms.js";
 import { missingRight } from "../api/rights.js";
 import { conclave } from "../api/services.js";
 import { session } from "../api/session.js";
@@ -33,11 +33,11 @@ export function askForAccess(grants, name, right = "read") {
   let duration, created;
 
   function draw() {
-    const { Approvers, MaxDurationSeconds: longest, RotateAfter, Right } = choices[access.value];
+    const { MaxDurationSeconds: longest, RotateAfter, Right } = choices[access.value];
     duration = durationSelect([...DURATIONS.filter((seconds) => seconds < longest), longest], Math.min(HOUR, longest));
     fill(durationPlace, field("For", duration));
     const rotation = RotateAfter && " What you read is rotated when the access ends.";
-    fill(about, quiet(`A member of ${Approvers} must approve. The time starts then.`, rotation, Right === "admin" && ` ${ADMIN_WARNING}`));
+    fill(about, quiet(`${approvalText(choices[access.value])} The time starts then.`, rotation, Right === "admin" && ` ${ADMIN_WARNING}`));
   }
 
   async function change() {

@@ -1,12 +1,15 @@
 // The pages of access requests: the list, and one request. Requesters follow and end theirs, and approvers answer.
 
-import { accessText, ADMIN_WARNING, durationText, RIGHTS, scopeOf } from "../access/terms.js";
+import { accessText, ADMIN_WARNING, approvalText, durationText, RIGHTS, scopeOf } from "../access/terms.js";
 import { now } from "../api/node.js";
 import { all, conclave } from "../api/services.js";
 import { isOffered } from "../navigation.js";
 import { ask, button } from "../ui/actions.js";
 import { h, notice } from "../ui/dom.js";
 import { ago, badge, card, facts, heading, link, live, quiet, rowActions, table, time } from "../ui/layout.js";
+import { attempt } from "../ui/problem.js";
+import { matchingNames } from "./names.js";
+import { ownAccessCard } from "./own-access.js";
 import { askForAccess, requestableGrants } from "./request-form.js";
 
 const REFRESH_MILLISECONDS = 3_000;
@@ -43,8 +46,9 @@ function actions(request) {
   const { RequestId, Person, State, IsOwn, CanApprove, CanEnd } = request;
   const offer = (label, operation, done, tone, ...content) => {
     const title = `${label}: ${Person} to ${accessText(request)}?`;
-    const question = { title, content, label, tone, change: () => conclave(operation, { RequestId }), done };
-    return button(label, () => ask(question), { of: `${accessText(request)} for ${Person}`, tone: tone || "primary" });
+    const question = { title, label, tone, change: () => conclave(operation, { RequestId }), done };
+    const open = async () => ask({ ...question, content: [content, CanApprove && (await matchingNames(request))] });
+    return button(label, open, { of: `${accessText(request)} for ${Person}`, tone: tone || "primary" });
   };
   const reason = () => facts({ Reason: request.Reason });
   if (CanApprove) {
@@ -57,7 +61,7 @@ function actions(request) {
   if (!CanEnd) return undefined;
   if (State === "pending") return offer(IsOwn ? "Withdraw" : "Close", "EndAccessRequest", "The request is closed.", "bad", h("p", "Nobody can approve it afterwards."));
   const effect = h("p", "The access ends at once.", request.RotateAfter && " What was read is rotated.");
-  const warning = request.Right === "admin" && notice("warn", "Their sessions from AssumeRole last up to an hour longer. End their sign-in sessions too.");
+  const warning = request.Right === "admin" && notice("warn", "Access keys, roles and grants that they created remain.");
   return offer("End now", "EndAccessRequest", "The access has ended.", "bad", effect, warning);
 }
 
@@ -82,7 +86,7 @@ function requestButton(grant) {
 }
 
 const GRANT_COLUMNS = {
-  What: scopeOf,
+  What: (grant) => [scopeOf(grant), grant.ShowNames && h("small", folderLink("See the names", grant.Pattern ?? "*"))],
   Right: ({ Right }) => RIGHTS[Right],
   "Approved by": ({ Approvers }) => Approvers,
   "Longest access": ({ MaxDurationSeconds }) => durationText(MaxDurationSeconds),
@@ -97,7 +101,7 @@ async function recentRequests() {
 }
 
 async function listPage() {
-  const grants = await requestableGrants();
+  const [grants, own] = await Promise.all([requestableGrants(), attempt(ownAccessCard)]);
   const section = (title, rows, whenEmpty) => (rows.length > 0 || whenEmpty) && card(title, [], h(".requests", table(rows, REQUEST_COLUMNS, whenEmpty)));
   function draw(requests) {
     const [toAnswer, ended] = [requests.filter(({ CanApprove }) => CanApprove), requests.filter((request) => !isOpen(request))];
@@ -109,17 +113,24 @@ async function listPage() {
       section(ended.length > ENDED_SHOWN ? `The last ${ENDED_SHOWN} that ended` : "Ended", ended.slice(0, ENDED_SHOWN)),
     ];
   }
-  return [heading("Requests", { below: "Access for a limited time, which another person approves." }), await liveRequests(recentRequests, draw)];
+  return [heading("Requests", { below: "Access for a limited time, which another person approves." }), await liveRequests(recentRequests, draw), own];
+}
+
+const areaAndName = (pattern) => (pattern.startsWith("ssm:") ? ["parameters", pattern.slice("ssm:".length)] : ["secrets", pattern]);
+
+/** Returns a link to the innermost folder that holds all names of a pattern. */
+function folderLink(text, pattern) {
+  const [area, name] = areaAndName(pattern);
+  return link(text, area, { folder: name.match(/^[^*?]*\//)?.[0] });
 }
 
 /** Returns a link to the secret, parameter or folder that a pattern names. */
 function targetLink(pattern) {
-  const [area, name] = pattern.startsWith("ssm:") ? ["parameters", pattern.slice("ssm:".length)] : ["secrets", pattern];
-  if (!/[*?]/.test(name)) return link(`Open ${name}`, area, name);
-  return link(`Open the ${area}`, area, { folder: name.replace(/[^/]*[*?].*/, "") });
+  const [area, name] = areaAndName(pattern);
+  return /[*?]/.test(name) ? folderLink(`Open the ${area}`, pattern) : link(`Open ${name}`, area, name);
 }
 
-function details(request, hasAudit) {
+function details(request, hasAudit, matches) {
   const { RequestId, State, Person, Email, ExpiresAt, ApprovedBy, EndedAt, EndedBy, IsOwn } = request;
   const moment = (when, who) => when && [ago(when), who && ` by ${who}`, h("small", time(when))];
   const since = new Date((Math.floor(request.CreatedAt) - 1) * 1000).toISOString().replace(/\.\d+/, "");
@@ -142,16 +153,22 @@ function details(request, hasAudit) {
     [State === "denied" ? "Denied" : "Ended"]: moment(EndedAt, EndedBy),
     Rotation: request.RotationNote,
   });
-  const waiting = IsOwn && State === "pending" && quiet(`A member of ${request.Approvers} must approve. This page shows the answer.`);
+  const waiting = IsOwn && State === "pending" && quiet(`${approvalText(request)} This page shows the answer.`);
   const top = h(".row.spread", h("div", { role: "status" }, stateBadges(request)), h(".row", actions(request)));
-  return h(".card.stack.request", top, waiting, terms, facts({ Reason: request.Reason }), history, h(".row.links", links));
+  return h(".card.stack.request", top, waiting, terms, isOpen(request) && matches?.cloneNode(true), facts({ Reason: request.Reason }), history, h(".row.links", links));
 }
 
 async function requestPage(RequestId) {
   const top = heading(`Request ${RequestId}`, { above: link("All requests", "requests") });
   const hasAudit = await isOffered("audit");
-  const load = async () => (await conclave("ListAccessRequests", { RequestId })).Requests;
-  const content = await liveRequests(load, ([request]) => details(request, hasAudit)).catch((error) => {
+  let matches, matching;
+  async function load() {
+    const { Requests } = await conclave("ListAccessRequests", { RequestId });
+    // Matching scans names, so it is not repeated with each refresh.
+    if (isOpen(Requests[0])) matches = await (matching ??= matchingNames(Requests[0]));
+    return Requests;
+  }
+  const content = await liveRequests(load, ([request]) => details(request, hasAudit, matches)).catch((error) => {
     if (error.code !== "ResourceNotFound") throw error;
     return notice("", "There is no such request that you may see.", h("p", "Approvers sign in with their company account. Ended requests are kept for 7 days."));
   });

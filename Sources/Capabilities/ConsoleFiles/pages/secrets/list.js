@@ -1,12 +1,13 @@
 // The secret list. The node runs the search, the browser holds one page of results, and the URL holds the query.
 
 import { missingRight } from "../api/rights.js";
+import { offerSection } from "../requests/names.js";
 import { button } from "../ui/actions.js";
 import { fill, h } from "../ui/dom.js";
 import { asFolder, folderCrumbs, openByName } from "../ui/folders.js";
 import { checkbox, checkField, field, input, select } from "../ui/forms.js";
 import { address, asked, count, heading, keepInAddress, link, quiet } from "../ui/layout.js";
-import { problem } from "../ui/problem.js";
+import { attempt, problem } from "../ui/problem.js";
 import { newSelection } from "./bulk.js";
 import { rowsOf, secretCount } from "./list-rows.js";
 import { FILTERS, firstPage, mayList, ORDERS } from "./search.js";
@@ -29,6 +30,7 @@ export async function listPage() {
    */
   let pages, latest;
   const [crumbs, status, results] = [h("div"), h("small", { role: "status" }), h(".results.secret-list.stack")];
+  const offers = h("div", { hidden: true });
   const selection = newSelection(() => show(pages), () => address("secrets", search));
 
   function begin() {
@@ -48,14 +50,18 @@ export async function listPage() {
 
   async function show(wanted) {
     const request = (latest = {});
+    const offering = attempt(() => offerSection(search.folder, search.q));
     let page, instead;
     try {
       page = await wanted.at(-1)();
-      if (!page.secrets.length && !page.folders?.length) instead = wanted.length > 1 ? quiet("There are no more.") : await nothing(search);
+      if (!page.secrets.length && !page.folders?.length) instead = wanted.length > 1 ? quiet("There are no more.") : await nothing(search, await offering);
     } catch (error) {
       instead = [problem(error), error.code === "AccessDenied" && !search.q && byName()];
     }
+    const offer = await offering;
     if (request !== latest) return;
+    fill(offers, offer);
+    offers.hidden = !offer;
     pages = wanted;
     selection.show(page?.secrets ?? []);
     const rows = !instead && rowsOf(page, search, selection);
@@ -91,7 +97,7 @@ export async function listPage() {
       needs: ["secretsmanager:CreateSecret"],
     }),
   ];
-  return [heading("Secrets", { actions }), h(".card.stack.browser", controls(search, change), place, selection.bar, results)];
+  return [heading("Secrets", { actions }), h(".card.stack.browser", controls(search, change), place, selection.bar, results, offers)];
 }
 
 function controls(search, change) {
@@ -113,8 +119,9 @@ function summary({ secrets, folders = [] }) {
 }
 
 /** Renders the empty state: why the list is empty, and what to try. */
-async function nothing(search) {
+async function nothing(search, hasOffer) {
   const { q, folder, in: place } = search;
+  if (hasOffer && !q) return quiet("There is no secret here that you can open now.");
   const isLimited = !(await mayList());
   const limit = isLimited && quiet("The list has only the secrets for which you have secretsmanager:DescribeSecret.");
   if (!q && !folder) return isLimited ? h(".empty.stack", h("h2", "No secrets to show"), limit, byName()) : firstSteps();
