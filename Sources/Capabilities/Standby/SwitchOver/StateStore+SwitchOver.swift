@@ -132,7 +132,7 @@ extension StateStore {
         let target = switchOver.target
         let historyID = try region(target, in: txn)?.remoteHistoryID ?? 0
         if switchOver.hasBegunHandover {
-            guard historyID != 0, historyID != switchOver.report?.historyID else {
+            guard try isTargetRestored(during: switchOver, in: txn) else {
                 return try region(target, in: txn)?.isPaused == true ? try pairingBlocker(to: target, in: txn) : nil
             }
             return SwitchOverBlocker(
@@ -151,6 +151,13 @@ extension StateStore {
                 for: "the rules to cover existing secrets and parameters (\(backfill.visitedCount) checked)")
         }
         return try switchOver.phase == .quiescing ? rotationBlocker(target, in: txn) : drainBlocker(target, in: txn)
+    }
+
+    /// Whether the target has been restored or recovered since the handover began, so that it cannot be finished.
+    func isTargetRestored(during switchOver: SwitchOver, in txn: borrowing some Transaction & ~Copyable) throws -> Bool
+    {
+        let historyID = try region(switchOver.target, in: txn)?.remoteHistoryID ?? 0
+        return switchOver.hasBegunHandover && historyID != 0 && historyID != switchOver.report?.historyID
     }
 
     /// Waits for a running rotation. Refuses a failing one, which may never finish, and a held one, since the target

@@ -25,15 +25,20 @@ extension StateStore {
         if let switchOver = try activeSwitchOver() {
             let target = switchOver.target
             let effect = switchOver.phase == .quiescing ? "starts no rotation of" : "refuses writes to"
-            let alternative =
-                switchOver.hasBegunHandover
-                ? "If that region is lost, use 'conclave region promote' here." : "To end it instead, add --abort."
+            let (explanation, command) =
+                if try environment.read({ try isTargetRestored(during: switchOver, in: $0) }) {
+                    ("That region was restored or recovered meanwhile, so take everything back.", "promote --from")
+                } else if switchOver.hasBegunHandover {
+                    ("If that region is lost, use 'conclave region promote' here.", "switch-over --to")
+                } else {
+                    ("To end it instead, add --abort.", "switch-over --to")
+                }
             findings.append(
                 finding(
                     target, since: switchOver.startedAt,
                     "The switch-over to region \(target) is unfinished, and this region \(effect) the secrets "
-                        + "and parameters being moved. " + alternative,
-                    advice: "conclave region switch-over --to \(target) --data-dir DIRECTORY"))
+                        + "and parameters being moved. " + explanation,
+                    advice: "conclave region \(command) \(target) --data-dir DIRECTORY"))
         }
         for (resource, region) in try resourcesWithoutPrimary(limit: listedMax) {
             let detachCommand =
