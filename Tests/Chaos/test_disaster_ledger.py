@@ -103,6 +103,14 @@ def test_displaced_value_must_stay_recoverable_in_production(history, other_hold
     assert serve(history, "a", START, {"v1"}) == expected
 
 
+@pytest.mark.parametrize(("kept", "expected"), [({"v2"}, []), (set(), [Check.VALUE_DESTROYED])])
+def test_deletion_in_a_promoted_region_may_displace_but_not_destroy(history, kept, expected):
+    history.record("a", {SECRET: "v2"}, 2)
+    history.recoveries.append(Recovery("promote", "b", "c", 10))
+    history.record("b", {SECRET: None}, 11)
+    assert serve(history, "a", {SECRET: None}, {"v1", *kept}) == expected
+
+
 def test_recovery_excuses_no_loss_of_what_its_source_wrote_later(history):
     history.recoveries.append(Recovery("promote", "b", "a", 10, frozenset({SECRET})))
     history.record("b", {SECRET: "v2"}, 11)

@@ -45,7 +45,10 @@ class Workload:
     def put(self, step: Step) -> str:
         site, node, state = self._prepare(step)
         user = step["by"] or "root"
-        return self._call(site, *self._write(node, step.target, user, exists=None not in state.values()), user)
+        exists = None not in state.values()
+        if not exists and site in self._world.production[1:]:
+            self._world.history.standby_items.add(step.target)
+        return self._call(site, *self._write(node, step.target, user, exists=exists), user)
 
     def delete(self, step: Step) -> str:
         site, node, state = self._prepare(step, must_exist=True)

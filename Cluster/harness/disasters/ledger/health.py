@@ -35,6 +35,8 @@ def check_green_regions(history: History, views: dict[str, View], detached: Coll
             cluster: {fact.aspect: value for fact, value in view.state.items() if fact.item == item}
             for cluster, view in views.items()
         }
+        if item in history.standby_items:
+            states = {cluster: state for cluster, state in states.items() if state.get(VALUE)} or states
         first, *others = states.values()
         owners = [cluster for cluster, view in views.items() if item in view.owned]
         if any(other != first for other in others):

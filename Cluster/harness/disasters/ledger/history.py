@@ -39,6 +39,8 @@ class History:
         self.changes: dict[Fact, list[Change]] = defaultdict(list)
         # The names of practice copies.
         self.copies: set[str] = set()
+        # The items that a client has created in a standby, whose rules need not lead to every region.
+        self.standby_items: set[str] = set()
         # The recoveries since the regions were last green and equal.
         self.recoveries: list[Recovery] = []
         self.clock_errors: dict[str, list[ClockError]] = defaultdict(list)
@@ -143,9 +145,21 @@ class History:
         lost = before[0].value
         if fact.aspect == VALUE and lost is not None:
             self._displaced[cluster, fact.item, lost] = causes
+        if (
+            value is None
+            and any(map(self._follows_promotion, matching))
+            and not any(map(self._follows_promotion, before))
+        ):
+            # A client's deletion in the promoted region reaches a former primary before it rejoins.
+            return
         is_named = any(fact in other.named for other in recoveries)
         if check := self._broken_by_step_back(fact, lost, value, recovery, is_named=is_named):
             yield Violation(check, fact.item, f"{serves}, in place of {lost}", causes)
+
+    def _follows_promotion(self, change: Change) -> bool:
+        return any(
+            (r.command, r.source) == ("promote", change.cluster) and r.time < change.time for r in self.recoveries
+        )
 
     def _recovery_that_brought(self, fact: Fact, value: str | None, recoveries: list[Recovery]) -> Recovery | None:
         found = [r for r in recoveries if self.has_served(r.source, fact, value)]
