@@ -47,7 +47,13 @@ extension Transition {
         if let localRecord, isSameSecret, copy.changesContent {
             try advancePosition(of: localRecord.localResource, &replication, to: source, in: &txn)
         }
-        switch copy.change {
+        var change = copy.change
+        if mutation.level >= .v0_11, case .primaryDeleted(let claim) = change, claim.isRemoval,
+            replication?.origin?.region ?? region == region
+        {
+            change = .removed
+        }
+        switch change {
         case .stored(let content):
             guard try tables.accounts.raw.contains(StateKeys.account(copy.account).span.bytes, in: txn) else {
                 return .noAccount
@@ -61,14 +67,24 @@ extension Transition {
                     return .incomplete
                 }
             }
+            let wasListed = replication?.replica(in: region) != nil
             if let localRecord, isSameSecret,
                 let result = try resolvePrimaryConflict(
                     content.claim(of: source), localRecord.localResource, &replication, in: &txn)
             {
                 return result
             }
-            return try storeReplica(
+            let result = try storeReplica(
                 content, as: copy.secret.suffix, of: key, from: source, localRecord, replication, in: &txn)
+            // A primary that has lost its replica to a refused claim stays under its rule. Enrolling it for other
+            // regions too would retry their name conflicts, which could answer each other forever.
+            if mutation.level >= .v0_11, result != .done, wasListed, replication?.replica(in: region) == nil,
+                let resource = localRecord?.localResource,
+                try store.standbyRegions(covering: resource.id, in: txn).contains(region)
+            {
+                try enroll(resource, for: region, in: &txn)
+            }
+            return result
         case .values(let versions):
             guard let localRecord, isSameSecret, replication?.isReplica(of: region) == true
             else {

@@ -56,6 +56,12 @@ extension Transition {
                 ?? SecretReplication.Replica(
                     region: target.region, conflictPolicy: .none, requestIndex: index, status: .inProgress)
             replica = try updatingDeliveredWatermark(replica, of: record.localResource, in: txn)
+            // The request replaces a queued removal, and so must carry its claim.
+            if case .primaryDeleted(let claim)? = try store.deliveryRow(to: target.region, record.number, in: txn)?.kind,
+                claim.isRemoval, claim.promotionEpoch == formerPrimary?.promotionEpoch
+            {
+                replica.conflictPolicy = .takeOver
+            }
             // An existing replica keeps its request index, so that if its region has promoted it meanwhile, nothing
             // here can overwrite it.
             if request.isForced, request.requester == nil {
@@ -95,7 +101,13 @@ extension Transition {
         }
         let regions = regions.filter { !standbyRegions.contains($0) }
         for replica in replicas where regions.contains(replica.region) {
-            try enqueueDelivery(replica.region, .removed, of: record.localResource, in: &txn)
+            // A third region that has yet to follow a takeover would ignore a plain removal.
+            let needsClaim =
+                try replica.conflictPolicy == .takeOver && replica.region != formerPrimary?.region
+                && min(mutation.level, store.level(ofRegion: replica.region, in: txn) ?? .v0_1) >= .v0_11
+            let claim = TakeoverClaim(requestIndex: 0, promotionEpoch: formerPrimary?.promotionEpoch ?? 0)
+            try enqueueDelivery(
+                replica.region, needsClaim ? .primaryDeleted(claim) : .removed, of: record.localResource, in: &txn)
         }
         replicas.removeAll { regions.contains($0.region) }
         try enqueueDeliveries(replicas, of: record.localResource, in: &txn)

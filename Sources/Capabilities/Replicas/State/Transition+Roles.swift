@@ -28,6 +28,10 @@ package struct TakeoverClaim: Equatable, Sendable {
     var requestIndex: UInt64
     var promotionEpoch: UInt32
 
+    /// Whether the sender has only removed the receiver's replica. The claim then counts against a replica of a third
+    /// region alone. Since ``FeatureLevel/v0_11``.
+    var isRemoval: Bool { requestIndex == 0 }
+
     package func primaryClaim(from source: CopySource) -> PrimaryClaim {
         PrimaryClaim(
             origin: SecretReplication.Origin(
@@ -94,6 +98,10 @@ extension Transition {
         guard relation(of: replication, to: claim, isSameResource: true) != .unrelated else { return false }
         // The tombstone takes the replica's rank, and must outrank the former primary.
         if mutation.level >= .v0_11, var origin = replication?.origin, claim.origin.rank > origin.rank {
+            // That primary may have been detached, and would then never learn that its replica is gone.
+            if origin.region != claim.origin.region {
+                try announceRoleChange(of: resource, to: [origin.region], in: &txn)
+            }
             (origin.region, origin.promotionEpoch) = (claim.origin.region, claim.origin.promotionEpoch)
             try save(.replica(origin), of: resource, in: &txn)
         }
@@ -158,6 +166,8 @@ extension Transition {
         }
         // A rule's entry stays unless the secret is overwritten, so that both regions report the name conflict.
         if replica?.isRuleReplica == true, claim.conflictPolicy == .none { return nil }
+        // Nor does a rule's claim cancel a caller's new request.
+        if mutation.level >= .v0_11, claim.origin.isRuleReplica, replica?.isEstablished == false { return nil }
         try removeReplicaEntry(of: resource, in: region, &replication, in: &txn)
         return nil
     }

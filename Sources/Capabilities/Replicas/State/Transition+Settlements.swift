@@ -118,6 +118,12 @@ extension Transition {
                 tables.deliveries, key: StateKeys.delivery(to: region, resource: settlement.resourceNumber).span.bytes,
                 in: &txn)
         } else {
+            if mutation.level >= .v0_11, settlement.result == .nameTaken,
+                replicas[replicaIndex].deliveredUpToValueNumber != nil,
+                SecretReplication.primary(replicas, former: formerPrimary).isDetached
+            {
+                try renewRequest(&replicas[replicaIndex], among: originalReplicas, of: resource, in: &txn)
+            }
             replicas[replicaIndex].settle(settlement)
             // A refusal is final: a later change must not overwrite on that caller's behalf. But keep the requester if
             // a newer request may have set it.
@@ -128,6 +134,19 @@ extension Transition {
         guard replicas != originalReplicas else { return }
         try save(.primary(replicas, former: formerPrimary), of: resource, in: &txn)
         if settlement.result == .detached { try enroll(resource, in: &txn) }
+    }
+
+    /// Turns a detached primary's refused replica into a new request, which no ``Tombstone`` of an unrelated takeover
+    /// stops. All other replicas must first answer a delivery, since one of them may have taken over from this region.
+    private mutating func renewRequest(
+        _ replica: inout SecretReplication.Replica, among replicas: [SecretReplication.Replica],
+        of resource: LocalResource, in txn: inout WriteTransaction
+    ) throws {
+        let others = replicas.filter { [region = replica.region] in $0.region != region }
+        if replica.status != .failed(.nameTaken) { try enqueueDeliveries(others, of: resource, in: &txn) }
+        for other in others where try store.deliveryRow(to: other.region, resource.number, in: txn) != nil { return }
+        replica.deliveredUpToValueNumber = nil
+        try enqueueDelivery(replica.region, .changed, of: resource, in: &txn)
     }
 
     package mutating func auditEvent(

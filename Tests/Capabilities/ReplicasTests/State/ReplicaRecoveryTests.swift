@@ -177,6 +177,18 @@ struct ReplicaRecoveryTests {
         #expect(try orphanState(in: c) == nil && c.replication("s")?.primaryRegion == "b")
     }
 
+    @Test("a removal reaches a replica that has yet to follow the takeover", arguments: [false, true])
+    func removesThirdReplica(isRequestedAgain: Bool) throws {
+        let request = RegionCommand.addReplicas(.of("s"), ReplicaRequest([.init(region: "c")]))
+        try a.apply(request)
+        for region in [b, c] { try TestDelivery.all(from: a, to: region) }
+        try b.apply(.takeOver(.of("s")))
+        try b.apply(.removeReplicas(.of("s"), regions: ["c"]))
+        if isRequestedAgain { try b.apply(request) }
+        try TestDelivery.all(from: b, to: c)
+        #expect(try c.replication("s")?.primaryRegion == (isRequestedAgain ? "b" : nil))
+    }
+
     @Test("a restored primary takes back the epoch that its replica knows")
     func recoversEpoch() throws {
         let restored = try fork(a)

@@ -13,7 +13,7 @@ import Threads
 @testable import StateSupport
 
 /// Steps one session of the real `Outbox` between two fixtures, for tests that need an exact order of events. It
-/// carries accounts and secrets; the standby's channels run in `RegionSimulationTests`.
+/// carries accounts and secrets, and the channels that a test names.
 ///
 /// Unchecked, because the test waits while another thread takes a step.
 final class TestDelivery: @unchecked Sendable {
@@ -27,11 +27,13 @@ final class TestDelivery: @unchecked Sendable {
     let session: UInt64
     private let source: String
     private let receiver: LocalClusterContext
+    private let runtime = FrozenRuntime()
     private var outbox: Outbox
 
     /// Begins a delivery session.
-    init(from sender: RegionFixture, to receiver: RegionFixture) throws {
-        let (local, remote) = (FixtureLog(sender.fixture).context, FixtureLog(receiver.fixture).context)
+    init(from sender: RegionFixture, to receiver: RegionFixture, channelTypes: [any DeliveryChannel.Type] = []) throws {
+        let local = FixtureLog(sender.fixture).context(channelTypes, runtime)
+        let remote = FixtureLog(receiver.fixture).context(channelTypes, runtime)
         let start = try Self.wait { try await remote.beginSession(from: local.store.scope.region) }
         outbox = try Self.wait { try await Outbox(start, to: remote.store.scope.region, at: .newest, of: local) }
         session = start.number
@@ -56,16 +58,23 @@ final class TestDelivery: @unchecked Sendable {
     ///
     /// - Returns: The number of batches of secrets, or nil if the limit of 100 is reached.
     @discardableResult
-    static func all(from sender: RegionFixture, to receiver: RegionFixture) throws -> Int? {
-        let link = try TestDelivery(from: sender, to: receiver)
-        return try wait {
+    func drain() throws -> Int? {
+        try Self.wait {
             for count in 0..<100 {
-                guard let delivery = try await link.nextSecrets() else { return count }
-                try await link.exchange(delivery)
+                guard let delivery = try await self.nextSecrets() else { return count }
+                try await self.exchange(delivery)
             }
             return nil
         }
     }
+
+    /// Drains a new session.
+    @discardableResult
+    static func all(from sender: RegionFixture, to receiver: RegionFixture) throws -> Int? {
+        try TestDelivery(from: sender, to: receiver).drain()
+    }
+
+    func advanceTime(by duration: Duration) { runtime.now += duration }
 
     /// Exchanges the requests that precede a batch of secrets. Gives up after two empty rounds in a row.
     private func nextSecrets() async throws -> Delivery? {
@@ -108,7 +117,7 @@ private final class FixtureLog: ReplicatedLog, @unchecked Sendable {
 
     init(_ fixture: StoreFixture) { self.fixture = fixture }
 
-    var context: LocalClusterContext {
+    func context(_ channelTypes: [any DeliveryChannel.Type], _ runtime: FrozenRuntime) -> LocalClusterContext {
         let logger = Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }
         let applier = Applier(stateMachine: fixture.store, appliedIndex: fixture.index, logger: logger) {
             preconditionFailure($0)
@@ -117,7 +126,7 @@ private final class FixtureLog: ReplicatedLog, @unchecked Sendable {
         applier.close()
         return LocalClusterContext(
             ReplicatedState(store: fixture.store, log: self, applier: applier, components: [], logger: logger),
-            channelTypes: [], runtime: FrozenRuntime(), clock: { self.fixture.now }
+            channelTypes: channelTypes, runtime: runtime, clock: { self.fixture.now }
         ) { throw RegionLinkFailure.unreachable }
     }
 
@@ -133,9 +142,9 @@ private final class FixtureLog: ReplicatedLog, @unchecked Sendable {
     }
 }
 
-/// Time stands still, so no heartbeat or retry becomes due.
-private struct FrozenRuntime: RegionRuntime {
-    let now = ContinuousClock.now
+/// Time stands still, so no heartbeat or retry becomes due by itself. Unchecked, like ``TestDelivery``.
+private final class FrozenRuntime: RegionRuntime, @unchecked Sendable {
+    var now = ContinuousClock.now
 
     func sleep(for duration: Duration) {}
     func runBlocking<Value: Sendable>(_ work: @escaping @Sendable () throws -> Value) throws -> Value { try work() }

@@ -186,7 +186,7 @@ extension Transition {
     }
 
     /// Adds a rule's replica, or retries a failed one. Does nothing if the primary is in another region.
-    private mutating func enroll(_ resource: LocalResource, for region: String, in txn: inout WriteTransaction) throws {
+    mutating func enroll(_ resource: LocalResource, for region: String, in txn: inout WriteTransaction) throws {
         let replication = try store.replication(of: resource.number, in: txn) ?? .primary([], former: nil)
         guard case .primary(var replicas, let formerPrimary) = replication else { return }
         if let replica = replicas.first(where: { $0.region == region }) {
