@@ -99,12 +99,12 @@ extension Ledger {
         return Violation(rule: .equalRegions, text: comparison(of: item, in: cluster, with: other))
     }
 
-    /// Checks that a replica has a primary that knows of it. After a recovery or a change of roles, a finding will do.
+    /// Checks that a replica has a primary that knows of it. After a recovery or detachment, a finding will do.
     private func checkPrimary(of item: Item, in cluster: SimulatedCluster) throws -> Violation? {
         guard let region = item.replication?.primaryRegion, let other = network[region],
             other.view[item]?.replica(in: cluster.region) == nil
         else { return nil }
-        if forkedItems.contains(item.id) || other.isRestored || other.knowledge.cededItems.contains(item.id),
+        if forkedItems.contains(item.id) || other.isRestored,
             try cluster.findings().contains(where: {
                 Self.orphanCodes.contains($0.code) && $0.subject.contains(item.name)
             })
@@ -126,7 +126,8 @@ extension Ledger {
     private func checkKeys(of cluster: SimulatedCluster) -> [Violation?] {
         guard let region = cluster.view.home?.region, let home = network[region], home.view.home?.region == region
         else { return [] }
-        let keys = cluster.view.activeKeys.symmetricDifference(home.view.activeKeys).subtracting(localRootKeys)
+        let localKeys = localRootKeys.subtracting(home.knowledge.revokedKeys)
+        let keys = cluster.view.activeKeys.symmetricDifference(home.view.activeKeys).subtracting(localKeys)
         return keys.sorted().map { key in
             Violation(
                 rule: .equalRegions, text: "\(key) works in only one of \(cluster.name) and its home \(home.name)")

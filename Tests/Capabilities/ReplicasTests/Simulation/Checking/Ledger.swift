@@ -1,7 +1,7 @@
 import LMDB
 
 @testable import Replicas
-
+@testable import Standby
 @testable import State
 
 /// What a cluster's history includes. A restored cluster starts with the knowledge of its snapshot.
@@ -10,8 +10,6 @@ struct Knowledge {
     var values: [String: Set<String>] = [:]
     /// The IDs of the keys whose revocation by a client has taken effect here.
     var revokedKeys: Set<String> = []
-    /// The IDs of the items whose primary was here until another region took over.
-    var cededItems: Set<String> = []
     /// The IDs of the items that have been here with their primary elsewhere.
     var followedItems: Set<String> = []
     /// By item ID: the regions that the primary has listed ever since they were in sync, or since it took over.
@@ -63,7 +61,7 @@ final class Ledger {
     /// The IDs of the items that a promotion, a detachment or a restore may have given a second primary.
     private(set) var forkedItems: Set<String> = []
     private(set) var detachedItems: Set<String> = []
-    /// The root keys that were changed just after their region had handed the accounts over, which stays local.
+    /// The root keys that were changed outside the home, which affects only that region.
     private(set) var localRootKeys: Set<String> = []
 
     /// Every content that an item has had as a primary.
@@ -99,8 +97,11 @@ final class Ledger {
         guard let sender = entry.sender else { return false }
         // The primary may have moved on since the receiver's own plan.
         let keys = [Key(sender, entry.cluster.region)] + RegionWorld.regions.map { Key(entry.cluster, $0) }
-        return keys.contains { key in
-            acceptedLosses[key]?.contains { $0.name.contains(item.name) && $0.effects.contains(effect) } == true
+        // A secret's version ID is its value, and a parameter's content starts with its version number.
+        let versions = [item.currentValue, String(item.content.prefix { $0 != "=" })]
+        return keys.flatMap { acceptedLosses[$0] ?? [] }.contains {
+            $0.name.contains(item.name) && $0.effects.contains(effect)
+                && (effect != .valueLost || $0.versions?.contains { versions.contains($0) } == true)
         }
     }
 
@@ -249,9 +250,11 @@ final class Ledger {
         log(entry, "accepts \(successor.name)")
         coverage.insert(entry.cause.kind.rawValue)
         recordFork(of: successor)
-        // A predecessor's handover cannot arrive in its successor's session.
+        // A successor can repeat only the handover during which its snapshot was saved.
+        let epoch = try successor.store.activeSwitchOver().flatMap { $0.hasBegunHandover ? $0.epoch : nil }
         cluster.acceptedHandovers.removeAll {
-            Cause($0).session.flatMap { network.senders[$0] }?.region == successor.region
+            guard case .takeOver(let source, _, let handover)? = $0.value as? SwitchOverCommand else { return false }
+            return source == successor.region && handover.epoch != epoch
         }
         if successor.isPracticeCopy { cluster.knowledge.mistakenSuccessions.insert(successor.region) }
         if successor.isRestored, successor.resumedRegions.isEmpty {
@@ -288,7 +291,6 @@ final class Ledger {
             {
                 report(.noStepBack, "\(cluster.name) takes the older \(taken) in place of \(current) of \(old.id)")
             }
-            if old.isPrimary, new?.isPrimary != true { cluster.knowledge.cededItems.insert(old.id) }
             return
         }
         if !old.isPrimary { report(.oneWriter, "\(cluster.name) accepts a write to \(old.summary)") }
@@ -307,6 +309,10 @@ final class Ledger {
         let cluster = entry.cluster
         guard cluster.view[old] == nil else { return }
         if entry.cause.kind == .write {
+            // No earlier plan excuses the return of this deletion.
+            for key in acceptedLosses.keys where key.cluster == cluster.name {
+                acceptedLosses[key]?.removeAll { $0.name.contains(old.name) && $0.effects == [.deletionReverted] }
+            }
             expendableValues.formUnion(cluster.knowledge.values[old.id] ?? [])
             cluster.knowledge.deletions[old.id] = Knowledge.Deletion(
                 rank: PromotionRank(promotionEpoch: old.epoch, region: cluster.region),
@@ -358,9 +364,13 @@ final class Ledger {
             return report(.noStepBack, "\(item.id) changes in \(entry.cluster.name) without a delivery")
         }
         // Tags may revoke access, so they overtake a value that cannot be delivered (regions.md R9).
-        if entry.cause.blockedNames.contains(item.name), entry.before[item]?.values == item.values { return }
+        let isTagsOnly = entry.cause.blockedNames.contains(item.name) && entry.before[item]?.values == item.values
+        func tags(_ content: String) -> [Substring] { content.split(separator: " ").filter { $0.hasPrefix("k=") } }
         let pair = [Key(sender, item.id), Key(entry.cluster, item.id)]
-        guard let position = histories[pair[0]]?[(positions[pair] ?? 0)...].firstIndex(of: item.content) else {
+        let position = histories[pair[0]]?[(positions[pair] ?? 0)...].firstIndex {
+            isTagsOnly ? tags($0) == tags(item.content) : $0 == item.content
+        }
+        guard let position else {
             return report(
                 .noStepBack, "\(entry.cluster.name) has \(item.summary), which is no later state of \(sender.name)")
         }
@@ -396,8 +406,6 @@ final class Ledger {
             deletion.regions.contains(sender.region), !detachedItems.contains(item.id),
             !isPlanned(.deletionReverted, of: item, by: entry)
         else { return }
-        // Only a client's forced request replaces a region's own secret.
-        if entry.before.items[item.name]?.isPrimary == true { return }
         // A third region follows a promotion even if it was ahead (regions.md R3).
         if deletion.rank.region != cluster.region, let rank = item.origin?.rank, rank > deletion.rank { return }
         report(.staysRevoked, "\(sender.name) brings the deleted \(item.id) back to \(cluster.name)")
@@ -423,8 +431,9 @@ final class Ledger {
             report(
                 .oneWriter, "\(cluster.name) changes accounts that are fenced or have another home")
         }
-        if entry.cause.isRootKeyChange, let home = old.home, home.region != cluster.region, !home.isSuperseded {
-            localRootKeys.formUnion(old.activeKeys.symmetricDifference(new.activeKeys))
+        if entry.cause.isRootKeyChange, let home = old.home, home.region != cluster.region {
+            localRootKeys.formUnion(new.activeKeys.subtracting(old.activeKeys))
+            if !home.isSuperseded { localRootKeys.formUnion(old.activeKeys.subtracting(new.activeKeys)) }
         }
         checkRevocations(after: entry)
     }
