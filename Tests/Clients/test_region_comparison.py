@@ -113,6 +113,24 @@ def test_repair_that_loses_a_value_or_a_deny_waits_for_the_operator(regions: Reg
     wait_for(lambda: not findings_with_code(home, "region-differs"), ARRIVES_SECONDS, "the finding's end", every=0.5)
 
 
+def test_rolled_back_primary_delivers_neither_writes_nor_identities_without_consent(regions: Regions) -> None:
+    home, away = regions.home, regions.away
+    home.client(service="iam").create_user(UserName="leaver")
+    with forgotten_by(regions, home):
+        version = home.client().put_secret_value(SecretId="app/db", SecretString="lost")["VersionId"]
+        home.client(service="iam").delete_user(UserName="leaver")
+    home.client().put_secret_value(SecretId="app/db", SecretString="new")
+
+    wait_for(lambda: findings_with_code(home, "region-differs"), ARRIVES_SECONDS, "the finding", every=0.5)
+    assert [item["type"] for item in compare(regions)[1]["differences"]] == ["user", "secret"]
+    assert secret_value(away, "app/db") == "lost"
+    assert "leaver" not in [user["UserName"] for user in away.client(service="iam").list_users()["Users"]]
+
+    assert compare(regions, "--accept-data-loss")[0] == 0
+    wait_for_value(away, "app/db", "new")
+    assert away.client().get_secret_value(SecretId="app/db", VersionId=version)["SecretString"] == "lost"
+
+
 def test_replica_that_missed_its_removal_is_a_finding_until_it_is_detached(regions: Regions) -> None:
     def findings() -> list[dict]:
         return findings_with_code(regions.home, "region-replica-orphaned")

@@ -41,7 +41,8 @@ extension StateStore {
                 Finding(
                     ComparisonFindingCode.regionDiffers, subject: "region \(region)",
                     text: "Region \(region) differs from this one, and a repair may lose a value or widen access. "
-                        + "The command lists the differences, and asks.",
+                        + "If this cluster's disks were rolled back, the region gets no changes meanwhile, not even "
+                        + "revocations. The command lists the differences, and asks.",
                     advice: "conclave region compare \(region) --data-dir DIRECTORY"))
         }
         // A new rule may still adopt the replicas.

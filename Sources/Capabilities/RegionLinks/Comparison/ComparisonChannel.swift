@@ -11,6 +11,8 @@ internal import State
 /// A failed comparison is retried without ending the session, which also carries revocations.
 package struct ComparisonChannel: DeliveryChannel {
     private struct Run {
+        /// The purpose of the record that gets the result.
+        let purpose: ComparisonPurpose
         var comparison: RegionComparison
         /// The record as of the start.
         let record: ComparisonRecord
@@ -48,6 +50,11 @@ package struct ComparisonChannel: DeliveryChannel {
     /// Doubles while verifications find the same differences.
     private var backoffFactor = 1
     private var needsNewSession = false
+    /// Makes verifications compare as a resume does, queued changes included, until one leaves no loss unaccepted.
+    var isAfterRollback = false
+
+    /// Whether a delivery could still overwrite something that was lost in the rollback.
+    var isResolvingRollback: Bool { isAfterRollback || !divergedReplicas.isEmpty }
 
     private var store: StateStore { localCluster.store }
     private var now: ContinuousClock.Instant { localCluster.runtime.now }
@@ -97,14 +104,18 @@ package struct ComparisonChannel: DeliveryChannel {
             guard record.isOpen || purpose == .verification && now >= nextVerificationAt,
                 try purpose != .verification || isDelivering()
             else { continue }
-            guard try record.isOpen || store.backlog(of: region).count <= Self.queueLengthMax else {
+            guard try record.isOpen || isAfterRollback || store.backlog(of: region).count <= Self.queueLengthMax else {
                 nextVerificationAt = now + Self.retryDelay
                 continue
             }
             var random = localCluster.runtime.makeRandomGenerator()
+            let findsLosses = isAfterRollback && purpose == .verification
+            var comparison = RegionComparison(
+                of: store, with: region, for: findsLosses ? .resume : purpose, using: &random)
+            comparison.isAfterRollback = findsLosses
             return Run(
-                comparison: RegionComparison(of: store, with: region, for: purpose, using: &random), record: record,
-                id: random.next(), startedAt: now, progressStoredAt: now)
+                purpose: purpose, comparison: comparison, record: record, id: random.next(), startedAt: now,
+                progressStoredAt: now)
         }
         return nil
     }
@@ -117,7 +128,7 @@ package struct ComparisonChannel: DeliveryChannel {
     package mutating func handleResponse(_ response: ByteBuffer) async {
         guard var current = run.take() else { return }
         let bytes = [UInt8](response.readableBytesView)
-        let purpose = current.comparison.purpose
+        let purpose = current.purpose
         do {
             guard !bytes.isEmpty else { throw RemoteFailure() }
             current.comparison = try await localCluster.runtime.runBlocking { [comparison = current.comparison] in
@@ -141,11 +152,16 @@ package struct ComparisonChannel: DeliveryChannel {
     }
 
     private mutating func finish(_ run: Run) async throws {
-        let purpose = run.comparison.purpose
+        let purpose = run.purpose
         var differences = try run.comparison.differences()
         let duration = now - run.startedAt
         let areEqual = differences.isEmpty
-        if purpose == .verification { differences = try await repair(differences, foundBy: run) }
+        if run.comparison.isAfterRollback {
+            // The session's first ordinary verification then answers an open request.
+            if try await resolveRollback(differences, foundBy: run) { return task.recordSuccess() }
+        } else if purpose == .verification {
+            differences = try await repair(differences, foundBy: run)
+        }
         let isNew = try differences != store.differences(from: region, for: purpose, answering: run.record.request)
         if isNew {
             for page in ComparisonPage.split(differences, runID: run.id, answering: run.record.request) {
@@ -158,6 +174,19 @@ package struct ComparisonChannel: DeliveryChannel {
                 now + (areEqual ? Self.verificationInterval : max(Self.retryDelay, duration * 5) * backoffFactor)
         }
         task.recordSuccess()
+    }
+
+    /// Queues the differing items, unless the operator has yet to accept a loss.
+    ///
+    /// - Returns: Whether deliveries may resume.
+    private mutating func resolveRollback(_ differences: [Difference], foundBy run: Run) async throws -> Bool {
+        guard !differences.contains(where: \.isLoss) || run.record.acceptedPlan == differences.digest else {
+            return false
+        }
+        try await resend(differences.compactMap { run.comparison.resourceNumbers[$0.name] })
+        divergedReplicas = differences.filter { $0.effects.contains(.valueLost) }.compactMap(\.resource)[...]
+        isAfterRollback = false
+        return true
     }
 
     /// Repairs what loses nothing, and the rest too if it is exactly what the operator has accepted.
@@ -186,6 +215,12 @@ package struct ComparisonChannel: DeliveryChannel {
             needsNewSession = remaining.contains { $0.resource == nil }
             remaining = []
         }
+        try await resend(repairs)
+        lastDifferingNumbers = Set(numbers.values)
+        return remaining + orphans
+    }
+
+    private func resend(_ repairs: [UInt64]) async throws {
         for start in stride(from: 0, to: repairs.count, by: StateLimits.deliveriesPerBatchMax) {
             let batch = Array(repairs[start...].prefix(StateLimits.deliveriesPerBatchMax))
             try await propose(.repair(region: region, resourceNumbers: batch))
@@ -195,8 +230,6 @@ package struct ComparisonChannel: DeliveryChannel {
                 "replicas differed from their primaries, and are sent again",
                 metadata: ["region": "\(region)", "count": "\(repairs.count)"])
         }
-        lastDifferingNumbers = Set(numbers.values)
-        return remaining + orphans
     }
 
     private func propose(_ command: ComparisonCommand) async throws {

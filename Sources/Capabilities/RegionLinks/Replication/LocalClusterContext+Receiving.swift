@@ -33,6 +33,7 @@ extension LocalClusterContext {
         case .accounts:
             try await answer(
                 try AccountsRequest(decoding: delivery.batch.bytes), from: region, session: delivery.session)
+        case .checkpoint: try await RollbackGuard.answer(delivery, from: region, in: self)
         default: try await answerOnChannel(delivery, from: region)
         }
     }

@@ -13,14 +13,15 @@ package struct Outbox: Sendable {
     /// if any, is settled.
     private typealias BlockedDelivery = (delivery: PendingDelivery, result: DeliveryResult?)
 
-    /// The position in the protocol. Accounts go first, then one request of each channel, then one batch of secrets,
-    /// which takes only those of the later steps that it needs:
+    /// The position in the protocol. Once the ``RollbackGuard`` allows it, accounts go first, then one request of each
+    /// channel, then one batch of secrets, which takes only those of the later steps that it needs:
     ///
     ///     idle → accounts (repeated) → channels → digests → name conflicts (repeated) → copies → attributes → idle
     ///
     /// ``nextDelivery()`` sends a request and enters an `awaiting` state, which ``handleResponse(_:)`` leaves.
     private enum State {
         case idle
+        case awaitingGuardResponse
         case awaitingAccountsResponse
         /// The current round of accounts continues without a delay.
         case sendingAccounts
@@ -58,6 +59,7 @@ package struct Outbox: Sendable {
     private let supportsAttributeUpdates: Bool
     /// Whether the region's release accepts the author of a version.
     private let supportsAuthors: Bool
+    private var rollbackGuard: RollbackGuard
     private var accountsOutbox: AccountsOutbox
     /// Whether both regions support standby rules. If not, there are no channels, and a rule's replicas wait.
     private let supportsStandby: Bool
@@ -99,6 +101,7 @@ package struct Outbox: Sendable {
         supportsReadNotifications = level >= .v0_7
         supportsAttributeUpdates = level >= .v0_9
         supportsAuthors = level >= .v0_9
+        rollbackGuard = RollbackGuard(to: region, session: start.number, of: localCluster)
         accountsOutbox = AccountsOutbox(to: region, of: localCluster)
         supportsStandby = min(level, try localCluster.store.level()) >= .v0_10
         channels = supportsStandby ? localCluster.channelTypes.map { $0.init(to: region, of: localCluster) } : []
@@ -117,6 +120,7 @@ package struct Outbox: Sendable {
         if queuedDeliveries.isEmpty {
             guard let delivery = try await advance() else { return nil }
             guard delivery.kind == .secrets || delivery.kind == .parameters else { return delivery }
+            rollbackGuard.recordDelivery()
             for index in channels.indices {
                 let kind = type(of: channels[index]).kind
                 for request in try await channels[index].requestsBeforeValues() {
@@ -133,15 +137,17 @@ package struct Outbox: Sendable {
         switch state {
         case .idle:
             if cursor == 0 { try await waitForNextRound() }
-            isChannelBusy = false
+            let request = try await rollbackGuard.nextRequest()
+            isChannelBusy = request != nil
+            if request != nil { state = .awaitingGuardResponse }
+            if request != nil || rollbackGuard.holdsDeliveries { return request }
             return try await nextAccountsOrSecretsDelivery(canStartAccountsRound: true)
         case .sendingAccounts: return try await nextAccountsOrSecretsDelivery(canStartAccountsRound: false)
         case .sendingChannels(let index): return try await nextChannelOrSecretsDelivery(fromIndex: index)
         case .sendingBatch(let batch): return try await prepareDelivery(batch)
         case .sendingAttributes(let blocked): return attributesDelivery(of: blocked)
         case .awaitingAccountsResponse, .awaitingChannelResponse, .awaitingDigestResults, .awaitingNameConflicts,
-            .awaitingCopyResults,
-            .awaitingAttributeResults:
+            .awaitingCopyResults, .awaitingAttributeResults, .awaitingGuardResponse:
             // The last request is unanswered, so the session must start over.
             throw RegionRefusal.sessionEnded
         }
@@ -152,6 +158,7 @@ package struct Outbox: Sendable {
         guard let request = try await accountsOutbox.nextRequest(canStartRound: canStartAccountsRound) else {
             return try await nextChannelOrSecretsDelivery(fromIndex: 0)
         }
+        if case .storePart = request { rollbackGuard.recordDelivery() }
         state = .awaitingAccountsResponse
         return Delivery(session: session, kind: .accounts, batch: request.encode())
     }
@@ -259,6 +266,11 @@ package struct Outbox: Sendable {
     mutating func handleResponse(_ response: ByteBuffer) async throws {
         guard queuedDeliveries.isEmpty else { return }
         switch state {
+        case .awaitingGuardResponse:
+            try await rollbackGuard.handleResponse(response)
+            // Starts a new round, which sleeps while deliveries are held.
+            if rollbackGuard.holdsDeliveries { cursor = 0 }
+            state = .idle
         case .awaitingAccountsResponse:
             try accountsOutbox.handleResponse(response)
             state = .sendingAccounts

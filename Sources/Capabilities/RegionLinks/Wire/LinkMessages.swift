@@ -138,7 +138,7 @@ package struct Delivery {
         case digests = 3
         /// Asks which existing secrets have the names of forced replicas. Since `FeatureLevel.v0_9`.
         case nameConflicts = 4
-        /// See ``StandbyRulesChannel``. This and all later kinds belong to a ``DeliveryChannel``.
+        /// See ``StandbyRulesChannel``. This and all later kinds but the last belong to a ``DeliveryChannel``.
         case standbyRules = 5
         /// See ``ParameterChannel``.
         case parameters = 6
@@ -150,10 +150,12 @@ package struct Delivery {
         case standbyKeys = 11
         /// See ``SwitchOverChannel``.
         case switchOver = 9
-        /// See ``ComparisonChannel``. This kind and the next need `FeatureLevel.v0_11`.
+        /// See ``ComparisonChannel``. This and all later kinds need `FeatureLevel.v0_11`.
         case comparison = 52
         /// See ``ResumeChannel``.
         case resume = 54
+        /// See ``RollbackGuard``.
+        case checkpoint = 62
     }
 
     var session: UInt64

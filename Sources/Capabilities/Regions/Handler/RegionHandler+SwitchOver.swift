@@ -144,12 +144,16 @@ extension RegionHandler {
         }
         let target = switchOver.target
         var blocker = try store.environment.read { txn in try store.blocker(of: switchOver, in: txn) }
-        if blocker == nil, switchOver.phase == .quiescing {
+        let comparison = try switchOver.phase == .quiescing ? store.comparisonBlocker(ofSwitchOverTo: target) : nil
+        if blocker?.isTransient != false, comparison?.isTransient == false {
+            // A difference may hold all deliveries, so waiting would not help.
+            blocker = comparison
+        } else if blocker == nil, switchOver.phase == .quiescing {
             let lag = try RegionLag(of: target, in: store, at: localCluster.clock())
             if lag.seconds > Self.fenceLagSecondsMax {
                 blocker = .waiting(for: "region \(target) to catch up (\(lag.changeCount) changes left)")
             } else {
-                blocker = try store.comparisonBlocker(ofSwitchOverTo: target)
+                blocker = comparison
             }
         } else if blocker == nil, switchOver.phase == .handover {
             let total = switchOver.scope.secretCount + switchOver.scope.parameterCount

@@ -14,6 +14,8 @@ package enum ComparisonCommand: Equatable, Sendable {
     case repair(region: String, resourceNumbers: [UInt64])
     /// Makes the next delivery keep the values of these replicas recoverable, since their primary lacks them.
     case markDiverged(region: String, session: UInt64, DivergedReplicas)
+    case recordSentCheckpoint(region: String, DeliveryCheckpoint)
+    case recordReceivedCheckpoint(region: String, session: UInt64, DeliveryCheckpoint)
 }
 
 /// The replicas in which a verification has found values that their primary lacks.
@@ -90,6 +92,8 @@ extension ComparisonCommand: StandbyStateCommand {
         case storePage = 3
         case repair = 4
         case markDiverged = 5
+        case recordSentCheckpoint = 6
+        case recordReceivedCheckpoint = 7
     }
 
     package static let tags = [52]
@@ -117,6 +121,10 @@ extension ComparisonCommand: StandbyStateCommand {
             self = .repair(region: region, resourceNumbers: numbers)
         case .markDiverged:
             self = .markDiverged(region: region, session: try reader.number(), try DivergedReplicas(from: &reader))
+        case .recordSentCheckpoint: self = .recordSentCheckpoint(region: region, try DeliveryCheckpoint(from: &reader))
+        case .recordReceivedCheckpoint:
+            self = .recordReceivedCheckpoint(
+                region: region, session: try reader.number(), try DeliveryCheckpoint(from: &reader))
         }
     }
 
@@ -147,6 +155,13 @@ extension ComparisonCommand: StandbyStateCommand {
             begin(.markDiverged, region)
             bytes.write(session)
             bytes.write(raw: replicas.encode())
+        case .recordSentCheckpoint(let region, let checkpoint):
+            begin(.recordSentCheckpoint, region)
+            bytes.write(raw: checkpoint.encode())
+        case .recordReceivedCheckpoint(let region, let session, let checkpoint):
+            begin(.recordReceivedCheckpoint, region)
+            bytes.write(session)
+            bytes.write(raw: checkpoint.encode())
         }
     }
 
@@ -209,6 +224,10 @@ extension Transition {
                 origin.position = DivergedReplicas.position
                 try save(.replica(origin), of: row.resource, in: &txn)
             }
+        case .recordSentCheckpoint(let region, let checkpoint): try save(checkpoint, .sent, of: region, in: &txn)
+        case .recordReceivedCheckpoint(let region, let session, let checkpoint):
+            try requireCurrentSession(session: session, of: region, in: txn)
+            try save(checkpoint, .received, of: region, in: &txn)
         }
     }
 

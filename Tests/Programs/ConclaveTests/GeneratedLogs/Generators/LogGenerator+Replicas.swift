@@ -87,6 +87,10 @@ extension LogGenerator {
     func generateReplicas() throws {
         let propose = proposer(of: RegionCommand.self)
         let peer = try connectedPeer()
+        let proposeCheckpoint = proposer(of: ComparisonCommand.self)
+        let checkpoint = DeliveryCheckpoint(timeline: .founding, number: number(1...9))
+        try proposeCheckpoint(80, .recordSentCheckpoint(region: peer, checkpoint))
+        try proposeCheckpoint(80, .recordReceivedCheckpoint(region: peer, session: session(of: peer), checkpoint))
         for _ in 0..<3 {
             let secret = chance(70) ? .of(uniqueName()) : try existingSecret()
             let deletion = SecretRecord.Deletion(requestedAt: now, date: now.adding(days: 7))

@@ -1,0 +1,71 @@
+package import ByteCodec
+internal import LMDB
+package import State
+
+/// A counter that a sender commits, and then has the receiver commit. It rises only in a delivery session, so unlike the
+/// log index, it cannot catch up through clients' writes after the sender's disks were rolled back.
+///
+/// The sealed row is in the table `regions`, beside the region's ``ComparisonRecord``s. Since ``FeatureLevel/v0_11``.
+package struct DeliveryCheckpoint: Equatable, Sendable {
+    /// Raw values are stored in keys, and must differ from those of ``ComparisonPurpose``.
+    package enum Direction: UInt8 {
+        case sent = 128
+        case received = 129
+
+        fileprivate func key(of region: String) -> ShortBytes {
+            var key = ComparisonRecord.keyPrefix(of: region)
+            key.write(rawValue)
+            return key
+        }
+    }
+
+    /// The sender's timeline.
+    package let timeline: TimelineID
+    package let number: UInt64
+
+    package init(timeline: TimelineID, number: UInt64) {
+        self.timeline = timeline
+        self.number = number
+    }
+
+    package init(from reader: inout ByteReader) throws(DecodingFailure) {
+        self.init(timeline: try reader.timelineID(), number: try reader.number())
+    }
+
+    package func encode() -> [UInt8] {
+        var bytes: [UInt8] = []
+        bytes.write(timeline)
+        bytes.write(number)
+        return bytes
+    }
+}
+
+extension StateStore {
+    /// The number is 0 before the first checkpoint.
+    package func checkpoint(_ direction: DeliveryCheckpoint.Direction, of region: String) throws -> DeliveryCheckpoint {
+        try environment.read { txn in try checkpoint(direction, of: region, in: txn) }
+    }
+
+    fileprivate func checkpoint(
+        _ direction: DeliveryCheckpoint.Direction, of region: String, in txn: borrowing some Transaction & ~Copyable
+    ) throws -> DeliveryCheckpoint {
+        let key = direction.key(of: region)
+        guard let row = try open(tables.regions, key: key.span.bytes, in: txn) else {
+            return DeliveryCheckpoint(timeline: .founding, number: 0)
+        }
+        return try decode(tables.regions) { try ByteReader.decode(row.span.bytes, DeliveryCheckpoint.init(from:)) }
+    }
+}
+
+extension Transition {
+    /// Ignores a late checkpoint, which would make the next session suspect a rollback, or miss one.
+    mutating func save(
+        _ checkpoint: DeliveryCheckpoint, _ direction: DeliveryCheckpoint.Direction, of region: String,
+        in txn: inout WriteTransaction
+    ) throws {
+        _ = try requireRegion(region, in: txn)
+        guard try checkpoint.number > store.checkpoint(direction, of: region, in: txn).number else { return }
+        let key = direction.key(of: region)
+        try seal(tables.regions, key: key.span.bytes, in: &txn) { $0 += checkpoint.encode() }
+    }
+}

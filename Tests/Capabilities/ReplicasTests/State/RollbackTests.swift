@@ -1,0 +1,119 @@
+import Testing
+
+@testable import Identities
+@testable import RegionLinks
+@testable import Replicas
+@testable import Secrets
+@testable import SecretsSupport
+@testable import Standby
+@testable import State
+@testable import StateSupport
+
+@Suite("A primary whose disks were rolled back")
+struct RollbackTests {
+    /// What the primary has delivered, and then forgotten.
+    enum LostChange: CaseIterable { case value, tag, deletion, userDeletion }
+    /// What would overwrite the standby.
+    enum Trigger: CaseIterable { case newSession, write, requeue, deletion }
+
+    let original: RegionFixture
+    let standby: RegionFixture
+
+    init() throws {
+        (original, standby) = try (RegionFixture("a"), RegionFixture("b"))
+        try original.addStandbys(standby)
+    }
+
+    @discardableResult
+    private func connect(_ primary: RegionFixture) throws -> TestDelivery {
+        let link = try TestDelivery(
+            from: primary, to: standby, channelTypes: [ParameterChannel.self, ComparisonChannel.self])
+        try link.drain()
+        return link
+    }
+
+    /// Returns the primary from before `change`, with a log that has passed the original's. The image is taken in the
+    /// middle of a session.
+    private func rollBack(_ change: () throws -> Void) throws -> RegionFixture {
+        let link = try connect(original)
+        let primary = try RegionFixture("a")
+        try primary.fixture.apply(Array(original.fixture.log.dropFirst()))
+        try change()
+        link.advanceTime(by: RollbackGuard.checkpointInterval)
+        if try standby.store.region("a")?.session == link.session { try link.drain() }
+        primary.fixture.now = original.fixture.now.adding(days: 1)
+        while primary.fixture.index <= original.fixture.index { try primary.apply(.setPaused(false, region: "b")) }
+        return primary
+    }
+
+    private func editIdentities(_ change: (inout AccountIdentities) throws -> Void) throws {
+        var (identities, revision) = try original.store.loadIdentities()
+        try change(&identities)
+        let rows = identities.takeChanges().map { ChangeIdentities.Row(key: $0.key, content: $0.content) }
+        let basis = AuthorizationRevision(account: StoreFixture.account, revision: revision)
+        try original.fixture.apply(.changeIdentities(ChangeIdentities(basis: basis, rows: rows))).throwIfRefused()
+    }
+
+    private func contents(_ kind: ItemKind, in region: RegionFixture) throws -> [String?] {
+        try [region.item(kind)?.content] + region.store.loadIdentities().identities.users.all.map(\.name)
+    }
+
+    @Test(
+        "overwrites nothing without consent, and no value for good",
+        arguments: ItemKind.allCases,
+        Trigger.allCases.map { (LostChange.value, $0) } + [
+            (.tag, .write), (.deletion, .write), (.userDeletion, .newSession),
+        ])
+    func holdsDeliveries(kind: ItemKind, scenario: (lost: LostChange, trigger: Trigger)) throws {
+        try original.write(kind, "one")
+        try editIdentities { _ = try $0.createUser("leaver", id: "AIDAEXAMPLE", at: 0) }
+        let primary = try rollBack {
+            switch scenario.lost {
+            case .value: try original.write(kind, "lost")
+            case .tag: try original.tag(kind)
+            case .deletion: try original.delete(kind)
+            case .userDeletion:
+                try editIdentities { try $0.deleteUser("leaver") }
+                // Only a new session notices a fixture's change of accounts.
+                try original.deliver(to: standby)
+            }
+        }
+        switch scenario.trigger {
+        case .newSession: break
+        case .write: try primary.write(kind, "two")
+        case .requeue: try primary.apply(.setHistoryID(of: "b", to: 1))
+        case .deletion: try primary.delete(kind)
+        }
+
+        for _ in 0..<2 { try connect(primary) }
+        #expect(try contents(kind, in: standby) == contents(kind, in: original))
+        let differences = try primary.store.firstUnrepairedDifferences(from: "b")
+        #expect(differences.count == 1)
+
+        try primary.fixture.apply(
+            Command(ComparisonCommand.request(region: "b", .verification, acceptedPlan: differences.digest)))
+        for _ in 0..<2 { try connect(primary) }
+        #expect(try contents(kind, in: standby) == contents(kind, in: primary))
+        #expect(try primary.store.firstUnrepairedDifferences(from: "b").isEmpty)
+        let values = try standby.store.replacedValues().union(standby.item(kind)?.values ?? [])
+        #expect(values.contains("lost") == (scenario.lost == .value))
+    }
+
+    @Test("goes on by itself if it has lost nothing that it shares", arguments: ItemKind.allCases)
+    func resumesWithoutLoss(kind: ItemKind) throws {
+        try original.write(kind, "one")
+        let primary = try rollBack { try connect(original) }
+        try primary.write(kind, "two")
+        try connect(primary)
+        #expect(try standby.item(kind)?.currentValue == "two")
+    }
+
+    @Test("is not suspected after a lost response")
+    func deliversAfterLostResponse() throws {
+        try original.write(.secret, "one")
+        try standby.apply(try #require(try TestDelivery(from: original, to: standby).next()).command)
+        try original.tag(.secret)
+        try connect(original)
+        #expect(try contents(.secret, in: standby) == contents(.secret, in: original))
+    }
+}
