@@ -18,6 +18,9 @@ final class SignInLookupCache: SignInRegistry {
     func everySecond() {}
 
     func person(behind signIn: Session.SignIn) throws -> SignedInPerson? {
+        // The access request belongs to a derived session, and the stored sign-in has none.
+        var signIn = signIn
+        signIn.accessRequestID = nil
         // Resubmitting the role selection form after signing out creates a new session with the same ID, so compare the
         // whole reference.
         guard let session = try store.signIn(signIn.id), session.binding != nil, session.reference == signIn else {
