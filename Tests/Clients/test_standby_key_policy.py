@@ -267,16 +267,27 @@ def test_converting_a_rules_replica_gives_its_caller_no_value(standby: Regions) 
     in_primary = {**never, "Resource": f"arn:aws:secretsmanager:{HOME}:*:*"}
     by_label = {"Condition": {"StringEquals": {"secretsmanager:VersionStage": "AWSPREVIOUS"}}}
     in_standby = {"Effect": "Allow", "Resource": f"arn:aws:secretsmanager:{AWAY}:*:*"}
+    with_mfa = {"Bool": {"aws:MultiFactorAuthPresent": "true"}}
     cases = {
         "denied": (DENIED, [ALLOW_ALL, in_primary]),
         "denied-a-label": (DENIED, [ALLOW_ALL, {**in_primary, **by_label}]),
         "reads-standby": (DENIED, [replicate, {**in_standby, "Action": READ}]),
         "detaches": (DENIED, [replicate, {**in_standby, "Action": "secretsmanager:StopReplicationToReplica"}]),
+        "reads-with-mfa": (DENIED, [replicate, {**in_standby, "Action": READ, "Condition": with_mfa}]),
         "replicates-only": (None, [replicate]),
         "never-reads": (None, [ALLOW_ALL, never]),
         "reader": (None, [ALLOW_ALL]),
     }
     target = [{"Region": AWAY, "KmsKeyId": "alias/prod"}]
+    iam = home.client(service="iam")
+    trust = policy({"Effect": "Allow", "Principal": ALLOW_ACCOUNT["Principal"], "Action": "sts:AssumeRole"})
+    role = iam.create_role(RoleName="denied", AssumeRolePolicyDocument=trust)["Role"]["Arn"]
+    iam.put_role_policy(RoleName="denied", PolicyName="own", PolicyDocument=policy(ALLOW_ALL, ALLOW_KMS, in_primary))
+    sts = client_with_credentials(home, create_user(standby, "holder", {**ALLOW_ALL, "Action": "sts:*"}), "sts")
+    narrowed = sts.assume_role(RoleArn=role, RoleSessionName="narrowed", Policy=policy(replicate, ALLOW_KMS, never))
+    convert = client_with_credentials(home, narrowed["Credentials"]).replicate_secret_to_regions
+    assert error_code(convert, SecretId="db", AddReplicaRegions=target) == DENIED
+
     for name, (expected, statements) in cases.items():
         home.client().remove_regions_from_replication(SecretId="db", RemoveReplicaRegions=[AWAY])
         user = create_user(standby, name, ALLOW_KMS, *statements)

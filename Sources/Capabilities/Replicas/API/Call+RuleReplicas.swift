@@ -33,28 +33,24 @@ extension Call {
             of: try store.runQuery { store in
                 try store.environment.read { txn in try store.accessAttributes(of: record, in: txn) }
             })
-        for replica in replicas {
-            func request(_ action: Action) -> AccessRequest {
-                AccessRequest(
-                    caller: permissions.caller, action: action, resource: secret.name.inRegion(replica.region))
-            }
-            func isAllowed(_ action: Action, _ selector: VersionConditions = [:]) -> Bool {
-                let attributes = RequestAttributes(call: self, permissions: permissions, resource: secret) {
-                    selector[$0]
-                }.inRegion(replica.region)
-                return permissions.policies.decide(request(action), resourcePolicy: secret.policy) {
-                    attributes.value($0)
-                }.isAllowed
+        // The caller may come back with another session policy, or under other conditions.
+        let policies = CallerPolicies(
+            identity: permissions.policies.identity, permissionsBoundary: permissions.policies.permissionsBoundary,
+            session: nil)
+        let mayGainAccess = replicas.contains { replica in
+            func access(_ action: Action, _ policy: Policy?) -> ConditionalAccess {
+                let name = secret.name.inRegion(replica.region)
+                return policies.conditionalAccess(
+                    of: AccessRequest(caller: permissions.caller, action: action, resource: name),
+                    resourcePolicy: policy, isUnknown: { _ in true }, context: { _ in nil })
             }
             // Whoever detaches a replica may go on to change its policy and tags, but not their own policies.
-            let ownAccess = permissions.policies.conditionalAccess(
-                of: request(.getSecretValue), resourcePolicy: nil, isUnknown: { _ in true }, context: { _ in nil })
-            guard !ownAccess.isAlwaysDenied else { continue }
-            let mayDetach = isAllowed(Action("secretsmanager:\(StopReplicationToReplica.name)"))
-            for selector in record.versionSelectors where mayDetach || isAllowed(.getSecretValue, selector) {
-                try requireReadAccess(selector)
-            }
+            return access(.getSecretValue, secret.policy).isPossible
+                || access(Action("secretsmanager:\(StopReplicationToReplica.name)"), secret.policy).isPossible
+                    && !access(.getSecretValue, nil).isAlwaysDenied
         }
+        guard mayGainAccess else { return }
+        for selector in record.versionSelectors { try requireReadAccess(selector) }
     }
 
     private func requireReadAccess(_ selector: VersionConditions) throws(APIError) {
