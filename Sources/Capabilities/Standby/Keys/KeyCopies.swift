@@ -12,9 +12,17 @@ internal import State
 ///     23 | 3 | region | account | UUID           format | AliasLoss
 struct KeyCopies {
     /// Recorded for a key that has lost an alias, since replicas that were delivered under that alias still name it.
-    enum AliasLoss: UInt8 {
-        case awaitingRedelivery = 1
-        case redelivered = 2
+    enum AliasLoss: Equatable {
+        case awaitingRedelivery
+        /// The key's other aliases led to the local keys with these UUIDs, so versions under those kept their names.
+        case redelivered(localKeys: [UInt128])
+
+        fileprivate var row: [UInt8] {
+            var row = [KeyCopies.format]
+            row.write(self != .awaitingRedelivery)
+            if case .redelivered(let keys) = self { row.write(list: keys) { $0.write($1) } }
+            return row
+        }
     }
 
     /// A nil `row` deletes.
@@ -50,7 +58,11 @@ struct KeyCopies {
 
     func aliasLoss(ofKey uuid: String, of account: AccountID, in txn: borrowing ReadTransaction) throws -> AliasLoss? {
         try decodeRow(at: rowKey(.aliasLoss, account, uuid), in: txn) { reader throws(DecodingFailure) -> AliasLoss in
-            try reader.enumCase()
+            guard try reader.flag() else { return .awaitingRedelivery }
+            return .redelivered(
+                localKeys: try reader.list(max: KeyCopy.listCountMax) { reader throws(DecodingFailure) in
+                    try reader.number()
+                })
         }
     }
 
@@ -64,7 +76,7 @@ struct KeyCopies {
             if part == 0, let previous = try decodeRow(at: key, in: txn, KeyCopy.init(from:)),
                 !previous.aliases.allSatisfy({ copy.aliases.contains($0) })
             {
-                rows.append((rowKey(.aliasLoss, account, uuid), [Self.format, AliasLoss.awaitingRedelivery.rawValue]))
+                rows.append((rowKey(.aliasLoss, account, uuid), AliasLoss.awaitingRedelivery.row))
             }
             rows += try rowKeys(withPrefix: rowKey(.part, account, uuid), in: txn).dropFirst(Int(count)).map {
                 ($0, nil)
@@ -82,8 +94,11 @@ struct KeyCopies {
             }
             rows.append((rowKey(.complete, account), [Self.format]))
         case .redelivered(let account):
-            rows = try rowKeys(withPrefix: rowKey(.aliasLoss, account), in: txn).map {
-                ($0, [Self.format, AliasLoss.redelivered.rawValue])
+            for key in try rowKeys(withPrefix: rowKey(.aliasLoss, account), in: txn) {
+                let uuid = String(decoding: key.suffix(Self.uuidByteCount), as: UTF8.self)
+                let aliases = try decodeRow(at: partKey(account, uuid, 0), in: txn, KeyCopy.init(from:))?.aliases ?? []
+                let localKeys = try aliases.compactMap { try store.keyID(.alias(account, $0), in: txn)?.uuidValue }
+                rows.append((key, AliasLoss.redelivered(localKeys: localKeys).row))
             }
         case .suspend(let account): rows = [(rowKey(.complete, account), nil)]
         }

@@ -96,7 +96,7 @@ extension KeyChange {
 }
 
 extension StateStore {
-    /// Ignores failed replicas, whose deliveries may stay pending indefinitely.
+    /// Ignores replicas that wait for an unusable key, whose deliveries may stay pending indefinitely.
     fileprivate func hasPendingChanges(for region: String, queuedBy time: Timestamp) throws -> Bool {
         try environment.read { txn in
             var isPending = false
@@ -104,7 +104,11 @@ extension StateStore {
                 try forEachDelivery(to: region, of: kind, in: txn) { number, row in
                     guard let since = row.changedSince, since <= time else { return .continue }
                     let replicas = try replicationRow(of: number, in: txn)?.replication.replicas
-                    if case .failed? = replicas?.first(where: { $0.region == region })?.status { return .continue }
+                    if case .failed(let result)? = replicas?.first(where: { $0.region == region })?.status,
+                        result.isRetryable, result != .diskLow
+                    {
+                        return .continue
+                    }
                     isPending = true
                     return .stop
                 }

@@ -37,7 +37,7 @@ extension RemoteKeyReader {
                         target: target, copy: try copies.copy(ofKey: target.keyID, of: account, in: txn),
                         aliasLoss: try copies.aliasLoss(ofKey: target.keyID, of: account, in: txn)))
             }
-            let live = query.includesHistory ? [] : Self.liveKeys(among: candidates, named: query.keyName, localAliases)
+            let live = query.includesHistory ? [] : Self.liveKeys(among: candidates, for: query, localAliases)
             // One unusable key among several live ones refuses nothing here: the primary withholds exactly its values.
             return RemoteKeyMatches(
                 keys: (live.isEmpty ? candidates : live).map { ($0.target, $0.copy) }, areCopied: true,
@@ -46,14 +46,14 @@ extension RemoteKeyReader {
     }
 
     /// Returns the keys that may protect a value that a replica still serves.
-    private static func liveKeys(among candidates: [Candidate], named name: String?, _ localAliases: [String])
+    private static func liveKeys(among candidates: [Candidate], for query: RemoteKeyQuery, _ localAliases: [String])
         -> [Candidate]
     {
         // The redelivery withholds the values of a key without an alias.
         let live = candidates.filter { !$0.aliases.isEmpty || $0.aliasLoss == .awaitingRedelivery }
-        guard let name, live.contains(where: { $0.aliases.contains(name) }) else {
+        guard let name = query.keyName, live.contains(where: { $0.aliases.contains(name) }) else {
             // A version of a deleted key still has that key's last alias.
-            let isDeleted = candidates.contains { $0.copy == nil && $0.target.aliases.contains(name ?? "") }
+            let isDeleted = candidates.contains { $0.copy == nil && $0.target.aliases.contains(query.keyName ?? "") }
             return isDeleted ? [] : live
         }
         return live.filter { key in
@@ -61,7 +61,9 @@ extension RemoteKeyReader {
             case nil: key.aliases.contains(name)
             case .awaitingRedelivery?: true
             // A version keeps the name of the lost alias if another alias leads to the same local key.
-            case .redelivered?: key.aliases.contains { $0 == name || localAliases.contains($0) }
+            case .redelivered(let localKeys)?:
+                localKeys.contains(query.key.uuidValue)
+                    || key.aliases.contains { $0 == name || localAliases.contains($0) }
             }
         }
     }

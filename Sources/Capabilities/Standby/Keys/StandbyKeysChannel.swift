@@ -67,8 +67,8 @@ struct StandbyKeysChannel: DeliveryChannel {
     }
 
     mutating func nextRequest() async throws -> SecretBytes? {
-        // A poll has just been answered, so this checks once per interval.
-        if remoteRevision != nil {
+        // A poll has just been answered, and shows that the standby's aliases are still those of the last pass.
+        if remoteRevision != nil, remoteRevision == lastPass?.inputs.remoteRevision {
             copyRequests += KeyComparisonRequest.batches(of: try copies.finishRedelivery(from: store, to: region))
         }
         try await queueCopyRequests()
@@ -194,7 +194,9 @@ struct StandbyKeysChannel: DeliveryChannel {
         if report != storedReport {
             try await localCluster.proposeAndWait(.storeOutgoingReport(region: region, report))
         }
-        if copies.redelivery == .requeuing {
+        // The standby's own aliases may have caused a redelivery too.
+        let hasRequeued = copies.revision != nil && report.aliasStatesDigest != storedReport?.aliasStatesDigest
+        if copies.redelivery == .requeuing || hasRequeued && copies.redelivery != .awaitingPass {
             await localCluster.handle.waitUntilVisible()
             copies.redelivery = .awaitingDeliveries(queuedBy: localCluster.clock())
         }

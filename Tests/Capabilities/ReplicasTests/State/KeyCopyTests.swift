@@ -85,6 +85,19 @@ struct KeyCopyTests {
         #expect(try matches("a", history: true).numbers == [1, 2])
     }
 
+    @Test("deleting a local alias does not release a version that kept the name of a moved alias")
+    func deletedLocalAlias() throws {
+        let now = standby.fixture.now
+        let basis = try #require(try standby.store.key(.key(DefaultKey.id(in: account)))).basis
+        let alias = KeyAlias(name: "old", key: localKey, createdAt: now, changedAt: now)
+        try standby.fixture.apply(.changeKeys(ChangeKeys(basis: basis, changes: [.alias(alias)])))
+        try match(first: ["a", "old"], second: [])
+        try put(copy(1, ["old"]))
+        try put(copy(2, ["a"]))
+        try send([.redelivered(account)])
+        #expect(try matches("a", local: ["a"]).numbers == [1, 2])
+    }
+
     @Test("an unusable key refuses its own values and dropped ciphertext", arguments: [false, true])
     func unusableKey(isDeleted: Bool) throws {
         try match(first: ["a"], second: ["b"])
