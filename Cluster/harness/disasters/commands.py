@@ -6,7 +6,7 @@ import time
 from collections.abc import Callable
 from functools import partial
 
-from .ledger.records import LOGIN, PARAMETERS, PASSWORD, SECRETS, Check, Recovery, Violation
+from .ledger.records import LOGIN, PARAMETERS, PASSWORD, SECRETS, VALUE, Check, Fact, Recovery, Violation
 from .ledger.undo import Undo, check_undo
 from .plans import near_end, run_confirmed
 from .reader import item_named
@@ -104,7 +104,11 @@ def undo(world: World, step: Step) -> str:
     world.coverage.command_ran("undo", result.status)
     after = world.reader.read(site).state
     rows = result.json.get("items", [])
-    is_primary = LOGIN in before.owned
+    replicas = {*SECRETS, *PARAMETERS}
+    if LOGIN in before.owned:
+        # The fix of a name conflict may leave a secret's primary in a standby.
+        existing = {item for item in SECRETS if before.state[Fact(item, VALUE)]}
+        replicas = world.detached | (existing | world.history.standby_items) - before.owned
     record = Undo(
         site.name,
         moment,
@@ -114,7 +118,7 @@ def undo(world: World, step: Step) -> str:
         author=step["by"],
         is_complete=result.status == 0 and result.json["source"] == "backup",
         left_alone=frozenset(item_named(row["name"]) for row in rows if row["action"] == "leave"),
-        replicas=frozenset(world.detached if is_primary else (*SECRETS, *PARAMETERS)),
+        replicas=frozenset(replicas),
         warns_of_clocks="clock" in result.stdout + result.stderr,
     )
     violations = list(check_undo(world.history, record))
