@@ -62,6 +62,7 @@ package enum RequestCommands {
                 request,
                 """
                 Requested: \(request.access) for \(request.duration).
+                To review it: conclave access requests \(request.id)
                 \(request.approversText.asOneLine) can approve it until \(request.expiresAt ?? ""):
                   conclave access approve \(request.id)
 

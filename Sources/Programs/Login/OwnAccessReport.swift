@@ -55,7 +55,8 @@ struct OwnAccessReport: Encodable {
         let lines = notes + (grants.contains { $0.approvers != nil } ? [hint] : [])
         return "Teams:    \(teams.isEmpty ? "none" : teams.joined(separator: ", ").asOneLine)\n"
             + (rows.isEmpty
-                ? "Grants:   none\n" : "\n" + TextTable.text(["WHAT", "RIGHT", "THROUGH", "UNTIL", "APPROVAL"], rows))
+                ? "Grants:   none in this session\n"
+                : "\n" + TextTable.text(["WHAT", "RIGHT", "THROUGH", "UNTIL", "APPROVAL"], rows))
             + lines.map { $0.asOneLine + "\n" }.joined()
     }
 }

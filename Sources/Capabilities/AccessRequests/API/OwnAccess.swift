@@ -20,8 +20,10 @@ enum DescribeOwnAccess: RequestOperation {
             let grants = (access.standing + caller.requestable).sorted {
                 ($0.pattern, $0.right, $0.grantee.name) < ($1.pattern, $1.right, $1.grantee.name)
             }
+            let identities = try call.services.identities.currentAccount(call.account)?.identities
+            let hasGrant = identities?.hasGrant(for: identity, at: call.epochSeconds) == true
             let notes = [
-                caller.areGrantsIgnored ? AccessGrant.restrictedRoleNote : nil,
+                hasGrant && caller.areGrantsIgnored ? AccessGrant.restrictedRoleNote : nil,
                 grants.allSatisfy(caller.hasSecondFactor)
                     ? nil : "Grants that require a second factor do not count in this session. Sign in again with one.",
             ]

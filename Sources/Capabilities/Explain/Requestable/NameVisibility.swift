@@ -8,7 +8,8 @@ internal import State
 /// Decides which names ``ListRequestableNames`` shows to a caller.
 ///
 /// A grant that shows names discloses those that the caller could find and read after an approval. The policies are
-/// evaluated as if it were approved, so a Deny or a permissions boundary hides the name.
+/// evaluated as if it were approved, so a Deny or a permissions boundary hides the name. As in a search, KMS keys are
+/// not considered.
 struct NameVisibility<Index: RequestableIndex> {
     private let call: Call
     private let permissions: CallerPermissions
