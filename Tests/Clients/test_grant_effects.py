@@ -71,6 +71,8 @@ def test_bypass_through_a_persons_team_or_a_role_is_reported(node, provider, tea
     assert warning in access(node, "grant", "--role", team, "--read", "b/*").stderr
     assert warning in listed_warnings(node, team) and listed_warnings(node, team + "2") == ""
     assert f"{team}2 can be bypassed" in administer(node, "grant", "--group", team + "2", "--role", team).stderr
+    put_grant(node, Person="ann@other.example", Pattern="b/key", Approvers="leads")
+    assert "ann@other.example can be" in administer(node, "grant", "--domain", "other.example", "--role", team).stderr
 
 
 @LONG
@@ -109,6 +111,15 @@ def test_each_named_person_and_team_can_approve(node, provider, team):
         approver.sign_in().approve(request)
         assert requester.read(secret) == "ok"
         approver.call("EndAccessRequest", RequestId=request)
+
+
+@LONG
+def test_offboard_lists_the_grants_that_the_person_approves(node, provider, team):
+    leaver = Person(node, provider, signs_in=False)
+    put_grant(node, Team=team, Pattern="db", ApproverPeople=[leaver.email], MaxDurationSeconds=60)
+    leaver.sign_in()
+    report = conclave("access", "offboard", leaver.email, **node.client_environment()).stdout
+    assert team in report.partition("as an approver")[2]
 
 
 def test_unusable_list_of_approvers_makes_no_grant(node, team):

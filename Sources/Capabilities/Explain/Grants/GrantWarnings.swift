@@ -22,6 +22,8 @@ struct GrantWarnings {
     private var allowsByRole: [String: [(policy: String, statement: AllowStatement)]] = [:]
     /// The roles to which `conclave sign-in grant` has admitted each grantee.
     private var rolesByGrantee: [AccessGrant.Grantee: [String]] = [:]
+    private var rolesByDomain: [String: [String]] = [:]
+    private var domainByGrantee: [AccessGrant.Grantee: String?] = [:]
 
     init(_ identities: AccountIdentities, _ settings: SignInSettings, signedIn people: [Person], at now: Int64) {
         self.identities = identities
@@ -30,8 +32,11 @@ struct GrantWarnings {
         names = GranteeCheck(settings, signedIn: people)
         for (role, _) in identities.signInRoleNames.compactMap(identities.roleAndTrustPolicy) {
             for grant in role.signInGrants where grant.issuer == issuer {
-                guard let grantee = AccessGrant.Grantee(signInKind: grant.kind, name: grant.name) else { continue }
-                rolesByGrantee[grantee, default: []].append(role.identity.name)
+                if let grantee = AccessGrant.Grantee(signInKind: grant.kind, name: grant.name) {
+                    rolesByGrantee[grantee, default: []].append(role.identity.name)
+                } else {
+                    rolesByDomain[grant.name.lowercased(), default: []].append(role.identity.name)
+                }
             }
         }
     }
@@ -53,13 +58,13 @@ struct GrantWarnings {
         if grant.grantee.kind == .person, approvers == [grant.grantee] {
             warnings.append("Nobody can approve, since \(grant.grantee.label) cannot answer their own requests.")
         }
-        var bypasses = bypasses(of: grant, inRole: AccessGrant.roleName)
+        var bypasses: [String] = []
         for grantee in reach(of: grant.grantee) {
             for other in grants(to: grantee) where bypasses.count < Self.bypassCountMax {
                 if let bypass = bypass(of: grant, by: other) { bypasses.append(bypass) }
             }
-            for role in rolesByGrantee[grantee] ?? [] { bypasses += self.bypasses(of: grant, inRole: role) }
         }
+        for role in roles(of: grant.grantee) { bypasses += self.bypasses(of: grant, inRole: role) }
         return warnings + bypasses.prefix(Self.bypassCountMax) + incompleteWarnings
     }
 
@@ -91,6 +96,15 @@ struct GrantWarnings {
         let reach = reachByGrantee[grantee] ?? [grantee] + names.grantees(including: grantee)
         reachByGrantee[grantee] = reach
         return reach
+    }
+
+    /// The roles to which the members of `grantee` can sign in, as far as that is known.
+    private mutating func roles(of grantee: AccessGrant.Grantee) -> [String] {
+        let domain = domainByGrantee[grantee] ?? names.domain(of: grantee)
+        domainByGrantee.updateValue(domain, forKey: grantee)
+        var roles = Set(domain.flatMap { rolesByDomain[$0] } ?? [])
+        for other in reach(of: grantee) { roles.formUnion(rolesByGrantee[other] ?? []) }
+        return roles.union([AccessGrant.roleName]).sorted()
     }
 
     private mutating func grants(to grantee: AccessGrant.Grantee) -> [AccessGrant] {
@@ -141,7 +155,7 @@ struct GrantWarnings {
         for (policy, statement) in allows where spendSteps(statement.summary.utf8.count, pattern.text.utf8.count) {
             guard statement.allows(action), statement.covers(arn) else { continue }
             return [
-                "The approval of \(guarded.label) can be bypassed: they can sign in to the role \(role), whose policy "
+                "The approval of \(guarded.label) can be bypassed: \(AccessGrant.bypassPhrase(role: role)) whose policy "
                     + "\(policy) may allow the same, or a part of it, without approval."
             ]
         }

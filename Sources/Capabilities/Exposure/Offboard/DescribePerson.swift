@@ -122,7 +122,10 @@ struct DescribePerson: AdminQuery {
             guard let identities = try services.identities.account(id)?.identities else { continue }
             access.addGrants(of: identities, in: id, otherNames: found?.otherNames ?? [])
         }
-        guard found != nil || !access.grants.isEmpty || access.remaining.contains(where: { $0.kind == "person" }) else {
+        guard
+            found != nil || !access.grants.isEmpty || access.approverOf != nil
+                || access.remaining.contains(where: { $0.kind == "person" })
+        else {
             let similar = Spelling.nearest(to: person, among: Set(sessions.map(\.person.name)).sorted()).prefix(5)
             throw OperatorError(
                 "nobody called '\(person)' has a session, a grant, a request or a recorded sign-in"

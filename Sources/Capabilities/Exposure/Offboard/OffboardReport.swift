@@ -16,7 +16,8 @@ struct OffboardReport: Encodable {
     func text(isRotating: Bool) -> String {
         let rotatedList = rotatedNames.isEmpty ? "" : "Rotated:\n" + rotatedNames.map { "  \($0)\n" }.joined()
         let sections = [
-            endedText, rotatedList, valuesText(isRotating: isRotating), keysText, givenGrantsText, remainingText,
+            endedText, rotatedList, valuesText(isRotating: isRotating), keysText, givenGrantsText, approverText,
+            remainingText,
             scopeText,
         ]
         return sections.filter { !$0.isEmpty }.joined(separator: "\n")
@@ -69,6 +70,12 @@ struct OffboardReport: Encodable {
     private var givenGrantsText: String {
         guard let grants = exposure?.givenGrants, !grants.isEmpty else { return "" }
         return "Grants that they gave or changed. Review these, and revoke any that they could use themselves:\n"
+            + grants.map { "  \($0.text.asOneLine)\n" }.joined()
+    }
+
+    private var approverText: String {
+        guard let grants = access.approverOf else { return "" }
+        return "Grants that still name them as an approver. Repeat 'conclave access grant' with other approvers:\n"
             + grants.map { "  \($0.text.asOneLine)\n" }.joined()
     }
 

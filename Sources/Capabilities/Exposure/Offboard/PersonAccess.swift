@@ -36,6 +36,9 @@ struct PersonAccess: Codable, Sendable {
     var grants: [Grant] = []
     /// The grants that apply again if the person signs in again, and those to a name that may be theirs.
     var remaining: [Grant] = []
+    /// The grants that name the person as an approver; nil if there are none. They remain, since changing one would
+    /// end the approvals of other people.
+    var approverOf: [Grant]?
     let otherRegions: [String]
 
     init(_ person: PersonCandidates.Candidate, sharedAddresses: Set<String>, otherRegions: [String]) {
@@ -58,14 +61,20 @@ struct PersonAccess: Codable, Sendable {
             default: possibleAddresses.contains(grant.name)
             }
         }
+        let possibleApprovers = own + possibleAddresses.map { .person(address: $0) }
+        var approvedGrants = approverOf ?? []
         for stored in identities.allGrants {
             let grant = Grant(stored, in: account)
             if own.contains(where: stored.grantee.isSame) {
                 grants.append(grant)
-            } else if mayApply(grant) {
-                remaining.append(grant)
+                continue
+            }
+            if mayApply(grant) { remaining.append(grant) }
+            if stored.approval?.allApprovers.contains(where: possibleApprovers.contains) == true {
+                approvedGrants.append(grant)
             }
         }
+        approverOf = approvedGrants.isEmpty ? nil : approvedGrants
         remaining += Grant.signInGrants(of: identities, in: account).filter(mayApply)
     }
 }

@@ -33,6 +33,14 @@ package struct GranteeCheck {
             .sorted { $0.label < $1.label }
     }
 
+    /// Returns the domain of an address, or the one at which all signed-in members have their verified address.
+    package func domain(of grantee: AccessGrant.Grantee) -> String? {
+        let domains = Set(
+            (members[grantee] ?? [[grantee]]).map { $0.first(where: \.isAddress)?.name.split(separator: "@").last })
+        guard domains.count == 1, case let domain?? = domains.first else { return nil }
+        return String(domain)
+    }
+
     /// Returns nil if the name may admit somebody.
     package func warning(about grantee: AccessGrant.Grantee) -> String? {
         guard members[grantee] == nil, let reason = Self.spellingProblem(of: grantee) ?? providerProblem(of: grantee)
