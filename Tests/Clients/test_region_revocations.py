@@ -135,7 +135,8 @@ def test_keys_revoked_after_a_snapshot_stay_revoked(regions: Regions, tmp_path: 
     assert len(home.client(service="iam").list_users()["Users"]) == (7 if takes_newer else 3)
 
 
-def test_key_deleted_after_leaving_stays_revoked_when_the_account_is_replaced(regions: Regions) -> None:
+@pytest.mark.parametrize("options", [(), ("--keep-home-keys",)])
+def test_key_deleted_after_leaving_returns_only_on_request(regions: Regions, options: tuple[str, ...]) -> None:
     home, away = regions.nodes
     key = new_user_key(home)
     wait_for_keys(regions, [key], working=True)
@@ -143,10 +144,11 @@ def test_key_deleted_after_leaving_stays_revoked_when_the_account_is_replaced(re
     away.client(service="iam").delete_access_key(UserName=key["UserName"], AccessKeyId=key["AccessKeyId"])
     regions.region_command(away, "accounts", "follow", HOME)
     wait_for(lambda: "contested" in regions.region_command(away, "accounts", "show"), 30, "the account", every=0.5)
-    assert key["AccessKeyId"] in regions.region_command(away, "accounts", "replace", ACCOUNT) and works(home, key)
-    regions.region_command(away, "accounts", "replace", ACCOUNT, "--accept-data-loss")
+    plan = conclave("region", "accounts", "replace", ACCOUNT, *options, "--data-dir", away.data)
+    assert key["AccessKeyId"] in plan.stderr and works(home, key) and not works(away, key)
+    regions.region_command(away, "accounts", "replace", ACCOUNT, "--accept-data-loss", *options)
     wait_for_keys(regions, [new_user_key(home)], working=True)
-    wait_for_keys(regions, [key], working=False)
+    wait_for_keys(regions, [key], working=bool(options))
 
 
 def test_rejoin_names_policies_and_deletions_before_it_reverts_them(regions: Regions) -> None:

@@ -42,13 +42,6 @@ struct RegionAccounts: Codable, Sendable {
 
     var contestedAccounts: [String] { accounts.filter { $0.state == .contested }.map(\.account) }
 
-    /// Says what replacing the account does to the keys that were revoked here.
-    func revocationsText(of account: String) -> String {
-        guard let keyIDs = accounts.first(where: { $0.account == account })?.revokedAccessKeys else { return "" }
-        return "These access keys were revoked here, and will be deactivated in all regions: "
-            + "\(keyIDs.joined(separator: ", ")). If the home runs release 0.10.0, they work again instead.\n"
-    }
-
     var text: String {
         guard let home else {
             return "The accounts are this region's own. 'conclave region accounts --help' says how to share them.\n"

@@ -35,7 +35,12 @@ struct RegionAccountsCommands: AsyncParsableCommand {
         var region: String
 
         func run() async throws {
+            let revokedKeys = try node.locallyRevokedKeys(of: nil)
             _ = try node.sendRequest(RegionRequest.shareAccounts(with: region.trimmed))
+            if let revokedKeys {
+                FileHandles.printToStandardError(
+                    "Warning: access keys that were revoked here stop working there once it follows: \(revokedKeys).")
+            }
             node.printSuccess(
                 "Region \(region.trimmed) gets the accounts, once it follows this one: conclave region accounts follow")
             FileHandles.printToStandardError(
@@ -49,7 +54,7 @@ struct RegionAccountsCommands: AsyncParsableCommand {
             commandName: "follow", abstract: "Replicate the accounts of a paired region here, read-only.",
             discussion: """
                 That region's keys then work here, for all secrets of their accounts. Nothing is lost: root keys stay, and an account that has users, roles or \
-                policies here stays as it is until 'replace'.
+                policies here, or keys that you revoked after 'leave', stays as it is until 'replace'.
 
                 Example:
                   conclave region accounts follow us-east-1 --data-dir /var/lib/conclave
@@ -74,18 +79,28 @@ struct RegionAccountsCommands: AsyncParsableCommand {
         @OptionGroup var node: LocalNodeOptions
         @Argument(help: "The account, 12 digits.")
         var account: String
+        @Flag(
+            help:
+                "Let the home's keys that you revoked here after 'leave' work again, instead of deactivating them everywhere."
+        )
+        var keepHomeKeys = false
         @OptionGroup var confirmation: Confirmation
 
         func run() async throws {
-            let accounts = try JSONText.value(RegionAccounts.self, from: try node.sendRequest(RegionRequest.accounts))
-            if node.format == .text { FileHandles.print(accounts.revocationsText(of: account)) }
+            if let keys = try node.locallyRevokedKeys(of: account) {
+                let effect =
+                    keepHomeKeys
+                    ? "will work again if the home has them"
+                    : "will be deactivated in ALL regions, unless you pass --keep-home-keys or the home runs 0.10.0"
+                FileHandles.printToStandardError("Warning: access keys that were revoked here \(effect): \(keys).")
+            }
             try confirmation.run(typing: account, node.format) { isConfirmed in
                 guard isConfirmed else {
                     let plan =
                         "The users, groups, roles and policies of the account \(account) here will be lost. Its secrets and root keys stay.\n"
                     return FileHandles.print(node.format == .json ? "{\"done\":false}\n" : plan)
                 }
-                _ = try node.sendRequest(RegionRequest.replaceAccount(account))
+                _ = try node.sendRequest(RegionRequest.replaceAccount(account, keepsHomeKeys: keepHomeKeys))
                 node.printSuccess("The account \(account) will be as the home region has it.")
             }
         }
@@ -104,5 +119,14 @@ struct RegionAccountsCommands: AsyncParsableCommand {
                 "The accounts are this region's own. Keys that were shared go on working in each region until they are deactivated there."
             )
         }
+    }
+}
+
+extension LocalNodeOptions {
+    /// Lists the access keys that were revoked after `leave`, in one account or all; nil if there are none.
+    fileprivate func locallyRevokedKeys(of account: String?) throws -> String? {
+        let rows = try JSONText.value(RegionAccounts.self, from: try sendRequest(RegionRequest.accounts)).accounts
+        let ids = rows.filter { account == nil || $0.account == account }.flatMap { $0.revokedAccessKeys ?? [] }
+        return ids.isEmpty ? nil : ids.joined(separator: ", ")
     }
 }

@@ -36,7 +36,8 @@ extension RegionRequest {
             case .accounts: return AdminHandler.Response(json: RegionAccounts(try await handler.accounts()))
             case .shareAccounts(let region): try await handler.shareAccounts(with: region)
             case .followAccounts(let region): try await handler.followAccounts(of: region)
-            case .replaceAccount(let accountID): try await handler.replaceAccount(accountID)
+            case .replaceAccount(let accountID, let keepsHomeKeys):
+                try await handler.replaceAccount(accountID, keepingHomeKeys: keepsHomeKeys == true)
             case .leaveAccounts: try await handler.leaveAccounts()
             case .promote(let region, let acceptsLoss, let approvedPlanID):
                 let plan =

@@ -29,7 +29,7 @@ enum RegionRequest: AdminRequest {
     case accounts
     case shareAccounts(with: String)
     case followAccounts(of: String)
-    case replaceAccount(String)
+    case replaceAccount(String, keepsHomeKeys: Bool?)
     case leaveAccounts
 
     static var jsonWrapperKey: String? { "region" }
@@ -54,7 +54,10 @@ enum RegionRequest: AdminRequest {
         case .restoreReplaced(let arn): AuditFields(.write, ReplicasAuditAction.restoreReplacedSecret, ["secret": arn])
         case .shareAccounts(let region): AuditFields(.write, ReplicasAuditAction.shareAccounts, ["with": region])
         case .followAccounts(let region): AuditFields(.write, ReplicasAuditAction.followAccounts, ["of": region])
-        case .replaceAccount(let account): AuditFields(.write, ReplicasAuditAction.replaceAccount, ["account": account])
+        case .replaceAccount(let account, let keepsHomeKeys):
+            AuditFields(
+                .write, ReplicasAuditAction.replaceAccount,
+                keepsHomeKeys == true ? ["account": account, "keep_home_keys": "true"] : ["account": account])
         case .leaveAccounts: AuditFields(.write, ReplicasAuditAction.leaveAccounts)
         }
     }

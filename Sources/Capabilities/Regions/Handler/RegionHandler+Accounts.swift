@@ -42,9 +42,16 @@ extension RegionHandler {
     }
 
     /// Discards the account's local users, roles and policies in favour of the home region's.
-    package func replaceAccount(_ accountID: String) async throws {
+    package func replaceAccount(_ accountID: String, keepingHomeKeys: Bool) async throws {
         guard let account = AccountID(accountID) else {
             throw RegionAdminFailure(description: "invalid account number: expected 12 digits")
+        }
+        if keepingHomeKeys, case let shared = try await accounts(), shared.locallyRevokedKeyIDs[account] != nil,
+            shared.accounts.contains(where: { $0.account == account && $0.syncState != nil })
+        {
+            try requireSuccess(
+                try await localCluster.proposeAndWait(.accounts(.discardLocalRevocations), in: account),
+                "the account \(account) stays as it is")
         }
         try requireSuccess(
             try await localCluster.proposeAndWait(.accounts(.replaceAccount), in: account),

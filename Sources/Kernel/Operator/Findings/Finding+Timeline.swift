@@ -46,7 +46,7 @@ extension Finding {
                     text: "A successor has replaced this cluster, which refuses writes, and still serves old values to "
                         + "old access keys. The successor may lack its last writes." + (wayBack ?? ""),
                     advice: "Point the clients at the successor. List the writes here since the time that it was "
-                        + "restored to, with 'conclave audit export --since TIME --outcome ok | grep readOnly.:false'. "
+                        + "restored to, with 'conclave audit export --since TIME | grep readOnly.:false'. "
                         + "Copy what it lacks, as with 'conclave secret copy', and repeat there what was revoked here. "
                         + "Then stop this cluster.")
             ]

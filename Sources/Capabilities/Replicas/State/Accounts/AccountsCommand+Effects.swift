@@ -6,7 +6,9 @@ extension AccountsCommand {
         switch self {
         case .share, .follow, .replaceAccount, .leave, .announceHome: .v0_5
         case .storePart(let part, _, _): part.version == nil ? .v0_5 : .v0_11
-        case .mergeRevocations, .removeRootKey, .finishRejoin, .raiseEpoch, .setReportedHome, .takePart: .v0_11
+        case .mergeRevocations, .removeRootKey, .finishRejoin, .raiseEpoch, .setReportedHome, .takePart,
+            .discardLocalRevocations:
+            .v0_11
         }
     }
 
@@ -15,7 +17,8 @@ extension AccountsCommand {
         // Commits before answering, because access key lookups do not wait for a commit.
         case .storePart, .mergeRevocations, .removeRootKey, .takePart:
             CommandEffects(resource: nil, otherResources: [], permissions: .accountRevision, commit: .beforeResponse)
-        case .share, .follow, .replaceAccount, .leave, .announceHome, .finishRejoin, .raiseEpoch, .setReportedHome:
+        case .share, .follow, .replaceAccount, .leave, .announceHome, .finishRejoin, .raiseEpoch, .setReportedHome,
+            .discardLocalRevocations:
             .none
         }
     }
@@ -24,7 +27,7 @@ extension AccountsCommand {
         switch self {
         case .storePart, .mergeRevocations, .removeRootKey, .takePart: .fromPairedCluster
         case .announceHome, .finishRejoin, .raiseEpoch, .setReportedHome: .pairedLink
-        case .share, .follow, .replaceAccount, .leave: nil
+        case .share, .follow, .replaceAccount, .leave, .discardLocalRevocations: nil
         }
     }
 
@@ -33,7 +36,7 @@ extension AccountsCommand {
         switch self {
         case .storePart(let part, let region, _), .takePart(let part, let region, _): (part, region)
         case .share, .follow, .replaceAccount, .leave, .announceHome, .mergeRevocations, .removeRootKey, .finishRejoin,
-            .raiseEpoch, .setReportedHome:
+            .raiseEpoch, .setReportedHome, .discardLocalRevocations:
             nil
         }
     }

@@ -35,6 +35,8 @@ package enum AccountsCommand: Equatable, Sendable {
     /// a `fetchID`, the parts with that ID replace all rows of the account; without, only root keys are taken. The
     /// answer is that of ``storePart(_:from:session:)``.
     case takePart(AccountPart, from: String, fetchID: UInt64?)
+    /// Forgets the ``LocalRevocation``s of the mutation's account.
+    case discardLocalRevocations
 }
 
 /// The changed rows of an account, or as many of them as fit into one log entry. Rows become visible only with the last
@@ -105,6 +107,7 @@ private enum AccountsCommandTag: UInt8 {
     case raiseEpoch = 11
     case setReportedHome = 12
     case takePart = 13
+    case discardLocalRevocations = 14
 }
 
 extension ByteWriter {
@@ -117,6 +120,7 @@ extension ByteWriter {
             write(AccountsCommandTag.follow.rawValue)
             write(region)
         case .replaceAccount: write(AccountsCommandTag.replaceAccount.rawValue)
+        case .discardLocalRevocations: write(AccountsCommandTag.discardLocalRevocations.rawValue)
         case .leave: write(AccountsCommandTag.leave.rawValue)
         case .announceHome(let home, let session):
             write(AccountsCommandTag.announceHome.rawValue)
@@ -176,6 +180,7 @@ extension ByteReader {
         case .share: return .share(with: try regionName())
         case .follow: return .follow(try regionName())
         case .replaceAccount: return .replaceAccount
+        case .discardLocalRevocations: return .discardLocalRevocations
         case .leave: return .leave
         case .announceHome: return .announceHome(try accountsHome(), session: try number())
         case .storePart, .storeVersionedPart:

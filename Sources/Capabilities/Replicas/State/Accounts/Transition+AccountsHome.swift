@@ -32,6 +32,7 @@ extension Transition {
             try save(.follows, of: mutation.account, in: &txn)
             try shareLocalRevocations(of: mutation.account, in: &txn)
             try deleteRegionRows(RecoveryRow.oversizedAccount.key(mutation.account), in: &txn)
+        case .discardLocalRevocations: try deleteRegionRows(RecoveryRow.localRevocation.key(mutation.account), in: &txn)
         case .leave: try leaveAccounts(in: &txn)
         case .announceHome(var home, let session):
             try requireCurrentSession(session: session, of: home.region, in: txn)
@@ -115,7 +116,6 @@ extension Transition {
             AccountsHome(
                 region: store.scope.region, promotionEpoch: max(promotionEpoch, formerHome.rank.nextPromotionEpoch),
                 sharedWithRegions: Array(recipientRegions)), in: &txn)
-        try shareLocalRevocations(of: nil, in: &txn)
         try markAllAccountsPending(for: Array(recipientRegions), in: &txn)
     }
 

@@ -6,6 +6,7 @@ extension LogGenerator {
     func generateAccountRecovery() throws {
         let propose = proposer(of: RegionCommand.self)
         try propose(90, .accounts(.leave))
+        try propose(80, .accounts(.discardLocalRevocations))
         let peer = try connectedPeer()
         try propose(90, .setLevel(.newest, region: peer))
         let version = AccountVersion(
