@@ -105,6 +105,26 @@ struct ExposedValueTests {
         #expect(state(of: [keys[0], "KEY=" + keys[0].replacing("\n", with: #"\n"#)]) == .current)
     }
 
+    @Test(arguments: [
+        ("https://a.example/qzkvhwpx?timeout=5\nKEY=first", "https://a.example/qzkvhwpx?timeout=9\nKEY=second"),
+        ("https://qzkvhwpx.example:1", "https://qzkvhwpx.example:2"),
+        ("Password=s3cr3t;Pooling=no", "Password=s3cr3t;Retries=3"), ("app:s3cr3t@db1", "app:s3cr3t@pg2"),
+        (#"{"database": "Summer2024", "api_key": "first"}"#, #"{"database": "Summer2024", "api_key": "second"}"#),
+        ("DATABASE=Summer2024\nKEY=first", "DATABASE=Summer2024\nKEY=second"),
+    ])
+    func doubtfulTextKeepsAValueListed(known: String, current: String) {
+        #expect(state(of: [known, current]) == .partlyChanged)
+    }
+
+    @Test(arguments: [
+        #"{"client_id": "0oa1b2c3d4E5f6G7", "client_secret": "$K", "env": "production"}"#,
+        #"{"type": "service_account", "private_key": "$K", "token_uri": "https://example.org/token"}"#,
+        "AZURE_TENANT_ID=3f2a9c1e-7b4d-4e8a\nAZURE_CLIENT_SECRET=$K",
+    ])
+    func publicIdentifiersAreHarmless(text: String) {
+        #expect(state(of: ["first", "second"].map { text.replacing("$K", with: $0) }) == nil)
+    }
+
     @Test func passwordWithANewSuffixIsPartlyChanged() {
         #expect(state(of: [login("app", "Sunflower2025"), login("app", "Sunflower2026")]) == .partlyChanged)
     }

@@ -90,11 +90,13 @@ private struct WorkingValues {
         guard let known = ValueContent(version) else { return nil }
         if current?.isRevealed(by: known) == true { return .current }
         if labelled.contains(where: { $0.isRevealed(by: known) }) { return .labelled }
-        if previousLogins.contains(where: { known.password == nil ? $0.overlaps(known) : $0.hasSamePassword(as: known) }
+        if previousLogins.contains(where: {
+            known.password == nil ? known.survives(in: $0) : $0.hasSamePassword(as: known)
+        }
         ) {
             return .previousLogin
         }
-        return ([current].compactMap { $0 } + labelled).contains(where: known.overlaps) ? .partlyChanged : nil
+        return ([current].compactMap { $0 } + labelled).contains(where: known.survives) ? .partlyChanged : nil
     }
 }
 

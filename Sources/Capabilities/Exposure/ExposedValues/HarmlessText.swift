@@ -16,6 +16,7 @@ struct HarmlessText {
 
     private let bytes: UnsafeRawBufferPointer
     private let isXML: Bool
+    private let mentionsPassword: Bool
     /// Each covers a word and the `=` or `:` after it, and may also be the beginning of a password.
     private var possibleNames: [Range<Int>] = []
 
@@ -24,6 +25,7 @@ struct HarmlessText {
         self.bytes = bytes
         isHarmless = Array(repeating: false, count: bytes.count)
         isXML = bytes.has("</") || bytes.has("/>")
+        mentionsPassword = SettingNames.mentionsPassword(bytes)
         if isHarmlessSetting, endOfPlainValue(from: 0) == bytes.count { mark(0..<bytes.count) }
         var index = 0
         while index < bytes.count { index = isHarmless[index] ? index + 1 : scan(from: index) }
@@ -48,7 +50,8 @@ struct HarmlessText {
         } else if isXML, bytes.has("<", at: start - 1) || bytes.has("</", at: start - 2) {
             mark(word)
             if bytes.has("<", at: start - 1), bytes.has(">", at: word.upperBound),
-                SettingNames.isHarmless(bytes.part(word)), let end = endOfPlainValue(from: word.upperBound + 1)
+                SettingNames.isHarmless(bytes.part(word), isBesidePassword: mentionsPassword),
+                let end = endOfPlainValue(from: word.upperBound + 1)
             {
                 mark(start..<end)
             }
@@ -74,7 +77,13 @@ struct HarmlessText {
         // In `user:text`, the text is a password.
         let isLogin = bytes.has(":", at: word.upperBound) && !bytes.has(" ", at: separator + 1)
         let isUserID = Self.userID.contains(name) && bytes.has("ser ", at: word.lowerBound - 4)
-        if !isLogin, isUserID || SettingNames.isHarmless(name), let end = endOfPlainValue(from: valueStart) {
+        if !isLogin, SettingNames.isPublic(name) {
+            let isURL = bytes.has("https://", at: valueStart)
+            let end = bytes.skip(from: valueStart + (isURL ? 8 : 0)) { $0.isWordCharacter || $0.isAny(of: "@/") }
+            mark(word.lowerBound..<end)
+        } else if !isLogin, isUserID || SettingNames.isHarmless(name, isBesidePassword: mentionsPassword),
+            let end = endOfPlainValue(from: valueStart)
+        {
             mark(word.lowerBound..<end)
         } else {
             possibleNames.append(word.lowerBound..<separator + 1)
@@ -150,8 +159,8 @@ struct HarmlessText {
         }
     }
 
-    /// Marks the hosts and ports. The path is harmless only beside a login or a query, since that of a webhook is its
-    /// credential.
+    /// Marks the hosts and ports. The path is harmless only if the login or the query has a credential, since a
+    /// webhook's path is its credential.
     private mutating func markLocation(from start: Int, markingFrom markStart: Int, hasCredential: Bool) {
         var end = endOfPort(from: endOfWord(from: start))
         while bytes.has(",", at: end), case let hostEnd = endOfWord(from: end + 1), endOfPort(from: hostEnd) > hostEnd {
@@ -160,7 +169,10 @@ struct HarmlessText {
         if bytes.has(")", at: end) { end += 1 }
         mark(markStart..<end)
         let pathEnd = bytes.skip(from: end) { $0.isWordCharacter || $0.isAny(of: "/") }
-        guard hasCredential || bytes.has("?", at: pathEnd) else { return }
+        if !hasCredential {
+            let query = bytes.part(pathEnd..<bytes.skip(from: pathEnd) { !$0.isAny(of: ": \t\r\n") })
+            guard query.has("?", at: 0), SettingNames.isCredential(query) else { return }
+        }
         while bytes.has("/", at: end) {
             let segment = end..<endOfWord(from: end + 1)
             if !bytes.part(segment).looksGenerated { mark(segment) }

@@ -2,16 +2,20 @@
 struct Vocabulary {
     private let wordsByLength: [Int: [[UInt8]]]
 
-    /// - Parameter words: Lower-case letters, separated by whitespace.
+    /// - Parameter words: Letters, digits and underscores, separated by whitespace.
     init(_ words: String) {
         wordsByLength = Dictionary(
-            grouping: words.split(whereSeparator: \.isWhitespace).map { Array($0.utf8) }, by: \.count)
+            grouping: words.split(whereSeparator: \.isWhitespace).map { $0.utf8.map { $0 | 0x20 } }, by: \.count)
     }
 
     func contains(_ text: UnsafeRawBufferPointer) -> Bool {
         wordsByLength[text.count]?.contains { word in
             word[0] == text[0] | 0x20 && word.elementsEqual(text) { $0 == $1 | 0x20 }
         } ?? false
+    }
+
+    func hasSuffix(of text: UnsafeRawBufferPointer) -> Bool {
+        wordsByLength.keys.contains { $0 <= text.count && contains(text.part(text.count - $0..<text.count)) }
     }
 
     func occurs(in text: UnsafeRawBufferPointer) -> Bool {
@@ -26,20 +30,37 @@ enum SettingNames {
     private static let credentials = Vocabulary("pass pwd secret token key auth cred")
     private static let harmless = Vocabulary(
         """
-        host hosts hostname server servers address endpoint source port protocol region engine driver
-        database dbname catalog schema user username userid uid accountname endpointsuffix
+        host hosts hostname servers address endpoint port protocol region engine driver type env environment
+        dbname catalog schema user username userid uid accountname endpointsuffix
         pghost pgport pguser pgdatabase ssl sslmode tls encrypt timeout charset encoding timezone size
         """)
+    private static let passwords = Vocabulary("pass pwd")
+    /// Without a setting for the password, `DATABASE=...` may hold the database's password.
+    private static let harmlessBesidePassword = Vocabulary("database server source")
+    /// The public members of OAuth clients, and of Azure's and Google's service accounts.
+    private static let publicIdentifiers = Vocabulary(
+        """
+        client_id clientid tenant_id tenantid project_id projectid subscription_id subscriptionid
+        client_email auth_uri token_uri x509_cert_url universe_domain
+        """)
+
+    static func mentionsPassword(_ text: UnsafeRawBufferPointer) -> Bool { passwords.occurs(in: text) }
+
+    /// Whether the value is harmless even if it looks generated.
+    static func isPublic(_ name: UnsafeRawBufferPointer) -> Bool { publicIdentifiers.hasSuffix(of: name) }
 
     static func isCredential(_ name: UnsafeRawBufferPointer) -> Bool { credentials.occurs(in: name) }
 
     /// Whether the name or its last word is known, as in `DB_HOST` and `connectTimeout`.
-    static func isHarmless(_ name: UnsafeRawBufferPointer) -> Bool {
+    static func isHarmless(_ name: UnsafeRawBufferPointer, isBesidePassword: Bool) -> Bool {
         let lastWordStart = name.indices.dropFirst().last {
             name[$0 - 1].isAny(of: "_-.") || name[$0 - 1].isLowercase && name[$0].isUppercase
         }
-        return (harmless.contains(name) || harmless.contains(name.part((lastWordStart ?? 0)..<name.count)))
-            && !isCredential(name)
+        let lastWord = name.part((lastWordStart ?? 0)..<name.count)
+        let isKnown =
+            harmless.contains(name) || harmless.contains(lastWord)
+            || isBesidePassword && harmlessBesidePassword.contains(lastWord)
+        return isKnown && !isCredential(name)
     }
 }
 

@@ -31,10 +31,11 @@ final class ValueContent {
             || known.fingerprints.isContained(in: fingerprints)
     }
 
-    /// Whether the two share text that is not known to be harmless.
-    func overlaps(_ other: ValueContent) -> Bool {
+    /// Whether `other` has text of this version that is not known to be harmless.
+    func survives(in other: ValueContent) -> Bool {
         hasSamePassword(as: other) || fingerprints.isPartlyContained(in: other.fingerprints)
             || other.fingerprints.isPartlyContained(in: fingerprints)
+            || password == nil && fingerprints.mayHideCredential(sharedWith: other.fingerprints)
     }
 
     func hasSamePassword(as other: ValueContent) -> Bool { password != nil && password == other.password }

@@ -9,6 +9,8 @@ struct ValueFingerprints {
     private static let pemLineLength = 64
 
     private var parts: Set<Int> = []
+    /// What follows a setting's or a user's name, up to each place where a short password may end.
+    private var settingValues: Set<Int> = []
     /// The parts, and their pieces between separators.
     private var words: Set<Int> = []
     private var confidentialRuns: Set<Int> = []
@@ -16,20 +18,25 @@ struct ValueFingerprints {
     private var allRuns: Set<Int> = []
 
     init(_ fields: [ValueField]) {
-        func name(_ name: String, passes test: (UnsafeRawBufferPointer) -> Bool) -> Bool {
-            Array(name.utf8).withUnsafeBytes(test)
-        }
-        // Without a member for the credential, `{"database": "..."}` may hold the database's password.
-        let namesCredential = fields.contains { $0.isName && $0.text.withUnsafeBytes(SettingNames.isCredential) }
+        let names = fields.filter(\.isName).map(\.text)
+        let namesCredential = names.contains { $0.withUnsafeBytes(SettingNames.isCredential) }
+        let namesPassword = names.contains { $0.withUnsafeBytes(SettingNames.mentionsPassword) }
         for field in fields {
+            let path = Array(field.path.utf8)
             let isHarmless = field.text.withUnsafeBytes { bytes in
                 Self.insertRuns(of: bytes, into: &allRuns)
-                return field.isName ? !bytes.looksGenerated : field.isConnectionDetail && !Self.mayHoldLogin(bytes)
+                if field.isName { return !bytes.looksGenerated }
+                return path.withUnsafeBytes(SettingNames.isPublic)
+                    || field.isConnectionDetail && !Self.mayHoldLogin(bytes)
             }
             if isHarmless {
                 field.text.withUnsafeBytes { Self.insertRuns(of: $0, into: &harmlessRuns) }
             } else {
-                add(field.text, isHarmlessSetting: namesCredential && name(field.path, passes: SettingNames.isHarmless))
+                // If no name marks the credential, any member may hold it.
+                let isHarmlessSetting =
+                    namesCredential
+                    && path.withUnsafeBytes { SettingNames.isHarmless($0, isBesidePassword: namesPassword) }
+                add(field.text, isHarmlessSetting: isHarmlessSetting)
             }
         }
         // A password such as `postgres1` does not survive in the name of its engine.
@@ -41,8 +48,12 @@ struct ValueFingerprints {
 
     /// Whether a part or a confidential run is also in `other`, even where it looks harmless there.
     func isPartlyContained(in other: Self) -> Bool {
-        !parts.isDisjoint(with: other.words) || !confidentialRuns.isDisjoint(with: other.allRuns)
+        !parts.isDisjoint(with: other.words) || !settingValues.isDisjoint(with: other.words)
+            || !confidentialRuns.isDisjoint(with: other.allRuns)
     }
+
+    /// Whether nothing here looks confidential, so that the credential may be any run, and one is also in `other`.
+    func mayHideCredential(sharedWith other: Self) -> Bool { parts.isEmpty && !allRuns.isDisjoint(with: other.allRuns) }
 
     private static func mayHoldLogin(_ text: UnsafeRawBufferPointer) -> Bool {
         !text.has("arn:", at: 0) && (text.has("://") || text.has("=") || text.has(":") && text.has("@"))
@@ -68,6 +79,7 @@ struct ValueFingerprints {
                     Self.insertRuns(of: bytes.part(start..<end), into: &harmlessRuns)
                 } else {
                     addPart(bytes.part(start..<end), isWholeField: end - start == bytes.count)
+                    if bytes.byte(at: start - 1).isAny(of: "=:") { addSettingValue(atStartOf: bytes.part(start..<end)) }
                 }
                 start = end
             }
@@ -82,6 +94,17 @@ struct ValueFingerprints {
         insertPart(part[...])
         for word in part.split(whereSeparator: { $0.isSeparator }) { words.insert(Self.hash(word)) }
         Self.insertRuns(of: part, into: &confidentialRuns)
+    }
+
+    private mutating func addSettingValue(atStartOf text: UnsafeRawBufferPointer) {
+        let start = text.skip(from: 0) { $0.isSeparator }
+        for terminators: StaticString in [";& \"'", "@,"] {
+            let end = text.skip(from: start) { !$0.isAny(of: terminators) }
+            guard end - start >= HarmlessText.confidentialByteCountMin else { continue }
+            let hash = Self.hash(text[start..<end])
+            settingValues.insert(hash)
+            words.insert(hash)
+        }
     }
 
     /// Adds whole lines and no runs, since all keys of one type share the runs that describe the type.
