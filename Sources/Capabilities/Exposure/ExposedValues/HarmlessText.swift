@@ -40,7 +40,7 @@ struct HarmlessText {
     private mutating func scan(from start: Int) -> Int {
         if bytes.has("-----BEGIN ", at: start) || bytes.has("-----END ", at: start) { return scanPEM(from: start) }
         if bytes.has("@tcp(", at: start) { markLocation(from: start + 5, markingFrom: start, hasCredential: true) }
-        if bytes.byte(at: start - 1).isLineBreak { markCommentOrSection(from: start) }
+        if bytes.byte(at: start - 1).isAny(of: "\r\n\"'") { markCommentOrSection(from: start) }
         let word = start..<endOfWord(from: start)
         guard !word.isEmpty else { return start + 1 }
         if bytes.part(word).looksGenerated {
@@ -106,15 +106,23 @@ struct HarmlessText {
             index += 1
         }
         guard count == 0 else { return count == Self.confidentialByteCountMin }
-        // Base64 may end with `=`, and a login without a password with `:`.
-        return index < bytes.count
-            && (bytes.has(":", at: name.upperBound - 1)
-                || isHarmless[index] && bytes[name.upperBound..<index].allSatisfy { $0.isAny(of: "\"' ") })
+        guard index < bytes.count else { return false }
+        if bytes.has(":", at: name.upperBound - 1) { return true }
+        // The `=` may be the padding of Base64, unless a harmless value or a nested document follows.
+        let gap = bytes.part(name.upperBound..<index)
+        return gap.allSatisfy { $0.isAny(of: "\"' <{[") } && (isHarmless[index] || gap.has("{"))
     }
 
+    /// - Parameter start: The start of a line, or of a quoted text of several lines.
     private mutating func markCommentOrSection(from start: Int) {
         guard bytes[start].isAny(of: "#[") else { return }
-        let range = start..<bytes.skip(from: start) { !$0.isLineBreak }
+        var end = start
+        while !bytes.byte(at: end).isLineBreak {
+            // A closing quote shows that this is a value. An apostrophe has a letter after it.
+            if bytes[end] == bytes.byte(at: start - 1), !bytes.byte(at: end + 1).isLowercase { return }
+            end += 1
+        }
+        let range = start..<end
         let line = bytes.part(range)
         guard line.count < bytes.count, !line.looksGenerated else { return }
         let isComment = (line.has("# ", at: 0) || line.has("##", at: 0)) && !line.contains { $0.isAny(of: "=:") }
