@@ -169,7 +169,7 @@ def test_advice_helps_and_gives_nobody_else_a_right(world, results):
         named = [caller] if caller.person else [each for each in world.callers if each.identity == caller.identity]
         assert [each for each in gained if each.caller not in named] == [], report
         if "They can sign in" not in report:
-            if "Exclude only" not in report:
+            if "Warning: that frees them" not in report:
                 assert {each.item for each in gained} <= {read.item}, report
             if before[read].outcome == "AccessDeniedException":
                 assert past_decision(world, read, before[read]) == "allowed", report

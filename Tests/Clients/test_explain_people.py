@@ -62,6 +62,7 @@ def test_past_refusal_is_decided_with_the_persons_teams(node, provider, team, ro
     done = conclave("sign-in", "end", person.email, "--data-dir", node.data)
     assert done.returncode == 0, done.stderr
     assert "their groups are not known" in last_denied(node, person)["notes"][-1]
+    assert last_denied(node, person)["changes"][0].endswith(f"ask again with --context groups={team}")
     assert last_denied(node, person, "--context", f"groups={team}")["decision"] == "allowed"
 
 
@@ -149,12 +150,16 @@ def test_list_shows_every_allow_of_the_shared_role(node, team):
     iam.attach_role_policy(RoleName=ROLE, PolicyArn=managed)
     warning = access(node, "grant", "--role", ROLE, "--read", "listed/db").stderr
     iam.put_role_policy(RoleName=ROLE, PolicyName="limit", PolicyDocument=policy({**allow, "Effect": "Deny"}))
+    secret = node.client().create_secret(Name="open", SecretString="x")["ARN"]
+    everybody = allow_statement("*", READ, Condition={"StringEquals": {"aws:PrincipalAccount": ACCOUNT}})
+    node.client().put_resource_policy(SecretId=secret, ResourcePolicy=policy(everybody))
     try:
         text = access(node, "list").stdout
     finally:
         iam.delete_role_policy(RoleName=ROLE, PolicyName="limit")
     assert f"policy inline: {READ} on {allow['Resource']}" in text
     assert f"policy managed: everything but iam:* on {inverted['Resource']}" in text
+    assert f"policy {secret}: {READ}, under conditions" in text and f"role/{ROLE}" not in text
     assert "read listed/db" in text and "policy limit" not in text
     assert "without approval" in text and "without approval" in warning
     rows = json.loads(access(node, "list", "--format", "json").stdout)["grants"]
@@ -162,9 +167,14 @@ def test_list_shows_every_allow_of_the_shared_role(node, team):
 
 
 @LONG
-def test_advice_keeps_the_second_factor_of_a_grant(node, provider, team):
+@pytest.mark.parametrize("required_by", ["grant", "deny"])
+def test_advice_keeps_the_need_for_a_second_factor(node, provider, team, required_by):
     secret = new_folder(node, "db") + "/db"
-    put_grant(node, Team=team, Pattern=secret, RequireMfa=True)
+    put_grant(node, Team=team, Pattern=secret, RequireMfa=required_by == "grant")
+    if required_by == "deny":
+        too_old = {"NumericGreaterThanIfExists": {"aws:MultiFactorAuthAge": 3600}}
+        deny = allow_statement("*", READ, Effect="Deny", Condition=too_old)
+        node.client().put_resource_policy(SecretId=secret, ResourcePolicy=policy(deny))
     person = Person(node, provider, team)
     assert person.read(secret) == DENIED
     assert last_denied(node, person)["changes"] == ["They can sign in with a second factor."]

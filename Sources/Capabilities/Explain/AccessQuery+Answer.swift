@@ -37,7 +37,9 @@ extension AccessQuery {
         let selected = sessions[selectedIndex]
         var answer = answers[selectedIndex]
         if selected.isDerivedFromSignIn {
-            answer.notes.append("A person assumed this role, so their claims count, but their grants do not.")
+            answer.notes.append(
+                "This assumes that the person in aws:SourceIdentity opened the session with AssumeRole. "
+                    + "Their claims then count, but their grants do not.")
         } else {
             let roles = sessions.map(\.displayName).joined(separator: ", ")
             answer.notes.append(

@@ -73,7 +73,8 @@ struct DecisionExplainer {
         case .implicitlyDenied(lacking: let kind):
             let kinds = kind == .identity && isSameAccount ? [.identity, .resource] : [kind]
             let candidates = explanation.statements.filter { $0.isAllow && kinds.contains($0.reference.kind) }
-            return candidates.compactMap(nearMissNote) + AdviceText.changes(of: steps)
+            return GrantAdvisor(explainer: self).teamNotes + candidates.compactMap(nearMissNote)
+                + AdviceText.changes(of: steps)
         }
     }
 

@@ -54,9 +54,10 @@ enum KeyPolicies: PolicyTable {
     static func policies(inRow key: [UInt8], of store: StateStore, _ txn: borrowing ReadTransaction) throws
         -> [PolicyInRow]
     {
-        guard let key = try store.key(inRow: key, txn), let policy = try? Policy(stored: key.policy, for: .key) else {
-            return []
-        }
+        // The policy of Parameter Store's default key is fixed, and opens nothing by itself.
+        guard let key = try store.key(inRow: key, txn), !key.id.isParameterDefault,
+            let policy = try? Policy(stored: key.policy, for: .key)
+        else { return [] }
         return [
             PolicyInRow(
                 policy: policy, label: "the key's policy",

@@ -57,7 +57,7 @@ def _edit(world: RandomAccess, read: Read, step: str) -> Document:
     elif match := re.fullmatch(r"Put this statement into (.*): (\{.*)", step):
         document = _document(world, read, match[1])
         document.statements.append(json.loads(match[2]))
-    elif match := re.fullmatch(r"Exclude only this \w+ from statement (\d+) of (.*), with the condition (.*)\.", step):
+    elif match := re.fullmatch(r"Exclude only .* statement (\d+) of (.*), with the condition (.*\})\..*", step):
         document = _document(world, read, match[2])
         conditions = document.statements[int(match[1]) - 1].setdefault("Condition", {})
         for operator, values in json.loads(f"{{{match[3]}}}").items():

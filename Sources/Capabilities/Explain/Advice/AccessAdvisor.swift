@@ -3,6 +3,7 @@ internal import Access
 internal import CommandLine
 internal import IAM
 internal import Identities
+internal import JSON
 internal import Policies
 
 /// Finds the narrowest changes that allow a refused request.
@@ -15,7 +16,7 @@ struct AccessAdvisor {
     private var caller: QueriedCaller { explainer.caller }
     private var resource: QueriedResource { explainer.resource }
     /// The person's `aws:SourceIdentity`, which tells apart the people in a role.
-    private var personName: String { caller.principal.session?.sourceIdentity ?? caller.sessionName ?? "PERSON" }
+    private var personName: String { caller.sessionName ?? "PERSON" }
 
     /// The changes, all of which are needed.
     var steps: [String] {
@@ -23,18 +24,36 @@ struct AccessAdvisor {
         return denials.map(exclusion) + allowSteps + (isLimitedByBoundary ? [boundaryStep] : [])
     }
 
+    /// A condition key and its value that only this person has in their role, as a JSON member.
+    private var personCondition: String {
+        // Others who assume the same role may be able to choose their source identity, but not a claim.
+        guard caller.isDerivedFromSignIn, let person = caller.person?.identity else {
+            return #""aws:SourceIdentity":"\#(personName)""#
+        }
+        let object = JSONWriter.text { json in
+            json.name("\(person.issuer):sub")
+            json.string(person.subject.replacing("${", with: "${$}{"))
+        }
+        return String(object.dropFirst().dropLast())
+    }
+
     private func exclusion(from denial: Explanation.Statement) -> String {
-        let (noun, key, value) =
+        let (noun, condition) =
             if !caller.isPerson {
-                ("caller", "aws:PrincipalArn", explainer.callerARN)
+                ("caller", #""aws:PrincipalArn":"\#(explainer.callerARN)""#)
             } else if caller.isDerivedFromSignIn {
-                // Whoever assumes a role chooses the session's name, which is part of `aws:userid`.
-                ("person", "aws:SourceIdentity", personName)
+                ("person", personCondition)
             } else {
-                ("person", "aws:userid", "\(caller.principal.ownerID):\(personName)")
+                ("person", #""aws:userid":"\#(caller.principal.ownerID):\#(personName)""#)
             }
+        // A statement has no way to except one combination of caller, action and resource.
+        let forbidsOnlyThis =
+            denial.reference.kind == .resource && resource.key == nil
+            && denial.actions(notMatching: []) == [explainer.action.name.lowercased()]
         return "\(AdviceText.exclusion)\(noun) from \(explainer.location(of: denial.reference)), "
-            + #"with the condition "StringNotEquals":{"\#(key)":"\#(value)"}."#
+            + #"with the condition "StringNotEquals":{\#(condition)}."#
+            + (denial.conditionKeys.isEmpty ? "" : " Merge it into the conditions that are there.")
+            + (forbidsOnlyThis ? "" : " Warning: that frees them from everything that this Deny forbids.")
     }
 
     // MARK: Missing Allows
@@ -100,7 +119,7 @@ struct AccessAdvisor {
         let item = explainer.encryptedItem
         let equalities = [
             namesARN ? #""aws:PrincipalArn":"\#(explainer.callerARN)""# : nil,
-            namesPerson && caller.isPerson ? #""aws:SourceIdentity":"\#(personName)""# : nil,
+            namesPerson && caller.isPerson ? personCondition : nil,
             item?.viaService.map { #""kms:ViaService":"\#($0)""# },
         ].compactMap(\.self).joined(separator: ",")
         let conditions = [

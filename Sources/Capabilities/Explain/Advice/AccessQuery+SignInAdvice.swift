@@ -10,14 +10,17 @@ extension AccessQuery {
     func signInAdvice(
         for caller: QueriedCaller, insteadOf refusal: AccessAnswer, by services: Services, within account: AccountID?
     ) async throws -> [String]? {
-        let secondFactorKey = "aws:MultiFactorAuthPresent"
-        var withSecondFactor = self
-        withSecondFactor.context = context.filter { $0.key.lowercased() != secondFactorKey.lowercased() }
-        withSecondFactor.context[secondFactorKey] = ["true"]
-        var options = [(how: "with a second factor", query: withSecondFactor, caller: caller)]
+        var fresh = self
+        fresh.context = context.filter { $0.key.lowercased() != "aws:tokenissuetime" }
+        var withSecondFactor = fresh
+        withSecondFactor.context = fresh.context.filter { !$0.key.lowercased().hasPrefix("aws:multifactorauth") }
+            .merging(["aws:MultiFactorAuthPresent": ["true"], "aws:MultiFactorAuthAge": ["0"]]) { $1 }
+        var options = [
+            (how: "again", query: fresh, caller: caller), ("with a second factor", withSecondFactor, caller),
+        ]
         if caller.lacksGrantsInThisRole, let shared = try caller.inSharedRole(services) {
             let how = "to the role \(AccessGrant.roleName)"
-            options += [(how, self, shared), (how + " with a second factor", withSecondFactor, shared)]
+            options += [(how, fresh, shared), (how + " with a second factor", withSecondFactor, shared)]
         }
         func changeCount(_ answer: AccessAnswer) -> Int { answer.steps.count { !$0.hasPrefix(AdviceText.request) } }
         var fewestChanges = changeCount(refusal)

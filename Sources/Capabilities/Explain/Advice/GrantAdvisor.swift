@@ -8,6 +8,8 @@ internal import State
 
 /// Finds the request, or else the narrowest grant, that gives a person a missing right.
 struct GrantAdvisor {
+    private static let teamNotesMax = 5
+
     let explainer: DecisionExplainer
 
     private var caller: QueriedCaller { explainer.caller }
@@ -34,6 +36,19 @@ struct GrantAdvisor {
         let name = person.map { $0.email ?? AccessGrant.Grantee.person(subject: $0.subject).name } ?? "PERSON"
         return AdviceText.grant
             + "conclave access grant --person \(name.asShellWord) --\(grant.access) \(grant.pattern.text.asShellWord)"
+    }
+
+    /// For a person whose teams are unknown, names some grants to teams that would make a new one unnecessary.
+    var teamNotes: [String] {
+        guard caller.principal.session?.signIn?.id.isEmpty == true, let person = caller.person?.identity,
+            person.teams.isEmpty, let needed = narrowestGrant
+        else { return [] }
+        return caller.account.identities.allGrants.filter {
+            $0.grantee.kind == .team && $0.issuer == person.issuer && $0.covers(needed.access, on: needed.pattern)
+                && !$0.hasExpired(at: caller.now.millisecondsSince1970 / 1_000)
+        }.sorted { $0.right < $1.right }.prefix(Self.teamNotesMax).map {
+            "If \($0.label) is theirs, ask again with --context \("groups=\($0.grantee.name)".asShellWord)"
+        }
     }
 
     private var narrowestGrant: SecretGrant? {

@@ -11,12 +11,12 @@ struct SharedRoleAllows {
     let identities: AccountIdentities
     let store: StateStore
 
-    /// Returns summaries of the Allow statements that name the role, by the ARN of the resource that has them.
+    /// Returns summaries of the Allow statements that name the role or everybody, by the ARN of their resource.
     func byResource() throws -> [String: [String]] {
         guard let role = identities.grantRole else { return [:] }
         var summaries: [String: [String]] = [:]
         for (arn, text) in try secretPolicies(naming: role) + keyPolicies(naming: role) + trustPolicies(naming: role)
-        where ResourceName(arn: arn)?.account == identities.account {
+        where arn != role.arn && ResourceName(arn: arn)?.account == identities.account {
             let statements = AllowStatement.all(in: text).filter { $0.namesPrincipal(role.id) }
             if !statements.isEmpty { summaries[arn] = statements.map(\.actionSummary) }
         }
@@ -41,9 +41,9 @@ struct SharedRoleAllows {
     }
 
     private func rows<Source: PolicyTable>(of _: Source.Type, naming role: Identity) throws -> [[UInt8]: PolicyInRow] {
-        try store.withIndex(AllowedIdentity<Source>.self) { index, txn in
+        try store.withIndex(AllowedPrincipal<Source>.self) { index, txn in
             var rows: [[UInt8]: PolicyInRow] = [:]
-            for entry in index.entries[AllowedIdentity(id: role.id)] ?? [] {
+            for entry in [.id(role.id), .everyone].flatMap({ index.entries[AllowedPrincipal(principal: $0)] ?? [] }) {
                 rows[entry.key] = try Source.policies(inRow: entry.key, of: store, txn).first
             }
             return rows
@@ -51,9 +51,9 @@ struct SharedRoleAllows {
     }
 }
 
-/// A user or role that an Allow names as its principal.
-private struct AllowedIdentity<Source: PolicyTable>: RowGroup {
-    let id: String
+/// A principal that an Allow names.
+private struct AllowedPrincipal<Source: PolicyTable>: RowGroup {
+    let principal: NamedPrincipal
 
     static var table: TableDescription { Source.table }
 
@@ -62,8 +62,8 @@ private struct AllowedIdentity<Source: PolicyTable>: RowGroup {
     {
         var groups: [Self: Timestamp] = [:]
         for row in try Source.policies(inRow: key, of: store, txn) {
-            for case .id(let id) in row.policy.withoutDenies.namedPrincipals {
-                groups[Self(id: id)] = Timestamp(millisecondsSince1970: 0)
+            for principal in row.policy.withoutDenies.namedPrincipals {
+                groups[Self(principal: principal)] = Timestamp(millisecondsSince1970: 0)
             }
         }
         return groups
