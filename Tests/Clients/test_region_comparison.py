@@ -91,12 +91,13 @@ def test_repair_that_loses_a_value_or_a_deny_waits_for_the_operator(regions: Reg
         put_parameter(home, "new")
 
     (finding,) = wait_for(lambda: findings_with_code(home, "region-differs"), ARRIVES_SECONDS, "the finding", every=0.5)
-    assert f"region compare {AWAY}" in finding["advice"]
+    assert f"region compare {AWAY}" in finding["advice"] and finding["severity"] == "critical"
     check = conclave("region", "standby", "check", "--data-dir", home.data)
     assert check.returncode == 1 and "region-differs" in check.stdout
     assert "differs from this one" in switch_over(home, away).stderr
     status, report = compare(regions)
     assert status == 1 and [(item["type"], *item["effects"]) for item in report["differences"]] == [
+        ("region", "cluster-rolled-back"),
         ("secret", "value-lost"),
         ("secret", "access-may-widen"),
         ("parameter", "value-lost"),
@@ -106,7 +107,7 @@ def test_repair_that_loses_a_value_or_a_deny_waits_for_the_operator(regions: Reg
     assert compare(regions, "--accept-data-loss")[0] == 0
     regions.wait_until_delivered(home)
     assert (secret_value(away, "app/db"), parameter_value(away)) == ("old", "old")
-    (version,) = report["differences"][0]["versions"]
+    (version,) = report["differences"][1]["versions"]
     assert away.client().get_secret_value(SecretId="app/db", VersionId=version)["SecretString"] == "new"
     assert "/app/host" in regions.region_command(away, "replaced", "list")
     assert switch_over(home, away).returncode == 0
@@ -122,13 +123,25 @@ def test_rolled_back_primary_delivers_neither_writes_nor_identities_without_cons
     home.client().put_secret_value(SecretId="app/db", SecretString="new")
 
     wait_for(lambda: findings_with_code(home, "region-differs"), ARRIVES_SECONDS, "the finding", every=0.5)
-    assert [item["type"] for item in compare(regions)[1]["differences"]] == ["user", "secret"]
+    assert [item["type"] for item in compare(regions)[1]["differences"]] == ["region", "user", "secret"]
     assert secret_value(away, "app/db") == "lost"
     assert "leaver" not in [user["UserName"] for user in away.client(service="iam").list_users()["Users"]]
 
     assert compare(regions, "--accept-data-loss")[0] == 0
     wait_for_value(away, "app/db", "new")
     assert away.client().get_secret_value(SecretId="app/db", VersionId=version)["SecretString"] == "lost"
+
+
+def test_rollback_of_a_kms_key_alone_needs_consent(regions: Regions) -> None:
+    home = regions.home
+    key = home.client(service="kms").create_key()["KeyMetadata"]["KeyId"]
+    with forgotten_by(regions, home):
+        home.client(service="kms").disable_key(KeyId=key)
+        assert compare(regions)[0] == 0
+
+    status, report = compare(regions)
+    assert status == 1
+    assert [item["effects"] for item in report["differences"]] == [["cluster-rolled-back", "access-may-widen"]]
 
 
 def test_replica_that_missed_its_removal_is_a_finding_until_it_is_detached(regions: Regions) -> None:

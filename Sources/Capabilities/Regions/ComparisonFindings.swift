@@ -18,7 +18,7 @@ enum ComparisonFindingCode: String, FindingCode {
                 .warning,
                 meaning: """
                     A region has other values, policies, tags or identities than their primary, and a repair may lose \
-                    a value or widen access.
+                    a value or widen access. Critical if the primary's disks were rolled back, which stops deliveries.
                     """,
                 fix: "Run `conclave region compare REGION`. Repeat here what you want to keep, and confirm the rest.")
         case .regionReplicaOrphaned:
@@ -37,12 +37,16 @@ extension StateStore {
         var findings: [Finding] = []
         if !first.isOrphan {
             // Names nothing, since a reader of the cluster's findings may not see every account's secrets.
+            let isHeld = first.effects.contains(.clusterRolledBack)
+            let cause =
+                isHeld
+                ? "This cluster's disks were rolled back, so region \(region) gets no changes, not even revocations. "
+                : "Region \(region) differs from this one, and a repair may lose a value or widen access. "
             findings.append(
                 Finding(
-                    ComparisonFindingCode.regionDiffers, subject: "region \(region)",
-                    text: "Region \(region) differs from this one, and a repair may lose a value or widen access. "
-                        + "If this cluster's disks were rolled back, the region gets no changes meanwhile, not even "
-                        + "revocations. The command lists the differences, and asks.",
+                    ComparisonFindingCode.regionDiffers, severity: isHeld ? .critical : nil,
+                    subject: "region \(region)",
+                    text: cause + "The command lists the differences, and asks.",
                     advice: "conclave region compare \(region) --data-dir DIRECTORY"))
         }
         // A new rule may still adopt the replicas.

@@ -157,6 +157,7 @@ package struct ComparisonChannel: DeliveryChannel {
         let duration = now - run.startedAt
         let areEqual = differences.isEmpty
         if run.comparison.isAfterRollback {
+            differences.insert(try store.rollbackNotice(for: region), at: 0)
             // The session's first ordinary verification then answers an open request.
             if try await resolveRollback(differences, foundBy: run) { return task.recordSuccess() }
         } else if purpose == .verification {

@@ -1,3 +1,4 @@
+internal import API
 internal import ByteCodec
 internal import Crypto
 internal import Logging
@@ -28,6 +29,8 @@ struct RollbackGuard: Sendable {
     private var lastNumber: UInt64 = 0
     /// Starts as true, since the previous session may have ended before its last checkpoint.
     private var needsCheckpoint = true
+    /// `Applier.accountChangeIndex` as last seen. It covers the changes of identities and KMS keys.
+    private var accountChangeIndex: UInt64 = 0
     private var nextCheckpointAt: ContinuousClock.Instant
 
     init(to region: String, session: UInt64, of localCluster: LocalClusterContext) {
@@ -51,6 +54,8 @@ struct RollbackGuard: Sendable {
             return request.map { Delivery(session: session, kind: ComparisonChannel.kind, batch: $0) }
         case .comparing, .passed:
             state = .passed
+            let index = localCluster.state.applier.accountChangeIndex
+            if exchange(&accountChangeIndex, with: index) != index { needsCheckpoint = true }
             guard needsCheckpoint, localCluster.runtime.now >= nextCheckpointAt else { return nil }
             needsCheckpoint = false
             nextCheckpointAt = localCluster.runtime.now + Self.checkpointInterval

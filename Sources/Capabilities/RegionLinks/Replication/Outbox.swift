@@ -158,7 +158,6 @@ package struct Outbox: Sendable {
         guard let request = try await accountsOutbox.nextRequest(canStartRound: canStartAccountsRound) else {
             return try await nextChannelOrSecretsDelivery(fromIndex: 0)
         }
-        if case .storePart = request { rollbackGuard.recordDelivery() }
         state = .awaitingAccountsResponse
         return Delivery(session: session, kind: .accounts, batch: request.encode())
     }

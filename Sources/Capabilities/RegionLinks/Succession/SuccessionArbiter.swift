@@ -92,6 +92,13 @@ struct SuccessionArbiter: Sendable {
         }
         if !isApproved {
             if isSuperseded { return .superseded }
+            // A restore would have removed nodes. Below `FeatureLevel.v0_11`, no ``RollbackGuard`` holds the sender.
+            if introduction == nil, members.lastRemovalAt <= record.members.lastRemovalAt {
+                localCluster.logger.warning(
+                    "refused a region whose state is from before its upgrade; finish the upgrade there",
+                    metadata: ["region": "\(region)"])
+                return .refused
+            }
             if try await doesIncumbentAnswer(record, timeline: incumbentID) {
                 // A concurrent greeting of the same sender may have been accepted meanwhile.
                 return try store.timeline(ofRegion: region)?.id == incumbentID ? refusal() : acceptance()

@@ -38,7 +38,9 @@ struct RegionCompare: AsyncParsableCommand {
                 guard isConfirmed else { return }
                 let result = try compare(accepting: consent.plan?.trimmed ?? report.plan)
                 guard !result.isRepairable else {
-                    throw CommandFailure(description: "the differences have changed meanwhile; run the command again")
+                    throw CommandFailure(
+                        description: "the differences have changed meanwhile; run the command again, "
+                            + "and if that recurs, stop the clients that change what it lists")
                 }
                 report.isRepaired = true
                 if node.format == .text { FileHandles.print("Region \(report.region) gets this region's state.\n") }

@@ -1,4 +1,5 @@
 package import ByteCodec
+internal import KMS
 internal import LMDB
 package import State
 
@@ -44,6 +45,25 @@ extension StateStore {
     /// The number is 0 before the first checkpoint.
     package func checkpoint(_ direction: DeliveryCheckpoint.Direction, of region: String) throws -> DeliveryCheckpoint {
         try environment.read { txn in try checkpoint(direction, of: region, in: txn) }
+    }
+
+    /// Returns the first entry of a comparison after a rollback. It is a loss if the region follows KMS keys of this
+    /// one, since no comparison covers their policies and states.
+    package func rollbackNotice(for region: String) throws -> Difference {
+        var hasKeys = false
+        if try keyReport(.outgoing, of: region) != nil,
+            let keys = tables.all.first(where: { $0.name == TableDescription.keys.name })
+        {
+            try environment.read { txn in
+                try keys.raw.forEach(in: txn) { _, _ in
+                    hasKeys = true
+                    return .stop
+                }
+            }
+        }
+        return Difference(
+            type: "region", name: scope.region, change: .changed, attributes: hasKeys ? ["possibly its KMS keys"] : nil,
+            effects: [.clusterRolledBack] + (hasKeys ? [.accessMayWiden] : []))
     }
 
     fileprivate func checkpoint(

@@ -17,6 +17,7 @@ package struct Difference: Codable, Equatable, Sendable {
 
     /// What discarding the change does. Raw values are stored and printed.
     package enum Effect: String, CaseIterable, Codable, Sendable {
+        case clusterRolledBack = "cluster-rolled-back"
         case valueLost = "value-lost"
         case passwordRotated = "password-rotated"
         case deletionReverted = "deletion-reverted"
@@ -36,11 +37,13 @@ package struct Difference: Codable, Equatable, Sendable {
         /// The effects that discard nothing.
         fileprivate static let notes: Set<Effect> = [
             .accessKeyStaysRevoked, .accessKeyRevokedElsewhere, .rootKeyStaysLocal, .noRootKey, .kmsKeyMissing,
-            .primaryDiffers, .replicaOrphaned,
+            .primaryDiffers, .replicaOrphaned, .clusterRolledBack,
         ]
 
         fileprivate var title: String {
             switch self {
+            case .clusterRolledBack:
+                "This cluster's disks were rolled back. The other region is newer, and gets no changes until you decide"
             case .valueLost: "Values that stop being current"
             case .passwordRotated: "Secrets whose password a rotation changed"
             case .deletionReverted: "Deletions that are reverted"

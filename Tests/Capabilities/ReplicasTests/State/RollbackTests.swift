@@ -1,5 +1,8 @@
+import MemoryLog
+import NIOPosix
 import Testing
 
+@testable import Crypto
 @testable import Identities
 @testable import RegionLinks
 @testable import Replicas
@@ -88,7 +91,7 @@ struct RollbackTests {
         for _ in 0..<2 { try connect(primary) }
         #expect(try contents(kind, in: standby) == contents(kind, in: original))
         let differences = try primary.store.firstUnrepairedDifferences(from: "b")
-        #expect(differences.count == 1)
+        #expect(differences.map(\.isLoss) == [false, true] && differences[0].effects == [.clusterRolledBack])
 
         try primary.fixture.apply(
             Command(ComparisonCommand.request(region: "b", .verification, acceptedPlan: differences.digest)))
@@ -106,6 +109,29 @@ struct RollbackTests {
         try primary.write(kind, "two")
         try connect(primary)
         #expect(try standby.item(kind)?.currentValue == "two")
+    }
+
+    @Test("is no successor if its state is from before the upgrade", .timeLimit(.minutes(1)))
+    func isRefusedWithoutTimeline() async throws {
+        let (primary, standby) = (try await TestRegion("us-east-1"), try await TestRegion("eu-west-1"))
+        standby.log.raise(to: .newest)
+        await eventually("the level has risen") { try standby.store.level() == .newest }
+        try await primary.add(standby, try await standby.token())
+        if try standby.store.timeline(ofRegion: primary.name) == nil {
+            try await standby.propose(Command(SuccessionCommand.recordTimeline(region: primary.name, .founding)))
+        }
+        let group = MultiThreadedEventLoopGroup.singleton
+        let record = try #require(try standby.store.region(primary.name))
+        let certificate = try await standby.home.runtime.connect(
+            to: primary.address, of: record, as: standby.home.credential(), on: group
+        ).certificate
+        let members = try primary.home.membership()
+        await primary.stop()
+        let arbiter = SuccessionArbiter(
+            localCluster: standby.home, group: group, region: primary.name, certificate: certificate,
+            introduction: nil, reportedMembers: members)
+        #expect(try await arbiter.judge().verdict == .refused)
+        await standby.stop()
     }
 
     @Test("is not suspected after a lost response")
