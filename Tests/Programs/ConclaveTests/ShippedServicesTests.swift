@@ -58,8 +58,8 @@ struct ShippedServicesTests {
     @Test func `only the listed writes escape the limits on large responses`() {
         #expect(
             operations { $0.cost != .light && !$0.isRead } == [
-                "conclave:CreateAccessRequest", "conclave:EndSignInSessions", "lambda:CreateFunction",
-                "lambda:UpdateFunctionCode", "ssm:PutParameter",
+                "conclave:CreateAccessRequest", "conclave:EndSignInSessions", "conclave:PutAccessGrant",
+                "lambda:CreateFunction", "lambda:UpdateFunctionCode", "ssm:PutParameter",
             ])
         #expect(operations { $0.cost != .light && $0.isRead && !$0.pausesPipeline } == ["conclave:WatchSecrets"])
     }
