@@ -93,18 +93,18 @@ def test_name_that_matches_nobody_is_reported(own_node, provider):
 
 def test_each_named_person_and_team_can_approve(node, provider, team):
     secret = f"{new_folder(node, 'db')}/db"
-    by_address, by_subject, first, second = (
-        Person(node, provider, *teams, signs_in=False) for teams in ([], [], [team + "1"], [team + "2"])
+    by_address, by_subject, member = (
+        Person(node, provider, *teams, signs_in=False) for teams in ([], [], [team + "1"])
     )
     people = ("--approver-person", by_address.email.upper(), "--approver-person", by_subject.subject)
-    teams = ("--approvers", team + "1", "--approvers", team + "2")
+    teams = ("--approvers", team + "1")
     grant = ("grant", "--team", team, "--read", secret)
     assert f"the person {by_address.email} or " in access(node, *grant, *people, *teams).stdout
     assert access(node, *grant, *teams, *people).stdout.startswith("Already granted")
     requester = Person(node, provider, team)
     label = requester.call("ListRequestableAccess")["Grants"][0]["Approvers"]
     impostor = Person(node, provider, team, label, by_address.email, email=by_address.email, email_verified=False)
-    for approver, asked in zip((by_address, by_subject, first, second), (label, by_address.email, team + "1", label)):
+    for approver, asked in zip((by_address, by_subject, member), (label, by_address.email, team + "1")):
         request = requester.request(secret, Approvers=asked)
         assert "no such request" in json.dumps(impostor.call("ApproveAccessRequest", RequestId=request))
         assert requester.read(secret) == DENIED
@@ -120,6 +120,13 @@ def test_offboard_lists_the_grants_that_the_person_approves(node, provider, team
     leaver.sign_in()
     report = conclave("access", "offboard", leaver.email, **node.client_environment()).stdout
     assert team in report.partition("as an approver")[2]
+
+
+def test_differing_teams_of_approvers_are_refused(node, team):
+    grant = ("grant", "--team", team, "--admin", "--approvers", "sec", "--approvers")
+    done = conclave("access", *grant, "sre", **node.client_environment())
+    assert done.returncode != 0 and "Give --approvers once" in done.stderr
+    assert "after approval by sec," in access(node, *grant, "sec").stdout
 
 
 def test_unusable_list_of_approvers_makes_no_grant(node, team):

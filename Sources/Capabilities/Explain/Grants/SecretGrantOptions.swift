@@ -43,7 +43,7 @@ struct SecretGrantOptions: ParsableArguments {
 
     @Option(
         help: ArgumentHelp(
-            "Give access only on request, once a member of this team approves. Can be repeated.", valueName: "team"))
+            "Give access only on request, once a member of this team approves.", valueName: "team"))
     var approvers: [String] = []
 
     @Option(
@@ -72,6 +72,9 @@ struct SecretGrantOptions: ParsableArguments {
         }
         guard (read + write).count + (admin ? 1 : 0) == 1 else {
             throw ValidationError("Give one of --read, --write and --admin, once. Repeat the command for more grants.")
+        }
+        guard Set(approvers).count <= 1 else {
+            throw ValidationError("Give --approvers once. To add single people, use --approver-person.")
         }
         guard needsApproval || maxDuration == nil && !rotateAfter && !showNames else {
             throw ValidationError(
@@ -103,12 +106,12 @@ struct SecretGrantOptions: ParsableArguments {
 
     /// Writes the members of an ``ApprovalInput``.
     func writeApproval(maxSeconds: Int64?, to json: inout JSONWriter) {
-        if approvers.count > 1 || !approverPerson.isEmpty {
-            json.array("ApproverTeams", approvers) { $0.string($1) }
+        if !approverPerson.isEmpty {
+            json.array("ApproverTeams", approvers.suffix(1)) { $0.string($1) }
             json.array("ApproverPeople", approverPerson) { $0.string($1) }
             json.member("MaxDurationSeconds", maxSeconds ?? GrantShapes.approvalSecondsDefault)
         } else {
-            json.member("Approvers", ifPresent: approvers.first)
+            json.member("Approvers", ifPresent: approvers.last)
             if let maxSeconds { json.member("MaxDurationSeconds", maxSeconds) }
         }
         json.member("RotateAfter", rotateAfter)
