@@ -179,7 +179,9 @@ def test_whoami_shows_only_the_persons_own_teams_and_grants(node, provider):
     assert f"ssm:/own/* write person {scene.person.email} - -\n" in shown
     assert f"{scene.db} read request {request} 2" in shown
     report = json.loads(scene.approver.run("whoami", "--format", "json").stdout)
-    assert report["access"] == {"teams": [scene.approvers], "grants": [], "notes": []}
+    assert report["access"] == {"teams": [scene.approvers], "grants": [], "notes": ["You are an approver of requests."]}
+    unverified = Person(node, provider, scene.team, email_verified=False)
+    assert "has not verified your address" in unverified.run("whoami").stdout and "verified" not in shown
     assert "Teams" not in conclave("whoami", **node.client_environment()).stdout
 
 
@@ -190,6 +192,8 @@ def test_commands_that_find_nothing_offer_a_request_that_helps(node, provider):
     for *command, pattern in (
         ("secret", "list", folder, f"{folder}*"),
         ("secret", "list", "--prefix", folder, f"{folder}*"),
+        ("secret", "list", f"ssm:/{folder}", scene.pattern),
+        ("secret", "list", "--prefix", f"ssm:/{folder}", scene.pattern),
         ("secret", "export", folder, f"{folder}*"),
         ("run", "--prefix", folder, "--", "true", f"{folder}*"),
         ("run", "--prefix", f"ssm:/{folder}", "--", "true", scene.pattern),
@@ -202,7 +206,8 @@ def test_commands_that_find_nothing_offer_a_request_that_helps(node, provider):
 
     refused = scene.person.run("run", "--env", f"DB={folder}db", "--", "true").stderr
     assert "conclave access request NAME" in refused and folder not in refused
-    assert "access request" not in scene.person.run("secret", "list", "--prefix", "elsewhere/").stderr
+    for search in ["--prefix", "elsewhere/"], ["elsewhere/"]:
+        assert "access request" not in scene.person.run("secret", "list", *search).stderr
 
 
 @LONG

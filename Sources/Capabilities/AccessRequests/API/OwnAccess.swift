@@ -22,7 +22,14 @@ enum DescribeOwnAccess: RequestOperation {
             }
             let identities = try call.services.identities.currentAccount(call.account)?.identities
             let hasGrant = identities?.hasGrant(for: identity, at: call.epochSeconds) == true
+            let isApprover = (identities?.allGrants ?? []).contains {
+                $0.issuer == identity.issuer && !$0.hasExpired(at: call.epochSeconds)
+                    && $0.approval?.allApprovers.contains(where: identity.matches) == true
+            }
             let notes = [
+                isApprover ? "You are an approver of requests." : nil,
+                identity.email == nil && !caller.addresses.isEmpty
+                    ? "Your provider has not verified your address, so grants to that address do not count." : nil,
                 hasGrant && caller.areGrantsIgnored ? AccessGrant.restrictedRoleNote : nil,
                 grants.allSatisfy(caller.hasSecondFactor)
                     ? nil : "Grants that require a second factor do not count in this session. Sign in again with one.",

@@ -20,6 +20,15 @@ package struct RequestOffer: Sendable {
         return "You can request access: " + commands.joined(separator: ", or ")
             + (patterns.count > Self.patternsShown ? "; 'conclave whoami' shows more" : "")
     }
+
+    /// A wildcard can stand for any text, so this prefers the patterns that contain the text or begin like it. If there
+    /// are none, a text with a slash is taken for another folder.
+    fileprivate mutating func keepPatterns(relatedTo text: String) {
+        let related = patterns.filter {
+            $0.lowercased().firstRange(of: text) != nil || text.hasPrefix($0.lowercased().prefix { !"*?".contains($0) })
+        }
+        patterns = related.isEmpty && !text.contains("/") ? patterns.filter { $0.contains("*") } : related
+    }
 }
 
 extension APIClient {
@@ -29,7 +38,9 @@ extension APIClient {
         -> RequestOffer
     {
         var offer = RequestOffer()
-        guard results.canRequestAccess, search.prefix.hasOnlySecretNameCharacters else { return offer }
+        guard results.canRequestAccess else { return offer }
+        // No secret has a colon in its name, so such a text can only mean a path of parameters.
+        let search = search.text.hasPrefix("ssm:") ? SecretSearch(prefix: search.text) : search
         var token: String?
         do {
             for _ in 0..<pagesMax {
@@ -41,11 +52,7 @@ extension APIClient {
                 if token == nil { break }
             }
         } catch { FileHandles.printToStandardError("Warning: cannot tell what you can request: \(error)") }
-        // A wildcard can stand for any text, so prefer the patterns that spell it out.
-        let likely = offer.patterns.filter { $0.lowercased().firstRange(of: search.text.lowercased()) != nil }
-        if !search.text.isEmpty {
-            offer.patterns = likely.isEmpty ? offer.patterns.filter { $0.contains(where: "*?".contains) } : likely
-        }
+        if !search.text.isEmpty { offer.keepPatterns(relatedTo: search.text.lowercased()) }
         return offer
     }
 }

@@ -23,12 +23,13 @@ struct SecretLocation {
     let profile: String?
 
     init(_ text: String, origin: String, client: APIClient, profile: String? = nil) throws {
+        let notSecret = CommandFailure(description: "this command takes only secrets; for a parameter, use 'aws ssm'")
+        // A path of parameters does not parse as a reference.
+        guard !text.hasPrefix("ssm:") else { throw notSecret }
         reference = try RawSetting(text: text, origin: origin).parse(ValueReference.parse)
         self.client = client
         self.profile = profile
-        guard reference.source.kind == .secret else {
-            throw CommandFailure(description: "this command takes only secrets; for a parameter, use 'aws ssm'")
-        }
+        guard reference.source.kind == .secret else { throw notSecret }
         guard !id.hasSuffix("/") || (isFolder && id.hasOnlySecretNameCharacters), !id.contains("*") else {
             throw CommandFailure(description: "'\(text.asOneLine)' is neither a secret nor a folder, like prod/shop/")
         }

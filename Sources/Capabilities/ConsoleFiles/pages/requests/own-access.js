@@ -18,6 +18,6 @@ export async function ownAccessCard() {
   const access = session.isPerson && (await unless("UnknownOperation", ifAllowed(conclave("DescribeOwnAccess"))));
   if (!access?.Teams) return undefined;
   const teams = facts({ "Your teams, as of your sign-in": access.Teams.join(", ") || "None" });
-  const notes = access.Notes.map((text) => notice("warn", text));
+  const notes = access.Notes.map((text) => notice("", text));
   return card("Your teams and grants", [], notes, teams, table(access.Grants, COLUMNS, "No grant applies to this session."));
 }
