@@ -196,3 +196,12 @@ def test_who_can_knows_claims_and_grants_in_other_roles(node, provider, team):
         assert person.read(secret) == ("ok" if name == "role" else DENIED)
         entries = json.loads(access(node, "who-can", secret, "--format", "json").stdout)["principals"]
         assert [entry["read"] for entry in entries if entry["principal"] == team] == ["conditional"]
+
+
+@LONG
+def test_causes_other_than_policies_are_named(node, provider, team):
+    person = Person(node, provider, team, email_verified=False)
+    assert "verified no address" in str(explain(node, person.login.arn, READ, "db")["notes"])
+    assert person.call("CreateAccessRequest", Pattern="db", Reason="incident")["__type"] == DENIED
+    query = ("explain", "--last-denied", "--principal", person.login.arn)
+    wait_for(lambda: "no policy refused it" in access(node, *query).stdout, 30, "the audit record")

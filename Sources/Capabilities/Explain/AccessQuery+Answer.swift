@@ -43,8 +43,12 @@ extension AccessQuery {
         } else {
             let roles = sessions.map(\.displayName).joined(separator: ", ")
             answer.notes.append(
-                (isSignedIn ? "They are signed in to \(roles)." : assumptionsNote)
-                    + " This answer is for \(selected.displayName).")
+                isSignedIn
+                    ? "They are signed in to \(roles). This answer is for \(selected.displayName)."
+                    : "This answer is for \(selected.displayName). \(assumptionsNote)")
+            if !answer.allowed, selected.person?.identity.email == nil, isSignedIn {
+                answer.notes.append("The provider has verified no address of theirs, so no grant to an address counts.")
+            }
             if selected.lacksGrantsInThisRole { answer.notes.append(AccessGrant.restrictedRoleNote) }
         }
         if let advice = try await query.signInAdvice(for: selected, insteadOf: answer, by: services, within: account) {
@@ -194,6 +198,7 @@ extension AccessQuery {
         var steps = explainer.steps
         if let primary = resource.asPrimary {
             notes.append("This is a standby replica, so policies must also allow the call on \(primary.text).")
+            notes.append("A replica is read-only. Change it, and grants and policies, in the primary's region.")
             let primaryExplainer = explain(primary, in: resource.primaryRegion)
             steps += primaryExplainer.steps
             if primaryExplainer.explanation.decision.isStricter(than: explainer.explanation.decision) {

@@ -87,7 +87,8 @@ struct DecisionExplainer {
     private var isAllowedByResourcePolicy: Bool { !allows(of: .resource).isEmpty }
 
     private var grantRemovalNotes: [String] {
-        let locations = grants.map { location(of: $0.reference) }
+        var seen: Set<String> = []
+        let locations = grants.map { location(of: $0.reference) }.filter { seen.insert($0).inserted }
         return locations.isEmpty
             ? []
             : ["It would be refused without \(locations.joined(separator: isSameAccount ? " and " : ", or without "))."]

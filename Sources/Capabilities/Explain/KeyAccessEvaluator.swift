@@ -39,6 +39,13 @@ struct KeyAccessEvaluator {
         if case .text(let host)? = contextOverrides[ConditionKey("kms:ViaService")] {
             let via = KeyUse.ViaService(String(host.prefix { $0 != "." }), in: services.scope.region) { context }
             use = KeyUse(through: via, alias: alias)
+            // Secrets Manager encrypts only for a caller who may also decrypt.
+            if action == .generateDataKey, host.hasPrefix("secretsmanager.") {
+                let encryption = try self.answer(action, on: key, use)
+                let decryption = try self.answer(.decrypt, on: key, use)
+                return encryption.allowed && !decryption.allowed
+                    ? decryption : encryption.addingKeySteps(decryption.steps)
+            }
         }
         use.primaryKeys = restriction?.primaryKeys
         let answer = try answer(action, on: key, use)

@@ -28,6 +28,9 @@ struct PastRefusal: Encodable {
             if refusal.answer?.allowed == true, message.contains(" session policy") {
                 refusal.answer = nil
                 refusal.problem = "only the session's own policy refuses it, and no node stores that"
+            } else if refusal.answer?.allowed == true, record.service == "conclave", !message.contains("perform:") {
+                refusal.answer = nil
+                refusal.problem = "no policy refused it; the message above gives the cause"
             }
             refusals.append(refusal)
         }
