@@ -15,6 +15,7 @@ from pathlib import Path
 from support.grants import OnRequest, Person, node_with_sign_in, put_grant
 from support.node import Node, executable, plain_environment
 from support.sign_in import ScriptedProvider
+from support.signing import Signer
 
 from .load import cpu_seconds
 from .table import Table
@@ -70,18 +71,32 @@ def time_values(
     }
 
 
+def make_ended_requests(node: Node, person: Person, pattern: str) -> None:
+    """Uses one connection, since a handshake for each call would take most of the run."""
+    key = person.credentials
+    signer = Signer(key["AccessKeyId"], key["SecretAccessKey"], node.region, "conclave")
+    with node.connect() as connection:
+
+        def call(operation: str, **members: str) -> str:
+            headers = [("X-Amz-Target", f"Conclave.{operation}"), ("X-Amz-Security-Token", key["SessionToken"])]
+            answer = connection.exchange(node.sign(None, members, by=signer, signed=headers).render())
+            return json.loads(answer.body)["Request"]["RequestId"]
+
+        for _ in range(REQUESTS_PER_PERSON):
+            call("EndAccessRequest", RequestId=call("CreateAccessRequest", Pattern=pattern, Reason="benchmark"))
+
+
 def time_requests(count: int, node: Node, provider: ScriptedProvider) -> dict[str, float]:
     scene = OnRequest(node, provider)
     for _ in range(count // REQUESTS_PER_PERSON):
         person = Person(node, provider, scene.team)
-        for _ in range(REQUESTS_PER_PERSON):
-            assert "Request" in person.call("EndAccessRequest", RequestId=person.request(scene.db))
+        make_ended_requests(node, person, scene.db)
     return {"access requests --all": command_seconds(node, node.client_environment(), "access", "requests", "--all")}
 
 
 def measure_access_tools(table: Table, place: Path) -> None:
     cases = {
-        "150 and 1,500 logins": [partial(time_values, login, count, 32) for count in (150, 1_500)],
+        "100 and 1,000 logins": [partial(time_values, login, count, 32) for count in (100, 1_000)],
         "8 random values of 6.5 and 65 kB": [partial(time_values, login, 8, size) for size in (6_500, 65_000)],
         "8 repetitive values of 6.5 and 65 kB": [partial(time_values, repetitive, 8, size) for size in (6_500, 65_000)],
         "250 and 2,500 requests": [partial(time_requests, count) for count in (250, 2_500)],
