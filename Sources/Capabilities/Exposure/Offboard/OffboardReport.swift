@@ -38,9 +38,20 @@ struct OffboardReport: Encodable {
 
     private func valuesText(isRotating: Bool) -> String {
         guard let exposure else { return "" }
-        let reach =
+        var reach =
             exposure.trailStart.map { "The audit trail reaches back to \($0).\n" } ?? "The audit trail is empty.\n"
-        guard !exposure.values.isEmpty else { return "No value that they read or wrote still works. " + reach }
+        let isPaired = !access.otherRegions.isEmpty
+        if isPaired {
+            reach += """
+                Not checked: what they read, wrote or granted in \(access.otherRegions.joined(separator: ", ")), which \
+                may work here too. Only the region where they read a secret lists it; if it is a replica there, run \
+                'conclave secret rotate NAME' in its primary region.
+
+                """
+        }
+        guard !exposure.values.isEmpty else {
+            return "No value that they read or wrote \(isPaired ? "in this region " : "")still works. " + reach
+        }
         let rows = exposure.values.map { value in
             [
                 value.account, value.name, value.state.rawValue, value.lastSeen,
