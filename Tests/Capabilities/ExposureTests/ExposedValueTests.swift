@@ -88,7 +88,8 @@ struct ExposedValueTests {
 
     @Test(arguments: [
         "https://$K:x-oauth-basic@$H/repo", "https://$H/hooks/$K", "https://$H/hooks/$K?wait=1", "# was $K\nhost=$H",
-        #"{"$K": true, "host": "$H"}"#, "user=$K host=$H", "connect $H with $K",
+        #"{"$K": true, "host": "$H"}"#, #"{"username": "$K", "password": "$H"}"#, "user=$K host=$H",
+        "connect $H with $K",
     ])
     func tokenIsConfidentialInAnyPosition(text: String) {
         let values = ["a", "b"].map { text.replacing("$H", with: $0).replacing("$K", with: "q8Zr4LmX0vTb7NcW2yHd") }

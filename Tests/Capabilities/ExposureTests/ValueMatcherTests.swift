@@ -35,6 +35,7 @@ struct ValueMatcherTests {
         ("a b+c", "https://host/?password=a+b%2Bc", " contains"),
         ("it's", "password: 'it''s'", " contains"),
         ("abc", "x\0a\0b\0c\0", " contains"),
+        ("pa$word", "PASSWORD: pa$$word", " contains"),
         ("48151623", #"{"pin": 48151623}"#, "pin equal"),
         ("token-1", #"{"token-1": true}"#, " contains"),
         ("hunter2", #"{"a": "hunter2", "a": "twice"}"#, " contains"),

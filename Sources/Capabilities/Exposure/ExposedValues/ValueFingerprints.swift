@@ -21,11 +21,19 @@ struct ValueFingerprints {
         let names = fields.filter(\.isName).map(\.text)
         let namesCredential = names.contains { $0.withUnsafeBytes(SettingNames.isCredential) }
         let namesPassword = names.contains { $0.withUnsafeBytes(SettingNames.mentionsPassword) }
+        // Some services take a token as the user name, with any password.
+        let hasPlaceholderPassword = fields.contains { field in
+            field.path == "password" && !field.isName
+                && field.text.withUnsafeBytes {
+                    $0.count < HarmlessText.confidentialByteCountMin || $0.has("x-oauth", at: 0)
+                }
+        }
         for field in fields {
             let path = Array(field.path.utf8)
             let isHarmless = field.text.withUnsafeBytes { bytes in
                 Self.insertRuns(of: bytes, into: &allRuns)
                 if field.isName { return !bytes.looksGenerated }
+                if hasPlaceholderPassword, field.path == "username", bytes.looksGenerated { return false }
                 return path.withUnsafeBytes(SettingNames.isPublic)
                     || field.isConnectionDetail && !Self.mayHoldLogin(bytes)
             }

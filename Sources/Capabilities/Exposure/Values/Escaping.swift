@@ -14,6 +14,8 @@ enum Escaping: CaseIterable {
     case backslash
     /// SQL, CSV, and YAML's single quotes.
     case doubledQuote
+    /// Compose, Make and systemd.
+    case doubledDollar
 
     private enum Replacement {
         case byte(UInt8)
@@ -56,6 +58,7 @@ enum Escaping: CaseIterable {
         case .xml: ("&", "&")
         case .shell: ("'", "'")
         case .backslash: ("\\", "\\")
+        case .doubledDollar: ("$", "$")
         case .doubledQuote: ("'", "\"")
         }
     }
@@ -71,7 +74,7 @@ enum Escaping: CaseIterable {
         case .shell:
             return [#"'\''"#, #"'"'"'"#].first { bytes.starts(with: $0.utf8) }.map { (.byte(first), $0.utf8.count) }
         case .backslash: return Self.backslashEscape(atStartOf: bytes)
-        case .doubledQuote: return bytes.dropFirst().first == first ? (.byte(first), 2) : nil
+        case .doubledQuote, .doubledDollar: return bytes.dropFirst().first == first ? (.byte(first), 2) : nil
         }
     }
 
