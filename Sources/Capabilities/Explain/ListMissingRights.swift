@@ -188,6 +188,8 @@ private struct CallerPermissionChecker: Sendable {
             }
         }
         let decision = decide(on: resource.name, in: nil)
+        // The answer for a reference must not reveal that its secret exists as a replica.
+        guard resource.dependency == nil else { return (decision, dependsOnRequest) }
         let primaryDecision = resource.asPrimary.map { decide(on: $0.name, in: resource.primaryRegion) } ?? decision
         return (primaryDecision.isStricter(than: decision) ? primaryDecision : decision, dependsOnRequest)
     }

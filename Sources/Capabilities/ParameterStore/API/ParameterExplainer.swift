@@ -3,6 +3,7 @@ internal import KMS
 internal import LMDB
 internal import Operator
 internal import Policies
+internal import Secrets
 internal import State
 
 /// Describes how access to parameters is authorized, for `conclave access explain` and for deciding who may see
@@ -53,6 +54,9 @@ final class ParameterExplainer: ResourceExplainer, DescribePermissionSource {
                 + " With decryption, the call also needs kms:Decrypt on the key of each parameter that it returns."
         } else if let secret = SecretParameter(path) {
             resource.dependentPermission = ("secretsmanager:GetSecretValue", secret.secretID)
+            if let address = SecretIdentifier(secret.secretID, in: scope).address(for: account) {
+                resource.primaryRegion = try store.accessAttributes(of: address)?.standbyPrimaryRegion
+            }
         } else if let name = try? ParameterName(path), path.utf8.count <= ParameterName.byteCountMax {
             guard let record = try store.parameter(ParameterID(account: account, name: name)) else {
                 resource.caveat =

@@ -41,12 +41,17 @@ struct SecretParameter: Sendable {
         guard decrypts else {
             throw .invalid("WithDecryption flag must be True for retrieving a Secret Manager secret.")
         }
+        let value: DecryptedValue
         do throws(APIError) {
-            return SecretParameterOutput(
-                self, try reader.call.value(ofSecret: secretID, versionSelector, reader.permissions))
+            value = try reader.call.value(ofSecret: secretID, versionSelector, reader.permissions)
         } catch {
             throw parameterError(error)
         }
+        // Checked last, so that only a caller who may read the secret learns that it is a standby replica.
+        if let region = value.stored.standbyPrimaryRegion {
+            try reader.require(action, on: arn(reader.call), ParameterAccessAttributes(primaryRegion: region))
+        }
+        return SecretParameterOutput(self, value)
     }
 
     private var versionSelector: VersionSelector {

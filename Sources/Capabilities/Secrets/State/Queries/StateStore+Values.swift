@@ -22,8 +22,8 @@ package struct StoredVersion: Equatable, Sendable {
     package var versionLastAccessedDay: UTCDay?
     /// See ``SecretRecord/areValuesWithheld``.
     var isWithheld = false
-    /// The primary's region if the secret is a standby replica. May be nil for a value under the default key.
-    var standbyPrimaryRegion: String?
+    /// The primary's region if the secret is a standby replica. May be nil if the owner reads under the default key.
+    package var standbyPrimaryRegion: String?
 }
 
 /// A version with a copy of its value, still encrypted.
