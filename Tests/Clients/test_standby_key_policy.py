@@ -9,6 +9,7 @@ import base64
 from pathlib import Path
 
 import pytest
+from botocore.exceptions import ClientError
 
 from support.explain import READ
 from support.findings import findings_with_code, wait_for_finding
@@ -141,8 +142,13 @@ def test_everything_that_decides_about_the_primarys_key_holds(standby: Regions) 
     kms.untag_resource(KeyId=key, TagKeys=["class"])
     assert_agreement(standby, user, True)
 
+    references = {"Effect": "Deny", "Action": "ssm:*", "Resource": f"arn:aws:ssm:{HOME}:*:parameter/aws/reference/*"}
+    assert_agreement(standby, create_user(standby, "direct", ALLOW_ALL, ALLOW_KMS, references), True, False)
+
     local = create_user(standby, "local", ALLOW_ALL, {**ALLOW_KMS, "Resource": f"arn:aws:kms:{AWAY}:*:*"})
     assert_agreement(standby, local, False)
+    with pytest.raises(ClientError, match=f"kms:{HOME}:123456789012:key/{key}"):
+        client_with_credentials(away, local, "ssm").get_parameter(Name="/db/p", WithDecryption=True)
     via = {"StringEquals": {"kms:ViaService": f"ssm.{HOME}.amazonaws.com"}}
     set_policy(home, key, {**deny(local), "Effect": "Allow", "Condition": via})
     assert_agreement(standby, local, True, False)
@@ -206,11 +212,13 @@ def test_the_current_primarys_key_decides_through_changes_of_role(standby: Regio
     standby.restore(away, snapshot)
     standby.region_command(away, "resume", HOME)
     assert_agreement(standby, user, False)
+    wait_for_finding(home, "standby-key-policy-differs")
+    assert "has a different policy" in switch_over(home, away, "--dry-run").stdout
 
-    set_policy(home, home_key)
+    set_policy(home, home_key, deny(create_user(standby, "third", ALLOW_ALL)))
     set_policy(away, away_key, deny(user))
     done = switch_over(home, away)
-    assert done.returncode == 0, done.stderr
+    assert done.returncode == 0 and "has a different policy" in done.stdout, done.stderr
     standby.cut()
     assert (outcomes(home, user), outcomes(home, other)) == ({False}, {True})
 

@@ -87,12 +87,12 @@ extension Call {
         of name: KeyName, _ generation: KeyGeneration?, for action: Action, parameter arn: String,
         primaryRegion: String? = nil, keyName: String? = nil, _ permissions: CallerPermissions
     ) throws(APIError) -> (key: LoadedKey, material: KeyMaterial) {
-        func refusal(_ decision: Decision, on key: String) -> APIError {
+        func refusal(_ decision: Decision, on key: String, primaryKey: String? = nil) -> APIError {
             state.audit?.add {
                 $0.add(.detail, "keyRefused=\(action.name) on \(key)")
                 $0.add(.detail, "keyRefusedFor=\(arn)")
             }
-            let message = decision.refusal(of: action, to: principal.arn, on: key) ?? ""
+            let message = decision.refusal(of: action, to: principal.arn, on: primaryKey ?? key) ?? ""
             return APIError(
                 .accessDenied, "\(message) \(KMS.messageSuffix(forError: "AccessDeniedException", in: requestID))")
         }
@@ -105,8 +105,12 @@ extension Call {
         var use = KeyUse(
             through: KeyUse.ViaService("ssm", in: region) { EncryptionContext(parameter: arn) }, alias: name.aliasName)
         use.primaryKeys = try services.primaryKeys(matching: key, in: primaryRegion, named: keyName)
-        let verdict = try KeyCheck(self, permissions, key, use).decide(action)
+        let check = KeyCheck(self, permissions, key, use)
+        let verdict = try check.decide(action)
         guard verdict.isAllowed else {
+            if foreignARN == nil, let denial = try check.primaryDenial(of: action) {
+                throw refusal(denial.decision, on: key.arn, primaryKey: denial.check.name.text)
+            }
             throw refusal(
                 foreignARN == nil ? verdict.decision : .implicitlyDenied(lacking: .resource), on: foreignARN ?? key.arn)
         }

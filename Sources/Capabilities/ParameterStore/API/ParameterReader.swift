@@ -162,8 +162,8 @@ struct ParameterReader {
 extension APIError {
     static let versionWithheld = APIError(
         .ssm("InvalidKeyId"),
-        "This standby replica has no usable counterpart of its primary's KMS key. 'conclave status' in the "
-            + "primary's region shows the cause.")
+        "The KMS key of this standby replica's primary is disabled or deleted, or has no usable counterpart here. "
+            + "'conclave status' in the primary's region shows the cause.")
 }
 
 extension ResourceName {

@@ -154,8 +154,8 @@ extension APIError {
     package static let keyNotAllowed = APIError(.accessDenied, "Access to KMS is not allowed")
     fileprivate static let valuesWithheld = APIError(
         .decryptionFailure,
-        "Secrets Manager can't decrypt the secret value: This standby replica has no usable counterpart of its "
-            + "primary's KMS key. 'conclave status' in the primary's region shows the cause.")
+        "Secrets Manager can't decrypt the secret value: The KMS key of this standby replica's primary is disabled or "
+            + "deleted, or has no usable counterpart here. 'conclave status' in the primary's region shows the cause.")
 }
 
 extension AccountView {

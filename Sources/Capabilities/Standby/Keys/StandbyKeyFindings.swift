@@ -78,6 +78,7 @@ extension StateStore {
                     subject: subject(difference.alias, of: difference.account, in: record.region),
                     owner: .account(difference.account),
                     text: difference.text(primary: scope.region, standby: record.region)
+                        + " After a promotion or a switch-over, callers whom only this region's key refuses can read."
                         + " In the commands, replace STANDBY_URL with the endpoint of \(record.region).",
                     advice: advice(for: difference, in: record.region), gracePeriod: .seconds(8))
             }
@@ -129,7 +130,9 @@ extension StateStore {
             "\(findKey) && \(standbyCommand(in: region, operation)) --key-id \"$key\""
         }
         return switch difference.comparison {
-        case .enabledOnlyInStandby: "With a key of account \(difference.account): \(run("disable-key"))"
+        case .enabledOnlyInStandby:
+            "To use the key again, run 'aws kms enable-key' in \(scope.region). Otherwise disable its counterpart too. "
+                + "With a key of account \(difference.account): \(run("disable-key"))"
         case .grantsDiffer:
             "Give both keys the same grants. With a key of account \(difference.account): \(run("list-grants"))"
         case .aliasesDiffer:

@@ -70,6 +70,7 @@ struct RegionSwitchOver: AsyncParsableCommand {
                 throw error
             }
         }
+        status.accessWarnings = initialStatus.accessWarnings
         return status
     }
 

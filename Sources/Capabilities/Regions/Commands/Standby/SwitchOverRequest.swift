@@ -4,6 +4,7 @@ internal import Operator
 internal import RegionLinks
 internal import Replicas
 internal import Standby
+internal import State
 
 /// The requests that `conclave region switch-over` sends to a running node. The response body of each is a
 /// ``SwitchOverStatus``.
@@ -32,13 +33,22 @@ enum SwitchOverRequest: AdminRequest {
     func answer(by handler: RegionHandler?) async throws -> AdminHandler.Response {
         guard let handler else { throw CommandFailure.notServingYet }
         do {
-            let status =
+            var status =
                 switch self {
                 case .plan(let target): try await handler.planSwitchOver(to: target)
                 case .begin(let target): try await handler.beginSwitchOver(to: target)
                 case .advance(let target, let id): try await handler.advanceSwitchOver(to: target, id: id)
                 case .abort(let target, let id): try await handler.abortSwitchOver(to: target, id: id)
                 }
+            switch self {
+            case .plan(let target), .begin(let target):
+                guard status.state != .completed else { break }
+                let store = handler.localCluster.store
+                status.accessWarnings = try await handler.localCluster.runtime.runBlocking {
+                    try store.standbyPolicyWarnings(for: target)
+                }
+            case .advance, .abort: break
+            }
             return AdminHandler.Response(json: status)
         } catch let failure as RegionAdminFailure {
             return AdminHandler.Response(error: "\(failure)")
@@ -65,6 +75,8 @@ struct SwitchOverStatus: Codable, Sendable {
     var otherStandbys: [String] = []
     /// The target's last reported findings about the rotation functions that it would run.
     var functionWarnings: [String] = []
+    /// The keys and policies that differ between the regions. Nil in the answers to later steps.
+    var accessWarnings: [String]?
     /// In a plan, the number of functions that the target gets, and can check, only once the switch-over begins.
     var uncheckedFunctions = 0
     /// The number of demoted resources that the target did not take over.
@@ -121,6 +133,10 @@ struct SwitchOverStatus: Codable, Sendable {
                     + "rule of \(region). Run there: conclave region standby add \($0)"
             }
             lines += functionWarnings.map { "Warning: \($0)" }
+            if let accessWarnings, !accessWarnings.isEmpty {
+                lines.append("Warning: in \(region), a switch-over ends the refusals that hold only for this region:")
+                lines += accessWarnings.map { "  \($0)" }
+            }
             if uncheckedFunctions > 0 {
                 lines.append(
                     "Rotation functions that \(region) can check only once the switch-over begins: \(uncheckedFunctions)."
