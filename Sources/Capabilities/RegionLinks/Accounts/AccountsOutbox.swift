@@ -78,8 +78,10 @@ struct AccountsOutbox: Sendable {
 
     private mutating func makeRequest(canStartRound: Bool) async throws -> AccountsRequest? {
         let store = cluster.store
-        guard let home = try store.accountsHome(), home.includes(region), try store.region(region)?.isPaused == false
-        else { return nil }
+        let home = try store.accountsHome()
+        // A former home starts no more rounds, so ``isBehind`` would keep replicas queued for the rest of the session.
+        if home != announcedHome { (announcedHome, remoteAccounts) = (nil, nil) }
+        guard let home, home.includes(region), try store.region(region)?.isPaused == false else { return nil }
         let isVersioned = try min(store.level(), store.level(ofRegion: region) ?? .v0_1) >= .v0_11
         if deferredRequest == nil, home.region == store.scope.region {
             deferredRequest = try await makeHomeRequest(home, canStartRound: canStartRound, isVersioned: isVersioned)

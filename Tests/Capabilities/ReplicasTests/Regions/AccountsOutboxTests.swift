@@ -63,6 +63,29 @@ struct AccountsOutboxTests {
         await other.stop()
     }
 
+    @Test("no replica waits for the accounts of a former home")
+    func formerHomeIsNotBehind() async throws {
+        let home = try await TestRegion("us-east-1")
+        let other = try await TestRegion("eu-west-1")
+        try await home.add(other, try await other.token())
+        try await home.admin.shareAccounts(with: other.name)
+        try await other.admin.followAccounts(of: home.name)
+        var outbox = AccountsOutbox(to: other.name, of: home.home)
+        let announcement = try await outbox.nextRequest(canStartRound: false)
+        let session = try await other.home.beginSession(from: home.name).number
+        try outbox.handleResponse(
+            try await other.home.answer(try #require(announcement), from: home.name, session: session))
+        #expect(outbox.isBehind)
+
+        let successor = AccountsHome(region: other.name, promotionEpoch: 1, sharedWithRegions: [home.name])
+        let reverseSession = try await home.home.beginSession(from: other.name).number
+        try await home.home.commit(.announceHome(successor, session: reverseSession))
+        _ = try await outbox.nextRequest(canStartRound: true)
+        #expect(!outbox.isBehind)
+        await home.stop()
+        await other.stop()
+    }
+
     @Test("a part has a stable encoding, and truncated input is refused")
     func bytes() throws {
         let secret = SecretBytes(copying: "s".utf8.span.bytes)
