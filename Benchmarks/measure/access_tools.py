@@ -9,6 +9,7 @@ import resource
 import statistics
 import subprocess
 from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 from pathlib import Path
 
@@ -23,6 +24,8 @@ from .table import Table
 # Linear growth is 10, and quadratic growth 100.
 GROWTH_MAX = 15
 ROUNDS = 3
+# Concurrent writes share disk syncs, which shortens the setup.
+WRITERS = 10
 # Below the hourly limit of one person.
 REQUESTS_PER_PERSON = 50
 
@@ -59,9 +62,13 @@ def time_values(
     """Each secret has a version that the person wrote, and a later one."""
     put_grant(node, Team="admins", Right="admin")
     person, client = Person(node, provider, "admins"), node.client()
-    for number in range(count):
+
+    def store(number: int) -> None:
         person.sm.create_secret(Name=f"secret/{number}", SecretString=make(size, 2 * number))
         client.put_secret_value(SecretId=f"secret/{number}", SecretString=make(size, 2 * number + 1))
+
+    with ThreadPoolExecutor(WRITERS) as pool:
+        list(pool.map(store, range(count)))
     leaked = "a" * (size // 2) + "b"
     client.create_secret(Name="leaked", SecretString=leaked)
     run = partial(command_seconds, node, plain_environment())
@@ -72,7 +79,6 @@ def time_values(
 
 
 def make_ended_requests(node: Node, person: Person, pattern: str) -> None:
-    """Uses one connection, since a handshake for each call would take most of the run."""
     key = person.credentials
     signer = Signer(key["AccessKeyId"], key["SecretAccessKey"], node.region, "conclave")
     with node.connect() as connection:
@@ -88,9 +94,9 @@ def make_ended_requests(node: Node, person: Person, pattern: str) -> None:
 
 def time_requests(count: int, node: Node, provider: ScriptedProvider) -> dict[str, float]:
     scene = OnRequest(node, provider)
-    for _ in range(count // REQUESTS_PER_PERSON):
-        person = Person(node, provider, scene.team)
-        make_ended_requests(node, person, scene.db)
+    people = [Person(node, provider, scene.team) for _ in range(count // REQUESTS_PER_PERSON)]
+    with ThreadPoolExecutor(WRITERS) as pool:
+        list(pool.map(lambda person: make_ended_requests(node, person, scene.db), people))
     return {"access requests --all": command_seconds(node, node.client_environment(), "access", "requests", "--all")}
 
 
