@@ -122,13 +122,19 @@ package struct RequestCaller: Sendable {
     }
 
     /// Returns the request, and names it in the call's audit record.
-    package func find(_ id: String) throws(APIError) -> AccessRequestRecord {
+    func find(_ id: String) throws(APIError) -> AccessRequestRecord {
+        let request = try visibleRequest(id)
+        addToAuditRecord(id)
+        return request
+    }
+
+    /// Returns the request without making the call a step of its history in the audit trail.
+    package func visibleRequest(_ id: String) throws(APIError) -> AccessRequestRecord {
         guard let request = try call.store.runQuery({ try $0.accessRequest(id, in: call.account) }), canSee(request)
         else {
             throw APIError(
                 .resourceNotFound, "There is no such request that you may see. 'conclave access requests' lists them.")
         }
-        addToAuditRecord(id)
         return current(request)
     }
 

@@ -11,7 +11,8 @@ extension Service {
     /// `Text` is never audited, because people search for leaked values.
     static let requestableNames = Service(
         name: "conclave", format: .json(targetPrefix: "Conclave."), operations: [ListRequestableNames.self],
-        writeMode: .afterBarrier, recordedParameters: RecordedParameters("MaxResults Prefix"), secretMembers: [],
+        writeMode: .afterBarrier, recordedParameters: RecordedParameters("MaxResults Prefix RequestId"),
+        secretMembers: [],
         requiredComponents: [])
 }
 
@@ -49,7 +50,9 @@ enum ListRequestableNames: RequestOperation {
         guard input.prefix == nil || input.requestID == nil else {
             throw APIError(.validation, "Give either a Prefix or a RequestId.")
         }
-        let request = try input.requestID.map { id throws(APIError) in try RequestedNames(caller.find(id), caller) }
+        let request = try input.requestID.map { id throws(APIError) in
+            try RequestedNames(caller.visibleRequest(id), caller)
+        }
         let start = input.prefix ?? ""
         guard request?.pattern.isForParameters ?? start.hasPrefix(ParameterNameIndex.scheme) else {
             let index = SecretNameIndex(includesScheduled: false)
