@@ -81,9 +81,11 @@ struct SwitchOverChannel: DeliveryChannel {
         }
         let page = Array(uncheckedFunctions.prefix(StateLimits.deliveriesPerBatchMax))
         uncheckedFunctions.removeFirst(page.count)
+        // A promotion may have made this region the home since the fence stored its scope.
+        let isHome = try store.accountsHome()?.region == store.scope.region
         return .prepare(
             page,
-            needsAccounts: uncheckedFunctions.isEmpty && switchOver.phase == .fenced && switchOver.scope.movesHome,
+            needsAccounts: uncheckedFunctions.isEmpty && switchOver.phase == .fenced && isHome,
             // The check reads every rotated replica, so it would prolong the fence.
             checksFunctions: switchOver.phase == .quiescing)
     }

@@ -80,6 +80,21 @@ struct SwitchOverTests {
         #expect(try a.apply(switchOver: .abort(id: switchOver.id)).failure == Self.refused)
     }
 
+    @Test("a source that becomes the home behind its fence hands the accounts over too")
+    func homeMovesBehindFence() throws {
+        let (source, target, home) = try (RegionFixture("a"), RegionFixture("b"), RegionFixture("c"))
+        try home.addStandbys(source, target)
+        try source.create("s", "0", replicas: ReplicaRequest([.init(region: "b")]))
+        try source.apply(switchOver: .begin(target: "b"))
+        let id = try #require(try source.store.activeSwitchOver()).id
+        try TestDelivery(from: source, to: target, channelTypes: [SwitchOverChannel.self]).drain()
+        try source.apply(switchOver: .fence(id: id)).throwIfRefused()
+        try source.apply(.beginPromotion(from: "c", number: 1))
+        try TestDelivery(from: source, to: target, channelTypes: [SwitchOverChannel.self]).drain()
+        try source.apply(switchOver: .beginHandover(id: id)).throwIfRefused()
+        #expect(try source.store.accountsHome()?.region == "b")
+    }
+
     @Test("the former primary follows without a rejoin, and keeps its versions")
     func formerPrimaryFollows() throws {
         for token in ["v2", "v3", "v4"] { _ = try a.put("ruled-1", token) }
