@@ -50,9 +50,7 @@ def test_approval_under_a_wider_grant_is_reported_in_either_order(node, team, or
     warning = f"can be bypassed: the grant of read on {folder}/* to the team {team} allows the same without approval"
     assert access(node, "grant", "--team", team, "--read", *first).stderr == ""
     assert warning in access(node, "grant", "--team", team, "--read", *second).stderr
-    listed = access(node, "list").stdout
-    rows = [row for row in listed.splitlines() if row.startswith(f"team {team}")]
-    assert warning in listed and [row.endswith("(see warning)") for row in rows] == [False, True]
+    assert warning in access(node, "list").stderr
     call(node, None, "DeleteAccessGrant", Team=team, Right="read", Pattern=f"{folder}/*")
     assert listed_warnings(node, team) == ""
 

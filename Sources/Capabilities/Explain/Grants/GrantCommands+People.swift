@@ -99,7 +99,7 @@ extension AccessCommands {
                     "\(grant.kind) \(grant.name)" + (grant.otherIssuer ? " (of \(grant.issuer ?? ""))" : ""),
                     grant.scopeText,
                     grant.right + (grant.requireMfa ? ", with MFA" : ""), grant.expiresAt ?? "-",
-                    (grant.approvalText ?? "-") + (grant.warnings == nil ? "" : " (see warning)"),
+                    grant.approvalText ?? "-",
                 ]
             }
             let sharedRights = grants.filter { $0.kind == "role" && $0.name == AccessGrant.roleName }.flatMap { grant in
@@ -109,14 +109,15 @@ extension AccessCommands {
                 sharedRights.isEmpty
                 ? ""
                 : "\nWarning: \(AccessGrant.sharedRoleWarning)\n" + sharedRights.map { "  \($0.asOneLine)\n" }.joined()
-            var seen: Set<String> = []
-            let grantWarnings = grants.flatMap { $0.warnings ?? [] }.filter { seen.insert($0).inserted }
-                .map { "\nWarning: \($0.asOneLine)\n" }.joined()
             options.printResult(
                 ["grants": grants],
                 grants.isEmpty
                     ? "There are no grants. Make one: conclave access grant --team TEAM --read 'FOLDER/*'\n"
-                    : TextTable.text(["WHO", "WHAT", "RIGHT", "UNTIL", "APPROVAL"], rows) + grantWarnings + warning)
+                    : TextTable.text(["WHO", "WHAT", "RIGHT", "UNTIL", "APPROVAL"], rows) + warning)
+            var printed: Set<String> = []
+            for text in grants.flatMap({ $0.warnings ?? [] }) where printed.insert(text).inserted {
+                FileHandles.printToStandardError("Warning: \(text.asOneLine)")
+            }
         }
     }
 }
