@@ -97,11 +97,15 @@ final class Ledger {
         guard let sender = entry.sender else { return false }
         // The primary may have moved on since the receiver's own plan.
         let keys = [Key(sender, entry.cluster.region)] + RegionWorld.regions.map { Key(entry.cluster, $0) }
-        // A secret's version ID is its value, and a parameter's content starts with its version number.
-        let versions = [item.currentValue, String(item.content.prefix { $0 != "=" })]
+        // A restored replica may hold an ancestor of the version that the plan named. A secret's version ID is its
+        // value, and a parameter's content starts with its version number.
+        func coversValue(_ version: String) -> Bool {
+            if let named = Int(version), let held = Int(item.content.prefix { $0 != "=" }) { return named >= held }
+            return item.currentValue.flatMap { ancestors[version]?.contains($0) } == true
+        }
         return keys.flatMap { acceptedLosses[$0] ?? [] }.contains {
             $0.name.contains(item.name) && $0.effects.contains(effect)
-                && (effect != .valueLost || $0.versions?.contains { versions.contains($0) } == true)
+                && (effect != .valueLost || $0.versions?.contains(where: coversValue) == true)
         }
     }
 
