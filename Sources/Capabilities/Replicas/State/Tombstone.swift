@@ -82,6 +82,15 @@ extension Transition {
         try pruneTombstones(in: &txn)
     }
 
+    /// Whether the resource was once removed here under a primary with at least that epoch.
+    package func wasRemoved(
+        _ resource: ReplicatedResource, sinceEpoch epoch: UInt32, in txn: borrowing WriteTransaction
+    )
+        throws -> Bool
+    {
+        try store.tombstone(of: resource, in: txn).map { $0.rank.promotionEpoch >= epoch } ?? false
+    }
+
     mutating func deleteTombstones(of resource: ReplicatedResource, in txn: inout WriteTransaction) throws {
         for key in try store.tombstoneKeys(of: resource, in: txn) { try deleteRegionRows(key, in: &txn) }
     }

@@ -147,13 +147,18 @@ extension Transition {
         if handover.movesHome, try store.accountsHome(in: txn)?.promotionEpoch ?? .max < handover.epoch {
             try takeOverAccounts(from: source, promotionEpoch: handover.epoch, in: &txn)
         }
-        if record.lastPromotion?.epoch ?? 0 < handover.epoch {
+        let isFirstBatch = record.lastPromotion?.epoch ?? 0 < handover.epoch
+        if isFirstBatch {
             record.lastPromotion = Promotion(epoch: handover.epoch, at: mutation.at)
             try save(record, in: &txn)
             try removeStandbyRules(removedBy: source, in: &txn)
             try adoptStandbyRules(of: source, in: &txn)
         }
-        return try handover.resources.map { try takeOver($0, from: source, epoch: handover.epoch, in: &txn) }
+        return try handover.resources.map { id in
+            // An item that was taken over and deleted may have returned from a detached primary, with epoch 0.
+            if !isFirstBatch, try wasRemoved(id, sinceEpoch: handover.epoch, in: txn) { return .detached }
+            return try takeOver(id, from: source, epoch: handover.epoch, in: &txn)
+        }
     }
 
     private mutating func takeOver(

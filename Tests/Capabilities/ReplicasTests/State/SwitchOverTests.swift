@@ -109,6 +109,25 @@ struct SwitchOverTests {
         #expect(try [a, b].map { try $0.store.accountsHome()?.region } == ["b", "b"])
     }
 
+    @Test("a repeated handover leaves alone the replica of a secret that was detached since")
+    func repeatedAfterDetachment() throws {
+        let name = ItemKind.secret.name
+        try beginHandover()
+        let handover = try #require(try a.demoteAll())
+        try b.accept(handover, from: a)
+        try a.apply(switchOver: .complete(id: try #require(try a.store.activeSwitchOver()).id, refusedCount: 0))
+        try b.deliver(to: a)
+        try a.detach(.secret)
+        try a.deliver(to: b)
+        try b.delete(.secret)
+        try b.deliver(to: a)
+        try a.write(.secret, "v2")
+        try a.deliver(to: b)
+        try #require(try primaries(of: name) == ["a"] && b.replication(name) != nil)
+        try b.accept(handover, from: a)
+        #expect(try primaries(of: name) == ["a"])
+    }
+
     @Test("a target that has lost state takes nothing over")
     func changedHistory() throws {
         try beginHandover()
