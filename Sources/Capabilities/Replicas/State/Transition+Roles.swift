@@ -229,6 +229,12 @@ extension Transition {
         if former.region != origin.region, !origin.otherReplicas.contains(where: { $0.region == former.region }) {
             try announceRoleChange(of: resource, to: [former.region], in: &txn)
         }
+        // A target that has detached its replica during a switch-over does not know this region's former replicas.
+        if former.isDemoted {
+            let known = origin.otherReplicas.map(\.region) + [origin.region]
+            let stranded = former.otherReplicas.map(\.region).filter { !known.contains($0) }
+            try announceRoleChange(of: resource, to: stranded, in: &txn)
+        }
         // Only a primary that sends headers can take back its epoch.
         let hasLostEpoch = origin.promotionEpoch > claimed.promotionEpoch && claimed.position.index != .max
         // Copies and answers travel in different sessions, so either may be the older one.

@@ -38,7 +38,8 @@ extension StateStore {
                 } else if let replica = try movingReplica(of: resource.number, replication, to: target, in: txn) {
                     if try isUpToDate(replica, of: resource.number, in: txn) {
                         batch.primaries.append(resource)
-                    } else {
+                    } else if replica.status != .failed(.nameTaken) {
+                        // A replica that was detached during the handover never catches up, so its primary stays here.
                         batch.hasLaggingPrimary = true
                     }
                 }

@@ -128,6 +128,34 @@ struct SwitchOverTests {
         #expect(try primaries(of: name) == ["a"])
     }
 
+    @Test("a replica that is detached before its primary's demotion does not stall the handover")
+    func detachedBeforeDemotion() throws {
+        try beginHandover()
+        try b.detach(.secret)
+        try b.deliver(to: a)
+        try a.deliver(to: b)
+        try TestDelivery(from: a, to: b, channelTypes: [SwitchOverChannel.self]).drain()
+        #expect(try a.store.activeSwitchOver() == nil)
+        #expect(try a.status(ItemKind.secret.name, in: "b") == .failed(.nameTaken))
+    }
+
+    @Test("a third replica that a detached target does not know becomes an orphan")
+    func detachedAfterDemotion() throws {
+        let (name, c) = (ItemKind.secret.name, try RegionFixture("c"))
+        for region in [a, b] { try region.pair(with: c) }
+        try a.apply(.addReplicas(.of(name), ReplicaRequest([.init(region: "c")])))
+        try a.deliver(to: b, c)
+        try beginHandover()
+        let handover = try #require(try a.demoteAll())
+        try b.detach(.secret)
+        try b.accept(handover, from: a)
+        try b.apply(.addReplicas(.of(name), ReplicaRequest([.init(region: "a")])))
+        try b.deliver(to: a)
+        try a.deliver(to: c)
+        try c.deliver(to: a)
+        #expect(try c.replication(name)?.origin?.orphanState == .noPrimary)
+    }
+
     @Test("a target that has lost state takes nothing over")
     func changedHistory() throws {
         try beginHandover()
