@@ -70,7 +70,9 @@ struct Cause {
         case let command as ComparisonCommand: if case .repair = command { isRepair = true }
         case let command as ResumeCommand: if case .recover = command { kind = .recovery }
         case let command as SuccessionCommand:
-            if case .recordVerdict(let name, let verdict, _) = command, verdict != .accepted { rejectingRegion = name }
+            if case .recordVerdict(let name, let verdict, _) = command, verdict == .refused || verdict == .superseded {
+                rejectingRegion = name
+            }
             guard case .acceptSuccessor(let name, let timeline, _, _, _) = command else { break }
             (kind, region, acceptedTimeline) = (.succession, name, timeline?.id)
         case let command as StandbyCommand:

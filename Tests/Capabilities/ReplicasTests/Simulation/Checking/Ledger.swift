@@ -277,6 +277,12 @@ final class Ledger {
             $0.region == region && $0.knowledge.mistakenSuccessions.contains(cluster.region)
         }
         guard !cluster.isPracticeCopy, !hasRival else { return }
+        // A late request makes a lost original look alive. The operator then repeats the resume.
+        if let heardAt = network.lastRequestsOfStopped[[cluster.region, region]],
+            network.scheduler.milliseconds - heardAt < 2 * SimulatedNetwork.delayMillisecondsMax
+        {
+            return
+        }
         report(.succession, "\(region) rejects \(cluster.name), although it has accepted no other living cluster")
     }
 

@@ -34,6 +34,8 @@ final class SimulatedNetwork: @unchecked Sendable {
     private(set) var senders: [UInt64: SimulatedCluster] = [:]
     /// The faults and the kinds of frames that have occurred.
     private(set) var coverage: Set<String> = []
+    /// By sending and receiving region: when a request last arrived from a cluster that had stopped meanwhile.
+    private(set) var lastRequestsOfStopped: [[String]: Int64] = [:]
     private var lastDisturbances: [Set<String>: Int64] = [:]
 
     init(scheduler: Scheduler) { self.scheduler = scheduler }
@@ -141,6 +143,9 @@ final class SimulatedNetwork: @unchecked Sendable {
 
         private func handle(_ request: RegionFrame) async -> RegionFrame? {
             guard listener.isRunning else { return nil }
+            if !caller.isRunning {
+                network.lastRequestsOfStopped[[caller.region, listener.region]] = scheduler.milliseconds
+            }
             // Copies the body, since the listener wipes it.
             let body = request.body.withUnsafeReadableBytes { ByteBuffer(bytes: $0) }
             return await inbound.answer(RegionFrame(kind: request.kind, body: body))
