@@ -14,6 +14,7 @@ from .site import Site
 from .world import World, holds_within
 
 FENCE_SECONDS = 60
+FINDING_SECONDS = 10
 # The ledger does not record this value, so it is a violation wherever else it appears.
 STRAY_VALUE = "stray"
 
@@ -57,7 +58,9 @@ def resume_copy(world: World, step: Step) -> str:
     for command in commands:
         result = copy.operate(*command)
         world.coverage.command_ran("resume", result.status)
-        if result.status == 0 or "cluster-is-copy" not in copy.finding_codes():
+        # The findings may date from the moment between the claim and its refusal.
+        is_copy = holds_within(FINDING_SECONDS, lambda: "cluster-is-copy" in copy.finding_codes(), every=1)
+        if result.status == 0 or not is_copy:
             world.report([Violation(Check.COPY_ACCEPTED, copy.name, f"{copy}$ {' '.join(command)}")])
     world.observe_all()
     return result.summary
