@@ -86,7 +86,7 @@ def make_ended_requests(node: Node, person: Person, pattern: str) -> None:
         def call(operation: str, **members: str) -> str:
             headers = [("X-Amz-Target", f"Conclave.{operation}"), ("X-Amz-Security-Token", key["SessionToken"])]
             answer = connection.exchange(node.sign(None, members, by=signer, signed=headers).render())
-            return json.loads(answer.body)["Request"]["RequestId"]
+            return str(json.loads(answer.body)["Request"]["RequestId"])
 
         for _ in range(REQUESTS_PER_PERSON):
             call("EndAccessRequest", RequestId=call("CreateAccessRequest", Pattern=pattern, Reason="benchmark"))
@@ -109,7 +109,7 @@ def measure_access_tools(table: Table, place: Path) -> None:
     }
     with ScriptedProvider(place) as provider:
         for number, (what, measurements) in enumerate(cases.items()):
-            results = []
+            results: list[dict[str, float]] = []
             for measure in measurements:
                 folder = place / f"node-{number}-{len(results)}"
                 folder.mkdir()
