@@ -6,6 +6,12 @@ extension LogGenerator {
     func generateAccountRecovery() throws {
         let propose = proposer(of: RegionCommand.self)
         try propose(90, .accounts(.leave))
+        // Deleting a user with a key leaves a local revocation.
+        let user = userRow()
+        for row in [user, ChangeIdentities.Row(key: user.key, content: nil)] {
+            try submit(
+                Command(AccountCommand.changeIdentities(ChangeIdentities(basis: accountRevision(), rows: [row]))))
+        }
         try propose(80, .accounts(.discardLocalRevocations))
         let peer = try connectedPeer()
         try propose(90, .setLevel(.newest, region: peer))
