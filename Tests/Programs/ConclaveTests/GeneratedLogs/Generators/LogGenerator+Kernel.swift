@@ -38,7 +38,7 @@ extension LogGenerator {
     func userRow() -> ChangeIdentities.Row {
         let key = accessKey()
         let secret = Data(key.wrappedSecret).base64EncodedString()
-        let json = #"{"accessKeys":[{"id":"\#(key.id)","isActive":true,"wrappedSecret":"\#(secret)"}]}"#
+        let json = #"{"accessKeys":[{"id":"\#(key.id)","isActive":true,"wrappedSecret":"\#(secret)"}],"path":"/"}"#
         return ChangeIdentities.Row(key: [2] + Array(commonName().utf8), content: chance(80) ? Array(json.utf8) : nil)
     }
 
