@@ -54,6 +54,15 @@ struct MessagePlannerTests {
         #expect(timeline.run(600, []) == [["-a"]])
     }
 
+    @Test mutating func restoredClusterAnnouncesLastingFindingsOnceMore() {
+        #expect(timeline.run(600, [finding("a"), finding("b")]) == [["+a", "+b"]])
+        #expect(timeline.planner.state.continued(on: .founding) == timeline.planner.state)
+        for expected in [[["+a"], ["-b"]], []] {
+            timeline.planner.state = timeline.planner.state.continued(on: TimelineID(rawValue: 7))
+            #expect(timeline.run(600, [finding("a")]) == expected)
+        }
+    }
+
     @Test mutating func briefFindingIsNotAnnounced() {
         #expect(timeline.run(18, [finding("a")]) + timeline.run(600, []) == [])
     }

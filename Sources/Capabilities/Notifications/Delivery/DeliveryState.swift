@@ -1,3 +1,5 @@
+internal import State
+
 /// What was announced to one receiver. The next message is the difference between this and an ``Observation``.
 ///
 /// Stored as JSON, so new members must be optional.
@@ -28,4 +30,18 @@ struct DeliveryState: Codable, Equatable, Sendable {
     var pendingMessage: Message?
     /// Kept for ``Timing/refusalRetention``, so that its finding survives a change of leader.
     var lastRefusal: Refusal?
+    /// The timeline that saved this state; nil for the founding one.
+    var timeline: String?
+    /// The open findings that came from a backup. They are announced again, since the original may have announced
+    /// their end after the backup was made.
+    var restoredFindings: [FindingSummary.Key]?
+
+    /// Returns the state with which a cluster on this timeline continues.
+    func continued(on id: TimelineID) -> Self {
+        guard timeline ?? TimelineID.founding.description != id.description else { return self }
+        var state = self
+        state.timeline = id.description
+        state.restoredFindings = openFindings.map(\.key)
+        return state
+    }
 }

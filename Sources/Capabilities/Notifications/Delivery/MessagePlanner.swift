@@ -89,10 +89,11 @@ struct MessagePlanner: Sendable {
     private func beginnings(among findings: [FindingSummary], at now: Instant, time: Timestamp) -> [FindingSummary] {
         let announced = Dictionary(state.openFindings.map { ($0.key, $0) }) { first, _ in first }
         let recentlyEnded = Set(state.endedFindings.filter { isRecent($0, at: time) }.map(\.key))
+        let restored = Set(state.restoredFindings ?? [])
         return findings.compactMap { finding -> FindingSummary? in
             guard now - presentSince[finding.key, default: now] >= timing.settleTime else { return nil }
             var finding = finding
-            if let known = announced[finding.key] {
+            if let known = announced[finding.key], !restored.contains(finding.key) {
                 guard finding.severity < known.severity || finding.count ?? 1 > known.count ?? 1 else { return nil }
                 finding.flapping = known.flapping
             }
@@ -178,6 +179,7 @@ struct MessagePlanner: Sendable {
     private mutating func record(_ event: Event, at time: Timestamp) {
         guard let finding = event.finding else { return }
         state.openFindings.removeAll { $0.key == finding.key }
+        state.restoredFindings?.removeAll { $0 == finding.key }
         guard event.type == .findingBegan else { return recordEnd(of: finding.key, at: time) }
         state.openFindings.append(finding)
         state.endedFindings.removeAll { $0.key == finding.key }

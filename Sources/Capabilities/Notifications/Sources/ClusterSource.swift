@@ -32,7 +32,9 @@ struct ClusterSource: NotificationSource {
     func loadState(of receiver: Receiver) async throws -> DeliveryState {
         // A leader that cannot catch up must announce why, even if it repeats the previous leader's messages.
         await NodeContext.withTimeout(Self.catchUpTimeout) { try await handle.catchUpUnlessStalled() }
-        return try await runBlocking { try handle.store.deliveryState(of: receiver) }
+        return try await runBlocking {
+            try handle.store.deliveryState(of: receiver).continued(on: handle.store.timeline().id)
+        }
     }
 
     func save(_ state: DeliveryState, of receiver: Receiver) async throws {
