@@ -127,7 +127,7 @@ ROWS = [
     Row("standby", "a new rule, the lag and a write's cost, with a round trip of 80 ms", "standby.measure_standby",
         "--standby", {"sizes": SIZES[1:], "rounds": 10, "seconds": 15}, QUICK_SIZES),
     Row("standby-reads", "processor time of a read in a standby", "standby_reads.measure_reads",
-        "--standby", {"beside": None, "rounds": 5, "seconds": 2}, {"rounds": 2}),
+        "--standby", {"beside": None, "rounds": 10, "seconds": 2}, {"rounds": 2}),
     Row("audit-cost", "reads and writes with and without a trail", "audit.measure_costs",
         "--audit", {"rounds": 10, "seconds": 3, "loops": LOOPS}, {"rounds": 2}),
     Row("audit-search", "searches of ten million records", "audit.measure_search",
