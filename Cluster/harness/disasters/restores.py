@@ -150,13 +150,15 @@ def _check(
             restored = world.observe(site).state
     time_asked = moment.time if moment else None
     latest = promise.latest if promise else {}
+    incomplete_reason = result.stderr.partition("known only up to")[2]
+    is_list_excused = incomplete_reason and (original.backup_faults or "timeline" in incomplete_reason)
     record = Restore(
         original.name,
         moment.states.get(original.name, {}) if moment else latest,
         restored,
         output=result.summary,
         is_promised=promise is not None and promise.covers(time_asked),
-        latest={} if "known only up to" in result.stderr else latest,
+        latest={} if is_list_excused else latest,
         named=frozenset(named_losses(result.json)),
         moment=time_asked,
         has_lost_file="lost-file" in original.backup_faults,

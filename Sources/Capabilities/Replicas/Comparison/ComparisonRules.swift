@@ -74,14 +74,19 @@ extension ComparisonRule {
         .decoding("keys") { key, row, store in try store.summary(ofKMSRow: row, at: key) },
         .exempt("keyMaterial", because: "the summary of the key covers it"),
         .decoding("functions") { key, row, store in
-            try store.functionPolicy(inRow: row, of: try store.account(inKey: key, of: "functions")).map {
+            // A standby's copy cannot be called, so its policy admits nobody.
+            guard try RegionalFunctionKey(copyRowKey: key) == nil else { return nil }
+            return try store.functionPolicy(inRow: row, of: try store.account(inKey: key, of: "functions")).map {
                 RowSummary(type: "resource-policy", name: $0.arn, attributes: ["policy": $0.policy])
             }
         },
         .decoding("functions") { key, row, store in
-            let name = String(decoding: key.dropFirst(MemoryLayout<UInt64>.size), as: UTF8.self)
+            let copy = try RegionalFunctionKey(copyRowKey: key)
+            let name =
+                copy.map { "\($0.key.name) from \($0.region)" }
+                ?? String(decoding: key.dropFirst(MemoryLayout<UInt64>.size), as: UTF8.self)
             var summary = RowSummary(type: "function", name: name, attributes: ["code or settings": row])
-            summary.owner = store.rootARN(of: try store.account(inKey: key, of: "functions"))
+            summary.owner = store.rootARN(of: try copy?.key.account ?? store.account(inKey: key, of: "functions"))
             return summary
         },
         .exempt("code", because: "the summary of the function covers it"),

@@ -15,7 +15,7 @@ package struct StateComparison {
         self.discarded = discarded
     }
 
-    static func rules(for table: TableDescription, in schema: Schema) -> [ComparisonRule] {
+    private static func rules(for table: TableDescription, in schema: Schema) -> [ComparisonRule] {
         (ComparisonRule.builtIn + schema.comparisonRules).filter { $0.table == table.name }
     }
 
@@ -34,9 +34,6 @@ package struct StateComparison {
     ) throws {
         let rules = Self.rules(for: table, in: kept.schema)
         if rules.contains(where: { $0.keyPrefix.isEmpty && $0.summarize == nil }) { return }
-        let fallback = ComparisonRule.decoding(table.name) { key, content, _ in
-            RowSummary(unknownRow: content, at: key, of: table.name)
-        }
         var keptCursor = try Cursor(kept.tables[table].raw, in: keptTxn)
         var discardedCursor = try Cursor(discarded.tables[table].raw, in: discardedTxn)
         var nextKept = try StoredRow(next: &keptCursor)
@@ -54,12 +51,20 @@ package struct StateComparison {
             // A key rotation seals the same content again.
             guard keptContent != discardedContent else { continue }
             let matchingRules = rules.filter { key.starts(with: $0.keyPrefix) }
-            for rule in matchingRules.isEmpty ? [fallback] : matchingRules {
-                guard let summarize = rule.summarize else { continue }
-                let keptSummary = try summarize(key, keptContent, kept, keptTxn)
-                let discardedSummary = try summarize(key, discardedContent, discarded, discardedTxn)
-                if keptSummary != discardedSummary { visit(table.name, keptSummary, discardedSummary) }
+            var isUnderstood = !matchingRules.isEmpty
+            for summarize in matchingRules.compactMap(\.summarize) {
+                do {
+                    let keptSummary = try summarize(key, keptContent, kept, keptTxn)
+                    let discardedSummary = try summarize(key, discardedContent, discarded, discardedTxn)
+                    if keptSummary != discardedSummary { visit(table.name, keptSummary, discardedSummary) }
+                } catch {
+                    // One unreadable row must not hide the other changes, such as revoked keys.
+                    isUnderstood = false
+                }
             }
+            guard !isUnderstood else { continue }
+            let summarize = { RowSummary(unknownRow: $0, at: key, of: table.name) }
+            visit(table.name, keptContent.map(summarize), discardedContent.map(summarize))
         }
     }
 }

@@ -15,6 +15,15 @@ package struct RegionalFunctionKey: Hashable, Sendable {
         self.key = key
     }
 
+    /// Decodes a ``copyRowKey``. Returns nil for the key of one of this region's own functions.
+    package init?(copyRowKey row: [UInt8]) throws {
+        guard row.first == .max else { return nil }
+        self = try ByteReader.decode(row.span.bytes) { reader throws(DecodingFailure) in
+            try reader.expect(UInt8.max)
+            return Self(region: try reader.text(), key: try reader.functionKey())
+        }
+    }
+
     /// The row of this region's copy in the table `functions`. No account's key starts with 0xFF, so the Lambda API
     /// can neither see, invoke nor change a copy.
     var copyRowKey: ShortBytes {

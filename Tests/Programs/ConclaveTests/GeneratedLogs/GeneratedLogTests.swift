@@ -35,16 +35,17 @@ struct GeneratedLogTests {
     }
 
     @Test(arguments: seeds)
-    func everyRowHasAComparisonRule(seed: UInt64) throws {
-        var unmatched: Set<String> = []
-        for row in try log(seed).checkpoints.flatMap(\.rows) {
-            let table = try #require(GeneratedLog.schema.table(named: row.table))
-            let rules = StateComparison.rules(for: table, in: GeneratedLog.schema)
-            if !rules.contains(where: { row.key.starts(with: $0.keyPrefix) }) {
-                unmatched.insert(RowSummary(unknownRow: [], at: row.key, of: row.table).name)
+    func comparisonUnderstandsEveryRow(seed: UInt64) throws {
+        var unknownRows: Set<String> = []
+        var earlier = try StoreFixture(schema: GeneratedLog.schema)
+        for checkpoint in try log(seed).checkpoints {
+            let later = try checkpoint.install()
+            try StateComparison(kept: earlier.store, discarded: later.store).forEachChange { _, kept, discarded in
+                if let summary = kept ?? discarded, summary.type == "row" { unknownRows.insert(summary.name) }
             }
+            earlier = later
         }
-        #expect(unmatched.isEmpty, "add a ComparisonRule to the capability's StateDescription")
+        #expect(unknownRows.isEmpty, "add or correct a ComparisonRule of the capability")
     }
 
     @Test func absentRefusedAndIneffectiveCommandsAreMissing() throws {

@@ -21,8 +21,8 @@ struct StateComparisonTests {
         #expect(Set((ComparisonRule.builtIn + schema.comparisonRules).map(\.table)) == Set(schema.tables.map(\.name)))
     }
 
-    @Test(arguments: ["cluster", "regions", "signIn", "notifications"])
-    func rowWithoutARuleIsListedInEitherState(table: String) throws {
+    @Test(arguments: ["cluster", "regions", "signIn", "notifications", "functions", "identities"])
+    func rowThatNoRuleUnderstandsIsListedInEitherState(table: String) throws {
         let plain = try StoreFixture(schema: GeneratedLog.schema)
         let other = try StoreFixture(schema: GeneratedLog.schema)
         let description = try #require(GeneratedLog.schema.table(named: table))
