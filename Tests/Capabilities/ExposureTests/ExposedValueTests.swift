@@ -118,6 +118,15 @@ struct ExposedValueTests {
     }
 
     @Test(arguments: [
+        #"{"otpauth_uri": "otpauth://totp/app?secret=JBSWY3DPEHPK3PXP", "api_key": "$K"}"#,
+        #"{"mongo_auth_uri": "mongodb://app:Xk29fLq0Zr7TbW4m@db1/shop", "api_key": "$K"}"#,
+        "AUTH_URI=https://Xk29fLq0Zr7TbW4m@example.org/login\nAPI_KEY=$K",
+    ])
+    func credentialUnderAPublicNameKeepsAValueListed(text: String) {
+        #expect(state(of: ["first", "second"].map { text.replacing("$K", with: $0) }) == .partlyChanged)
+    }
+
+    @Test(arguments: [
         #"{"client_id": "0oa1b2c3d4E5f6G7", "client_secret": "$K", "env": "production"}"#,
         #"{"type": "service_account", "private_key": "$K", "token_uri": "https://example.org/token"}"#,
         "AZURE_TENANT_ID=3f2a9c1e-7b4d-4e8a\nAZURE_CLIENT_SECRET=$K",

@@ -80,7 +80,8 @@ struct HarmlessText {
         if !isLogin, SettingNames.isPublic(name) {
             let isURL = bytes.has("https://", at: valueStart)
             let end = bytes.skip(from: valueStart + (isURL ? 8 : 0)) { $0.isWordCharacter || $0.isAny(of: "@/") }
-            mark(word.lowerBound..<end)
+            let hasLogin = isURL && bytes.part(valueStart..<end).has("@")
+            mark(word.lowerBound..<(hasLogin ? valueStart : end))
         } else if !isLogin, isUserID || SettingNames.isHarmless(name, isBesidePassword: mentionsPassword),
             let end = endOfPlainValue(from: valueStart)
         {

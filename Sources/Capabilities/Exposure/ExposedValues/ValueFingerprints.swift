@@ -34,7 +34,7 @@ struct ValueFingerprints {
                 Self.insertRuns(of: bytes, into: &allRuns)
                 if field.isName { return !bytes.looksGenerated }
                 if hasPlaceholderPassword, field.path == "username", bytes.looksGenerated { return false }
-                return path.withUnsafeBytes(SettingNames.isPublic)
+                return path.withUnsafeBytes(SettingNames.isPublic) && !Self.hasLoginOrSetting(bytes)
                     || field.isConnectionDetail && !Self.mayHoldLogin(bytes)
             }
             if isHarmless {
@@ -64,7 +64,11 @@ struct ValueFingerprints {
     func mayHideCredential(sharedWith other: Self) -> Bool { parts.isEmpty && !allRuns.isDisjoint(with: other.allRuns) }
 
     private static func mayHoldLogin(_ text: UnsafeRawBufferPointer) -> Bool {
-        !text.has("arn:", at: 0) && (text.has("://") || text.has("=") || text.has(":") && text.has("@"))
+        !text.has("arn:", at: 0) && (text.has("://") || hasLoginOrSetting(text))
+    }
+
+    private static func hasLoginOrSetting(_ text: UnsafeRawBufferPointer) -> Bool {
+        text.has("=") || text.has(":") && text.has("@")
     }
 
     private mutating func add(_ original: SecretBytes, isHarmlessSetting: Bool) {
