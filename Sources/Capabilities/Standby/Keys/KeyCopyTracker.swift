@@ -95,8 +95,16 @@ extension KeyChange {
     }
 }
 
+extension SecretReplication.Replica {
+    /// Whether the last delivery failed on a key, and stays pending until that key is usable.
+    var isWaitingForUsableKey: Bool {
+        if case .failed(let result) = status { result.isRetryable && result != .diskLow } else { false }
+    }
+}
+
 extension StateStore {
-    /// Ignores replicas that wait for an unusable key, whose deliveries may stay pending indefinitely.
+    /// Ignores replicas that wait for a usable key, which may take indefinitely. Requeuing clears that status, so such
+    /// a replica has failed since, and the failed delivery has withheld the values under a former key.
     fileprivate func hasPendingChanges(for region: String, queuedBy time: Timestamp) throws -> Bool {
         try environment.read { txn in
             var isPending = false
@@ -104,9 +112,7 @@ extension StateStore {
                 try forEachDelivery(to: region, of: kind, in: txn) { number, row in
                     guard let since = row.changedSince, since <= time else { return .continue }
                     let replicas = try replicationRow(of: number, in: txn)?.replication.replicas
-                    if case .failed(let result)? = replicas?.first(where: { $0.region == region })?.status,
-                        result.isRetryable, result != .diskLow
-                    {
+                    if replicas?.first(where: { $0.region == region })?.isWaitingForUsableKey == true {
                         return .continue
                     }
                     isPending = true

@@ -130,7 +130,15 @@ extension Transition {
                 guard let row = try store.replicationRow(of: number, in: txn),
                     let replica = row.replication.replicas.first(where: { $0.region == region && $0.isRuleReplica })
                 else { continue }
-                try enqueueDelivery(replica, of: LocalResource(number: number, id: row.resource), in: &txn)
+                let resource = LocalResource(number: number, id: row.resource)
+                try enqueueDelivery(replica, of: resource, in: &txn)
+                // ``KeyCopyTracker`` must not take an earlier failure for the result of this delivery.
+                guard mutation.level >= .v0_11, replica.isWaitingForUsableKey,
+                    case .primary(var replicas, let former) = row.replication,
+                    let index = replicas.firstIndex(of: replica)
+                else { continue }
+                replicas[index].status = .inProgress
+                try save(.primary(replicas, former: former), of: resource, in: &txn)
             }
         case .storeRemoteKeys(let region, let session, let keys):
             _ = try requireRegion(region, in: txn)

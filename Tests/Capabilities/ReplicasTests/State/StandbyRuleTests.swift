@@ -38,6 +38,32 @@ struct StandbyRuleTests {
         return try #require(try home.fixture.record("s")?.deletion)
     }
 
+    @Test(
+        "a redelivery waits for a new attempt on a replica whose key was unusable",
+        arguments: [DeliveryResult.keyDisabled, .keyPendingDeletion, .unreadable, .keyDenied])
+    func redeliveryAfterFailure(result: DeliveryResult) throws {
+        try home.create("s", "1")
+        let number = try #require(try home.fixture.record("s")).number
+        let requestIndex = try #require(try home.replication("s")?.replicas.first).requestIndex
+        func failDelivery() throws {
+            let row = try home.store.environment.read { txn in try home.store.deliveryRow(to: "away", number, in: txn) }
+            let settlement = Settlement(
+                resourceNumber: number, logIndex: try #require(row).logIndex, isFinalPart: true,
+                requestIndex: requestIndex, deliveredUpToValueNumber: nil, result: result)
+            try home.apply(.settleDeliveries(region: "away", [settlement]))
+            #expect(try home.status("s", in: "away") == .failed(result))
+        }
+        try failDelivery()
+        try home.fixture.apply(Command(StandbyKeysCommand.requeue(region: "away", resourceNumbers: [number])))
+        var tracker = KeyCopyTracker()
+        tracker.redelivery = .awaitingDeliveries(queuedBy: home.fixture.now)
+        _ = try tracker.finishRedelivery(from: home.store, to: "away")
+        #expect(tracker.redelivery != .done)
+        try failDelivery()
+        _ = try tracker.finishRedelivery(from: home.store, to: "away")
+        #expect(tracker.redelivery == .done)
+    }
+
     @Test("a scheduled deletion follows, and so does its cancellation")
     func scheduledDeletion() throws {
         let deletion = try scheduleDeletion()
