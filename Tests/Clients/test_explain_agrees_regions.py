@@ -136,6 +136,9 @@ def test_list_shows_every_grant_and_every_allow_for_the_shared_role(world, regio
     for pattern, place in places.items():
         allows = [each for each in world.documents[place].statements if each["Effect"] == "Allow"]
         expected = sum("Principal" not in each or SHARED_ROLE in each["Principal"]["AWS"] for each in allows)
+        if pattern in world.keys.values():
+            key_grants = world.nodes[region].client(service="kms").list_grants(KeyId=pattern)["Grants"]
+            expected += any(grant["GranteePrincipal"] == SHARED_ROLE for grant in key_grants)
         assert sum(count for name, count in listed.items() if fnmatchcase(name, pattern)) == expected, place
     assert listed[f"{IAM}role/{world.roles[-1]}"] == 1
 

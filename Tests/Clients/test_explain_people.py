@@ -14,7 +14,7 @@ import pytest
 from support.explain import READ, explain
 from support.functions import policy
 from support.grants import DENIED, ROLE, OnRequest, Person, access, new_folder, node_with_sign_in, put_grant
-from support.keys import allow_statement, outcome
+from support.keys import allow_statement, outcome, user
 from support.marks import LONG
 from support.node import ACCOUNT, new_name
 from support.operator import conclave
@@ -164,6 +164,16 @@ def test_list_shows_every_allow_of_the_shared_role(node, team):
     assert "without approval" in text and "without approval" in warning
     rows = json.loads(access(node, "list", "--format", "json").stdout)["grants"]
     assert {"inline", "managed"} <= {row["policy_name"] for row in rows if row.get("allows")}
+
+
+def test_list_shows_kms_grants_to_the_shared_role(node, team):
+    kms, key = node.client(service="kms"), create_key(node)
+    kms.create_grant(KeyId=key, GranteePrincipal=user(node).arn, Operations=["Encrypt"])
+    role = f"arn:aws:iam::{ACCOUNT}:role/{ROLE}"
+    grant = kms.create_grant(KeyId=key, GranteePrincipal=role, Operations=["Decrypt"])["GrantId"]
+    assert f"{key}: kms:Decrypt, by a KMS grant" in access(node, "list").stdout
+    kms.revoke_grant(KeyId=key, GrantId=grant)
+    assert key not in access(node, "list").stdout
 
 
 @LONG

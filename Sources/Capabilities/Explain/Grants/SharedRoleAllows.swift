@@ -1,17 +1,19 @@
 internal import Identities
+internal import KMS
 internal import LMDB
 internal import Policies
 internal import Secrets
 internal import State
 
-/// Finds what the policies of an account's secrets, keys and roles allow to the role that all people share.
+/// Finds what an account's KMS grants, and the policies of its secrets, keys and roles, allow to the role that all
+/// people share.
 struct SharedRoleAllows {
     private typealias Document = (arn: String, text: String)
 
     let identities: AccountIdentities
     let store: StateStore
 
-    /// Returns summaries of the Allow statements that name the role or everybody, by the ARN of their resource.
+    /// Returns summaries of the Allow statements and KMS grants that name the role or everybody, by resource ARN.
     func byResource() throws -> [String: [String]] {
         guard let role = identities.grantRole else { return [:] }
         var summaries: [String: [String]] = [:]
@@ -20,7 +22,24 @@ struct SharedRoleAllows {
             let statements = AllowStatement.all(in: text).filter { $0.namesPrincipal(role.id) }
             if !statements.isEmpty { summaries[arn] = statements.map(\.actionSummary) }
         }
+        for (key, grants) in try keyGrants(to: role) where key.account.description == identities.account {
+            summaries[key.arn(in: store.scope), default: []] += grants.sorted()
+        }
         return summaries
+    }
+
+    /// Returns one summary for all grants with the same operations, since a key may have very many.
+    private func keyGrants(to role: Identity) throws -> [KeyID: Set<String>] {
+        try store.withIndex(KeyGrantee.self) { index, txn in
+            var summaries: [KeyID: Set<String>] = [:]
+            for entry in index.entries[KeyGrantee(principal: role.id)] ?? [] {
+                guard let grant = try store.keyGrant(inRow: entry.key, txn) else { continue }
+                let actions = grant.scope.operations.sorted().map { "kms:\($0)" }.joined(separator: ", ")
+                let conditions = grant.scope.constraint == nil ? "" : ", under conditions"
+                summaries[grant.key, default: []].insert("\(actions), by a KMS grant\(conditions)")
+            }
+            return summaries
+        }
     }
 
     private func secretPolicies(naming role: Identity) throws -> [Document] {
@@ -67,5 +86,28 @@ private struct AllowedPrincipal<Source: PolicyTable>: RowGroup {
             }
         }
         return groups
+    }
+}
+
+/// The grantee of a KMS grant.
+private struct KeyGrantee: RowGroup {
+    let principal: String
+
+    static var table: TableDescription { .keys }
+
+    static func groups(ofRow key: [UInt8], value: RawSpan, in store: StateStore, _ txn: borrowing ReadTransaction)
+        throws -> [Self: Timestamp]
+    {
+        try store.keyGrant(inRow: key, txn).map { [Self(principal: $0.grantee): $0.createdAt] } ?? [:]
+    }
+}
+
+extension StateStore {
+    /// Returns nil for the row of a key or an alias.
+    fileprivate func keyGrant(inRow row: [UInt8], _ txn: borrowing ReadTransaction) throws -> KeyGrant? {
+        guard let content = try open(tables[.keys], key: row.span.bytes, in: txn),
+            case .grant(let grant) = try keyChange(rowKey: row, content: content)
+        else { return nil }
+        return grant
     }
 }
