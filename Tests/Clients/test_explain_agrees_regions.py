@@ -18,7 +18,7 @@ import pytest
 from support.advice import follow_advice
 from support.grants import ROLE, access, call
 from support.marks import LONG
-from support.random_access import IAM, RandomAccess
+from support.random_access import IAM, PARAMETER_WAYS, RandomAccess
 from support.regions import AWAY, HOME, Regions
 from support.sign_in import enable
 from support.sign_in_roles import provider  # noqa: F401
@@ -112,6 +112,25 @@ def test_who_can_agrees(world, results):
                 assert caller not in world.users or found == ["no"] or "MultiFactor" in json.dumps(answer)
         for approved_in, pattern, request in world.approvals:
             assert (request in str(answer["notes"])) == (approved_in == region and fnmatchcase(item.name, pattern))
+
+
+def test_who_can_agrees_on_parameters(world, results):
+    for (region, node), item in product(world.nodes.items(), [item for item in world.items if not item.is_secret]):
+        entries = json.loads(access(node, "who-can", f"ssm:{item.name}", "--format", "json").stdout)["principals"]
+        for caller, way in product(world.callers, PARAMETER_WAYS):
+            grantees = [caller.person.email, *caller.teams] if caller in world.people else []
+            conditions = {
+                entry["principal"]: grant["only_if"]
+                for entry in entries
+                for grant in entry["grants"]
+                if entry["principal"] in (caller.identity, *grantees) and f"ssm:{way}" in grant["actions"]
+            }
+            outcome = results[caller, region, item, way].outcome
+            if outcome == "ok":
+                assert conditions, (caller, region, item, way)
+            # A listing also fails on the key of another parameter.
+            elif way != "GetParametersByPath" or outcome == "omitted":
+                assert conditions.get(caller.identity) != [], (caller, region, item, way)
 
 
 def test_console_disables_no_call_that_succeeds(world, results):

@@ -253,8 +253,7 @@ def test_audit_search_finds_a_parameter_by_name(node, ssm):
 
 
 def test_secret_only_commands_give_a_hint_for_parameters(node):
-    for command in (("access", "who-can"), ("secret", "usage")):
-        assert "covers only secrets" in conclave(*command, "ssm:/a", "--data-dir", node.data).stderr
+    assert "covers only secrets" in conclave("secret", "usage", "ssm:/a", "--data-dir", node.data).stderr
     for command, words in [
         (("run", "--prefix", f"{new_path()}/", "--", "true"), "write ssm: before the path"),
         (("secret", "watch", "ssm:/a/"), "give it with --prefix"),

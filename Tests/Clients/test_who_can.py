@@ -307,6 +307,37 @@ def test_caller_learns_nothing_about_other_accounts_or_hidden_secrets(node):
     )
 
 
+def test_parameter_readers_include_parent_paths_old_versions_and_direct_decryption(node):
+    ssm, top = node.client(service="ssm"), "/" + new_name("p")
+    path = f"{top}/app/db"
+    ssm.put_parameter(Name=path, Value="old", Type="SecureString")
+    ssm.put_parameter(Name=path, Value="new", Type="SecureString", KeyId=make_key(node), Overwrite=True)
+    arn = ssm.get_parameter(Name=path)["Parameter"]["ARN"]
+    get, decrypt = statement("Allow", "ssm:GetParameter"), statement("Allow", "kms:Decrypt")
+    listing = statement("Allow", "ssm:GetParametersByPath", arn.removesuffix("/app/db"))
+    for statements, read, condition in [
+        ([get, decrypt], "yes", ""),
+        ([get], "conditional", "another KMS key, such as 1"),
+        ([get, {**decrypt, "Condition": {"Null": {"kms:ViaService": "true"}}}], "conditional", "ciphertext"),
+        ([listing, decrypt], "conditional", f"{top} recursively"),
+        ([listing], "no", ""),
+        ([listing, decrypt, statement("Deny", "ssm:GetParameter", arn)], "no", ""),
+    ]:
+        who = user(node)
+        put_policy(node, who, *statements)
+        entry = who_can(node, f"ssm:{path}").get(who.arn, {"read": "no"})
+        assert entry["read"] == read and condition in json.dumps(entry), statements
+        client = client_with_credentials(node, who.credentials, "ssm")
+        assert (outcome(client.get_parameter, Name=path, WithDecryption=True) == "ok") == (read == "yes")
+
+    writer = user(node, "ssm:PutParameter", "kms:Encrypt")
+    entry = who_can(node, arn)[writer.arn]
+    assert (entry["read"], entry["change"]) == ("no", "yes")
+    for who in (user(node, "conclave:ListSecretAccess"), new_account_root(node)):
+        for asked in (f"ssm:{path}", arn, f"{arn}-missing", "ssm:a b"):
+            assert "there is no parameter" in refusal(run_remote(node, who, "access", "who-can", asked))
+
+
 def test_ambiguous_or_unknown_secret_name_is_refused(node):
     shared = new_name("")
     for client in (node.client(), new_account_root(node).sm):

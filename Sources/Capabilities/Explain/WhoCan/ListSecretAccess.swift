@@ -1,11 +1,12 @@
 internal import API
 internal import CommandLine
 internal import Operator
+internal import ParameterStore
 internal import Processes
 internal import Secrets
 internal import State
 
-/// Lists who can read or change a secret, and through which statements, for `conclave access who-can`.
+/// Lists who can read or change a secret or a parameter, and through which statements, for `conclave access who-can`.
 struct ListSecretAccess: AdminQuery {
     static let name = "ListSecretAccess"
     static let cost = CostClass.scan
@@ -15,17 +16,16 @@ struct ListSecretAccess: AdminQuery {
     private static let byteCountMax = 1 << 20
     private static let pageTimeLimit = Swift.Duration.seconds(2)
 
-    /// The secret's name or ARN.
+    /// An ARN, a secret's name, or `ssm:` and a parameter's name.
     let secret: String
     var nextToken: String?
 
     func answer(for viewer: Viewer, on node: NodeContext) async throws -> SecretAccess {
-        guard !secret.hasPrefix("ssm:") else {
-            throw OperatorError(
-                "who-can covers only secrets; for a parameter, ask about each principal with 'conclave access explain'")
-        }
         let services = try node.services()
         try await services.stateHandle.catchUpUnlessStalled()
+        if secret.hasPrefix("ssm:") || QueriedResource.service(of: secret) == Service.parameterStore.name {
+            return try await parameterAnswer(for: viewer, services)
+        }
         // Use the same error for a missing and a forbidden secret, so that it does not reveal what exists.
         let notFoundError = OperatorError(
             "there is no secret '\(secret)'" + (viewer.account == nil ? "" : " that you may describe"))
@@ -41,6 +41,39 @@ struct ListSecretAccess: AdminQuery {
     }
 
     func send(_ node: AdminClient) throws -> SecretAccess { try node.query(self) }
+
+    private func parameterAnswer(for viewer: Viewer, _ services: Services) async throws -> SecretAccess {
+        let notFoundError = OperatorError(
+            "there is no parameter '\(secret)' in this region" + (viewer.account == nil ? "" : " that you may describe")
+        )
+        guard let id = try await runBlocking({ try findParameter(for: viewer.account, services) }),
+            await viewer.canDescribe(id.arn(in: services.scope))
+        else { throw notFoundError }
+        return try await runBlocking { [onlyAccount = viewer.onlyAccount] in
+            guard let analyzer = try ParameterAccessAnalyzer(of: id, services, within: onlyAccount) else {
+                throw notFoundError
+            }
+            return try page(of: analyzer)
+        }
+    }
+
+    /// - Parameter account: The account in which to look up a name; nil for all.
+    private func findParameter(for account: AccountID?, _ services: Services) throws -> ParameterID? {
+        let text = String(secret.trimmingPrefix("ssm:"))
+        let isARN = text.hasPrefix("arn:")
+        let path = isARN ? String(text.drop { $0 != "/" }) : text
+        guard path.utf8.count <= ParameterName.byteCountMax, let name = try? ParameterName(path) else { return nil }
+        let accounts = try (isARN ? nil : account).map { [$0] } ?? services.identities.accountIDs()
+        let matches = try accounts.map { ParameterID(account: $0, name: name) }
+            .filter { !isARN || $0.arn(in: services.scope) == text }
+            .filter { try !services.state.store.versionKeys(of: $0).isEmpty }
+        guard matches.count <= 1 else {
+            throw OperatorError(
+                "\(matches.count) accounts have a parameter '\(secret)': give an ARN, such as "
+                    + matches[0].arn(in: services.scope))
+        }
+        return matches.first
+    }
 
     /// - Parameter account: The account in which to look up a name; nil for all.
     private func findSecret(for account: AccountID?, _ services: Services) throws -> (
@@ -68,9 +101,10 @@ struct ListSecretAccess: AdminQuery {
         return matches.first
     }
 
-    private func page(of analyzer: SecretAccessAnalyzer) throws -> SecretAccess {
-        var page = SecretAccess(secret: analyzer.secretAttributes.arn, notes: try analyzer.notes())
-        let remainingNames = try analyzer.candidates().filter { name in nextToken.map { name.sortKey > $0 } ?? true }
+    private func page(of analyzer: some AccessAnalyzer) throws -> SecretAccess {
+        var page = SecretAccess(secret: analyzer.arn, notes: try analyzer.notes())
+        let names = try analyzer.candidates().map { ($0.sortKey, $0) }.sorted { $0.0 < $1.0 }.map(\.1)
+        let remainingNames = names.filter { name in nextToken.map { name.sortKey > $0 } ?? true }
         let deadline = ContinuousClock.now + Self.pageTimeLimit
         var trustAnalyzer = RoleTrustAnalyzer(analyzer.accountPrincipals)
         var byteCount = 0

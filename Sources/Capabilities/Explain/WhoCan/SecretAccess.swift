@@ -63,7 +63,7 @@ struct SecretAccess: Codable, Sendable, PagedAnswer {
         var grantee: String?
     }
 
-    /// The secret's ARN.
+    /// The ARN of the secret or parameter.
     let secret: String
     var principals: [Entry] = []
     /// Additional remarks about the answer, as sentences.

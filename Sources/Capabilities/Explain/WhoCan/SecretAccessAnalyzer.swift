@@ -8,7 +8,7 @@ internal import SignIn
 internal import State
 
 /// Determines what principals may do to one secret, based on its policy, their policies and its KMS keys.
-struct SecretAccessAnalyzer {
+struct SecretAccessAnalyzer: AccessAnalyzer {
     /// A key that encrypts versions of the secret.
     private struct VersionKey {
         /// Nil for the default key.
@@ -20,15 +20,18 @@ struct SecretAccessAnalyzer {
     let secretAttributes: ParsedSecretAttributes
     let accountPrincipals: AccountPrincipals
     private let record: SecretRecord
-    private let onlyAccount: AccountID?
-    private let actions: [QueriedAction]
+    let onlyAccount: AccountID?
+    let actions: [QueriedAction]
     /// The keys of the existing versions, starting with that of the current version.
     private var readKeys: [VersionKey] = []
     /// The key that would encrypt a new version.
     private let writeKey: VersionKey
 
-    /// - Parameter onlyAccount: For a key outside this account, the answer reveals only what a real call would. Nil for
-    ///   no restriction.
+    var arn: String { secretAttributes.arn }
+    var hasResourcePolicies: Bool {
+        secretAttributes.policy != nil || (readKeys + [writeKey]).contains { $0.key != nil }
+    }
+
     /// - Returns: Nil if the secret no longer exists.
     init?(of address: SecretAddress, _ services: Services, within onlyAccount: AccountID?) throws {
         let store = services.state.store
@@ -82,65 +85,20 @@ struct SecretAccessAnalyzer {
         return try notes + accountPrincipals.approvalNotes(for: record.name.rawValue)
     }
 
-    /// Returns all principals that may have access, in the order of the answer.
-    func candidates() throws -> [AnalyzedPrincipal.Name] {
+    func candidates() throws -> Set<AnalyzedPrincipal.Name> {
         var namedPrincipals = secretAttributes.policy?.namedPrincipals ?? []
         // Include the principals that the keys name: the secret's policy may allow a whole account, and the key only
         // some of its users and roles.
-        for key in namedPrincipals.isEmpty ? [] : (readKeys + [writeKey]).compactMap(\.key).filter(mayRevealKey) {
-            namedPrincipals.formUnion(key.policy.namedPrincipals)
-            for grantee in Set(try accountPrincipals.services.state.store.grants(on: key.id).map(\.grantee)) {
-                namedPrincipals.formUnion((try? Policy(allowing: grantee))?.namedPrincipals ?? [])
-            }
+        if !namedPrincipals.isEmpty {
+            namedPrincipals.formUnion(try principals(namedBy: (readKeys + [writeKey]).compactMap(\.key)))
         }
-        let names = Set(
+        return Set(
             [accountPrincipals.root] + accountPrincipals.usersAndRoles
                 + accountPrincipals.grantees(of: record.name.rawValue)
                 + (try namedPrincipals.compactMap(accountPrincipals.name)))
-        return names.map { ($0.sortKey, $0) }.sorted { $0.0 < $1.0 }.map(\.1)
     }
 
-    /// - Returns: Nil if the principal can neither read nor change the secret.
-    func entry(for principal: AnalyzedPrincipal) throws -> SecretAccess.Entry? {
-        var grants: [SecretAccess.Grant] = []
-        for (action, reasons) in try permittedActions(of: principal) {
-            let access = action.readsValue ? SecretAccess.Access.read : .change
-            if let matchingIndex = grants.firstIndex(where: {
-                $0.access == access && $0.statements == reasons.statements && $0.onlyIf == reasons.requiredConditions
-            }) {
-                grants[matchingIndex].actions.append(action.action.name)
-            } else {
-                let grant = SecretAccess.Grant(
-                    access: access, actions: [action.action.name], statements: reasons.statements,
-                    onlyIf: reasons.requiredConditions)
-                grants.insert(grant, at: access == .read ? 0 : grants.count)
-            }
-        }
-        return grants.isEmpty ? nil : SecretAccess.Entry(principal.name, grants: grants)
-    }
-
-    /// For a team or a person, includes what their grants allow only in a role other than the shared one. That happens
-    /// if the policy of the secret or of its key names roles.
-    private func permittedActions(of principal: AnalyzedPrincipal) throws -> [(QueriedAction, AccessReasons)] {
-        var found = try actions.map { try reasons(for: $0, of: principal) }
-        let identities = accountPrincipals.account.identities
-        let labels = Set(principal.name.grantIDs.compactMap { identities.grant(id: $0)?.label })
-        let hasPolicies = secretAttributes.policy != nil || (readKeys + [writeKey]).contains { $0.key != nil }
-        for role in hasPolicies && !labels.isEmpty ? identities.signInRoleNames : [] {
-            guard let session = try accountPrincipals.grantee(principal.name, inRole: role) else { continue }
-            for index in found.indices where found[index] == nil {
-                guard var reasons = try reasons(for: actions[index], of: session),
-                    reasons.statements.contains(where: { labels.contains($0.place) })
-                else { continue }
-                reasons.requiredConditions.append("they sign in to another role, such as \(role)")
-                found[index] = reasons
-            }
-        }
-        return zip(actions, found).compactMap { action, reasons in reasons.map { (action, $0) } }
-    }
-
-    /// - Returns: Nil if no call of that action is allowed.
-    private func reasons(for action: QueriedAction, of principal: AnalyzedPrincipal) throws -> AccessReasons? {
+    func reasons(for action: QueriedAction, of principal: AnalyzedPrincipal) throws -> AccessReasons? {
         if Authorizer.isLockoutExemption(action.action, of: principal.principal, secretAttributes.name) {
             return AccessReasons()
         }
@@ -198,40 +156,13 @@ struct SecretAccessAnalyzer {
                 ? AccessReasons() : nil
         }
         guard let key = versionKey.key else { return nil }
-        let redactedReasons = AccessReasons(requiredConditions: [
-            "the key \(key.arn) allows it; the key's account can see its policy"
-        ])
-        guard mayRevealKey(key) || principal.localCaller != nil else { return redactedReasons }
         let primaryKeys = try accountPrincipals.services.primaryKeys(
             matching: key, in: secretAttributes.standbyPrimaryRegion, named: record.kmsKeyID)
-        guard key.failure == nil, primaryKeys?.areUnusable != true else { return nil }
-        let check = KeyCheck(
-            principal, principal.permissions, key,
-            KeyUse(
-                secret: accountPrincipals.services.state.store.arn(of: record), version: versionKey.version,
-                alias: name.aliasName, primaryKeys: primaryKeys))
-        var allReasons = AccessReasons()
-        for (check, keyAction) in check.requiredChecks.flatMap({ check in keyActions.map { (check, $0) } }) {
-            let (evaluation, grant) = try check.conditionalAccess(of: keyAction) {
-                principal.isUndetermined($0) || $0 == .other(KeyUse.contextPrefix + "secretversionid")
-            }
-            guard evaluation.isPossible else { return nil }
-            guard mayRevealKey(key) else {
-                if !evaluation.isCertain { allReasons.add(redactedReasons) }
-                continue
-            }
-            var reasons = principal.reasons(evaluation, resourcePolicy: "the policy of the key \(check.name.text)")
-            if let grant {
-                reasons.statements = [
-                    SecretAccess.Statement(place: "the grant \(grant.id) on the key \(check.name.text)")
-                ]
-            }
-            allReasons.add(reasons)
-        }
-        return allReasons
+        let use = KeyUse(
+            secret: accountPrincipals.services.state.store.arn(of: record), version: versionKey.version,
+            alias: name.aliasName, primaryKeys: primaryKeys)
+        return try reasons(for: keyActions, on: key, use, of: principal)
     }
-
-    private func mayRevealKey(_ key: LoadedKey) -> Bool { onlyAccount == nil || key.id.account == onlyAccount }
 }
 
 extension SecretRecord {

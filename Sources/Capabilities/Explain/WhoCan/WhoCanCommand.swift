@@ -15,7 +15,7 @@ extension AccessCommands {
                   conclave access who-can prod/payments/db
                 """)
         @OptionGroup var options: AdminQueryOptions
-        @Argument(help: "The name or ARN of the secret.")
+        @Argument(help: "The name or ARN of the secret, or ssm:NAME for a parameter.")
         var secret: String
 
         func run() async throws {
