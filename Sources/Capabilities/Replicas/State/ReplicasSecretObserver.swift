@@ -89,19 +89,17 @@ package struct ReplicasSecretObserver: SecretObserver {
             : store.replicationWithPendingTimes(of: record.number, in: txn)
     }
 
-    package func primaryRegion(
+    package func primary(
         of record: SecretRecord, in store: StateStore, _ txn: borrowing some Transaction & ~Copyable
-    ) throws -> String? {
-        try store.replication(of: record.number, in: txn)?.primaryRegion
+    ) throws -> RemotePrimary? {
+        guard let replication = try store.replication(of: record.number, in: txn) else { return nil }
+        return replication.primaryRegion.map { RemotePrimary(region: $0, isRuleReplica: replication.isRuleReplica) }
     }
 
     package func addPolicyAttributes(
         _ attributes: inout SecretAccessAttributes, of record: SecretRecord, in store: StateStore,
         _ txn: borrowing some Transaction & ~Copyable
-    ) throws {
-        guard attributes.primaryRegion != store.scope.region else { return }
-        attributes.isRuleReplica = try store.replication(of: record.number, in: txn)?.isRuleReplica == true
-    }
+    ) {}
 
     package func dueDeletions(
         after start: Timestamp?, by time: Timestamp, limit: Int, in store: StateStore, _ txn: borrowing ReadTransaction

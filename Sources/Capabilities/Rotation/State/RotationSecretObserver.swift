@@ -47,9 +47,9 @@ package struct RotationSecretObserver: SecretObserver {
         record.rotation = try store.rotation(of: record.number, in: txn).map(RotationSummary.init)
     }
 
-    package func primaryRegion(
+    package func primary(
         of record: SecretRecord, in store: StateStore, _ txn: borrowing some Transaction & ~Copyable
-    ) -> String? { nil }
+    ) -> RemotePrimary? { nil }
 
     package func addPolicyAttributes(
         _ attributes: inout SecretAccessAttributes, of record: SecretRecord, in store: StateStore,

@@ -55,9 +55,9 @@ package protocol SecretObserver: Sendable {
     func attachVisibleState(
         _ record: inout SecretRecord, isListed: Bool, in store: StateStore, _ txn: borrowing ReadTransaction) throws
 
-    /// The secret's primary region, if the observer knows that it is not this region.
-    func primaryRegion(of record: SecretRecord, in store: StateStore, _ txn: borrowing some Transaction & ~Copyable)
-        throws -> String?
+    /// The secret's primary, if the observer knows that it is in another region.
+    func primary(of record: SecretRecord, in store: StateStore, _ txn: borrowing some Transaction & ~Copyable)
+        throws -> RemotePrimary?
 
     /// Adds the attributes from the observer's rows that policies can test.
     func addPolicyAttributes(
@@ -69,6 +69,18 @@ package protocol SecretObserver: Sendable {
     func dueDeletions(
         after start: Timestamp?, by time: Timestamp, limit: Int, in store: StateStore, _ txn: borrowing ReadTransaction
     ) throws -> [SecretARN]
+}
+
+/// The region that owns a replica.
+package struct RemotePrimary {
+    let region: String
+    /// See ``SecretAccessAttributes/isRuleReplica``.
+    let isRuleReplica: Bool
+
+    package init(region: String, isRuleReplica: Bool) {
+        self.region = region
+        self.isRuleReplica = isRuleReplica
+    }
 }
 
 /// The list of observers, stored as the schema context of ``SecretsState``.

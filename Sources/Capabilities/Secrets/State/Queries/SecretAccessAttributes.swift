@@ -66,10 +66,12 @@ extension StateStore {
         -> SecretAccessAttributes
     {
         let policy = try open(tables.policies, key: StateKeys.number(record.number).span.bytes, in: txn)
+        let primary = try primary(of: record, in: txn)
         var attributes = SecretAccessAttributes(
-            arn: arn(of: record), primaryRegion: try primaryRegion(of: record, in: txn) ?? scope.region,
+            arn: arn(of: record), primaryRegion: primary?.region ?? scope.region,
             type: record.type, tags: record.tags ?? [],
             policy: policy.map { String(decoding: $0, as: UTF8.self) }, rotationFunction: nil)
+        attributes.isRuleReplica = primary?.isRuleReplica == true
         for observer in secretObservers { try observer.addPolicyAttributes(&attributes, of: record, in: self, txn) }
         return attributes
     }
@@ -78,8 +80,12 @@ extension StateStore {
     package func primaryRegion(of record: SecretRecord, in txn: borrowing some Transaction & ~Copyable) throws
         -> String?
     {
+        try primary(of: record, in: txn)?.region
+    }
+
+    func primary(of record: SecretRecord, in txn: borrowing some Transaction & ~Copyable) throws -> RemotePrimary? {
         for observer in secretObservers {
-            if let region = try observer.primaryRegion(of: record, in: self, txn) { return region }
+            if let primary = try observer.primary(of: record, in: self, txn) { return primary }
         }
         return nil
     }

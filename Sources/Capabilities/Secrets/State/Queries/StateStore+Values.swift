@@ -97,10 +97,9 @@ extension StateStore {
                 // The policy of the primary's key binds the owner too. Only an older version of a secret without a
                 // key of its own can be under a customer's key.
                 let head = selectedVersion.head
-                let needsPrimary =
-                    try (head.hasOwnKey || selector.id != nil || selector.label != nil)
-                    && primaryRegion(of: head, in: txn) != nil
-                let region = needsPrimary ? try accessAttributes(of: head, in: txn).standbyPrimaryRegion : nil
+                let needsPrimary = head.hasOwnKey || selector.id != nil || selector.label != nil
+                let primary = needsPrimary ? try primary(of: head, in: txn) : nil
+                let region = primary?.isRuleReplica == true ? primary?.region : nil
                 return ValueLookup(try withValue(of: selectedVersion, selector, primaryRegion: region, in: txn, body))
             }
             let attributes = try self.accessAttributes(of: selectedVersion.head, in: txn)
