@@ -9,6 +9,20 @@ struct SecretDelete: AsyncParsableCommand {
         commandName: "delete", abstract: "Delete a secret; it can be restored for 30 days.",
         discussion: "Example:\n  conclave secret delete prod/old-key --recovery-days 7")
 
+    /// The output of a dry run.
+    private struct Plan: Encodable {
+        let dryRun = true
+        let secret: String
+        /// Zero with `--force`.
+        let recoveryDays: Int
+
+        var text: String {
+            recoveryDays == 0
+                ? "With --force, \(secret) and all its versions are deleted without recovery."
+                : "\(secret) would be deleted, and could be restored for \(recoveryDays) days."
+        }
+    }
+
     @Argument(help: "Name or ARN of the secret.", completion: .secretName)
     var secret: String
 
@@ -18,12 +32,12 @@ struct SecretDelete: AsyncParsableCommand {
     @Flag(help: "Delete the secret and all its versions now, without recovery.")
     var force = false
 
-    @OptionGroup var confirmation: Confirmation
+    @OptionGroup var confirmation: Confirmation<DataLossConsent>
     @OptionGroup var options: ClientOptions
 
     func validate() throws {
         guard recoveryDays == nil || !force else { throw ValidationError("give either --recovery-days or --force") }
-        guard force || !confirmation.acceptsLoss else { throw ValidationError("--accept-data-loss needs --force") }
+        guard force || !confirmation.hasConsentFlag else { throw ValidationError("--accept-data-loss needs --force") }
     }
 
     func run() async throws {
@@ -31,7 +45,16 @@ struct SecretDelete: AsyncParsableCommand {
             try RawSetting(text: $0, origin: "--recovery-days").parse(SettingParser.number(in: 7...30))
         }
         var secret = try SingleSecretClient(self.secret, options)
-        if force { try await confirm(&secret) }
+        if force || confirmation.isDryRun {
+            try await resolveARN(of: &secret)
+            let plan = Plan(secret: secret.id, recoveryDays: force ? 0 : Int(days ?? 30))
+            if confirmation.isDryRun {
+                options.printResult(plan, plan.text + "\nDry run: nothing was changed.\n")
+            } else if !confirmation.isConfirmed {
+                FileHandles.printToStandardError(plan.text)
+            }
+            guard try confirmation.confirm(typing: self.secret, options.format) else { return }
+        }
         let answer = try await secret.call("DeleteSecret") { json in
             if force {
                 json.member("ForceDeleteWithoutRecovery", true)
@@ -44,26 +67,13 @@ struct SecretDelete: AsyncParsableCommand {
         options.printResult(outcome, "Deleted \(outcome.name)\(force ? " permanently" : recovery).\n")
     }
 
-    private func confirm(_ secret: inout SingleSecretClient) async throws {
+    private func resolveARN(of secret: inout SingleSecretClient) async throws {
         // A forced deletion succeeds even for a mistyped name, so look the secret up first. A denied lookup is ignored,
         // since permission to delete must be enough.
         let description = try await secret.send("DescribeSecret")
         if description.code != SingleSecretClient.accessDeniedCode {
             secret.id = SecretOutcome(try await secret.checkResponse(description)).arn
         }
-        var isConfirmed = false
-        try confirmation.run(typing: self.secret, options.format) { isAccepted in
-            isConfirmed = isAccepted
-            if !isAccepted {
-                FileHandles.printToStandardError(
-                    "With --force, \(secret.id) and all its versions are deleted without recovery.")
-            }
-        }
-        guard !isConfirmed else { return }
-        if options.format == .json {
-            FileHandles.printToStandardError("Nothing was changed. To do it, run this again with --accept-data-loss.")
-        }
-        throw ExitCode.failure
     }
 }
 

@@ -12,29 +12,27 @@ internal import Telemetry
 internal import struct Raft.Membership
 internal import struct Raft.NodeID
 
-/// `conclave cluster recover`: recovers a cluster that has permanently lost its quorum. Changes nothing without
-/// ``acceptsLoss``.
+/// `conclave cluster recover`: recovers a cluster that has permanently lost its quorum. It never prompts, since the
+/// operator must compare the plans of all survivors first.
 struct ClusterRecover: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "recover",
         abstract:
             "After the loss of a majority: show a surviving node's log position, and make that node the only member.",
         discussion: """
-            For a node that is stopped. Run it on every survivor first: the one with the highest term, and in that term the highest index, knows \
-            most. On that one, and on no other, run it again with --accept-data-loss. Then start it, and let new nodes join with empty data \
-            directories. Delete the data of all other old nodes. If more than half of them were started again, they would form the old cluster \
-            again, beside the new one, and take writes.
+            For a node that is stopped. Run it with --dry-run on every survivor first: the one with the highest term, \
+            and in that term the highest index, knows most. On that one, and on no other, run it with \
+            --accept-data-loss instead. Writes that only other nodes had are lost. Then start it, and let new nodes \
+            join with empty data directories. Delete the data of all other old nodes. If more than half of them were \
+            started again, they would form the old cluster again, beside the new one, and take writes.
 
             Example:
-              conclave cluster recover --data-dir /var/lib/conclave
+              conclave cluster recover --dry-run --data-dir /var/lib/conclave
             """)
     @Option(help: "Directory of the survivor, which is stopped. (or CONCLAVE_DATA_DIR)")
     var dataDir: String?
     @OptionGroup var seal: SealOptions
-    @Flag(
-        name: .customLong("accept-data-loss"),
-        help: "Make this node the only member. Writes that only other nodes had are lost.")
-    var acceptsLoss = false
+    @OptionGroup var confirmation: Confirmation<DataLossConsent>
     @Option(help: "Output: text or json.")
     var format = OutputFormat.text
 
@@ -70,6 +68,7 @@ struct ClusterRecover: AsyncParsableCommand {
         let reachableNodes = try await PeerProbe.answering(
             among: otherVoters, identity: identity, version: Release.version, logger: .quiet)
         let plan = RecoveryPlan(identity.node, survey, reachableNodes: reachableNodes)
+        let acceptsLoss = confirmation.isConfirmed
         if let reason = plan.blockedReason, acceptsLoss { throw CommandFailure(description: reason) }
         if acceptsLoss { try await refounding.takeOver(at: WallClock.now) }
         let startCommand = directory.startCommand(
@@ -78,6 +77,11 @@ struct ClusterRecover: AsyncParsableCommand {
             format == .json
                 ? JSONText.line(plan.report(isRecovered: acceptsLoss))
                 : plan.text(isRecovered: acceptsLoss, startCommand: startCommand))
+        if plan.blockedReason == nil {
+            confirmation.warnIfImplicitPreview()
+        } else if !confirmation.isDryRun {
+            FileHandles.printToStandardError("Warning: nothing was changed, and this node cannot be recovered now.")
+        }
     }
 }
 
@@ -164,7 +168,7 @@ struct RecoveryPlan {
             If the other voters are lost for good: run this on every survivor, and choose the one with the highest term, then the highest index.
             You may lose writes that were confirmed but are stored only on the lost nodes. Writes after entry \(survey.commit) that were never \
             confirmed may appear.
-            To make this node the only member, add --accept-data-loss. Nothing was changed yet.
+            To make this node the only member, add --accept-data-loss, without --dry-run. Nothing was changed yet.
 
             """
     }

@@ -13,22 +13,22 @@ extension AuditCommands {
                 The command repairs the node's trail and its copies of other nodes' trails, while the node runs. A damaged file is kept as \
                 *.damaged. Exit status 0: no damage is left on this node. 1: some is.
 
+                Where no node has a good copy, --accept-data-loss records the loss in the audit trail, and stops \
+                reporting it as damage. --dry-run only lists the damage.
+
                 Example:
                   conclave audit repair --data-dir /var/lib/conclave
                 """)
 
         @OptionGroup var node: LocalNodeOptions
-
-        @Flag(
-            help: "Where no node has a good copy: record the loss in the audit trail, and stop reporting it as damage.")
-        var acceptDataLoss = false
+        @OptionGroup var confirmation: Confirmation<DataLossConsent>
 
         func run() async throws {
             let socket = AdminClient(directory: try DataDirectory(flag: node.dataDir))
             let scope = try JSONText.value(RepairScope.self, from: try socket.sendRequest(RepairRequest.begin))
             let client = try await AuditClient(socket: socket, command: "repair")
             let copies = (client.overview.copies ?? []).filter { $0.holder == scope.node }.map(\.chain)
-            var run = RepairRun(socket: socket, client: client, node: scope.node, acceptsLoss: acceptDataLoss)
+            var run = RepairRun(socket: socket, client: client, node: scope.node, confirmation: confirmation)
             let progress = ProgressLine("Checking and repairing the audit files")
             defer { progress.end() }
             for chain in (scope.hasTrail ? [ChainID(node: scope.node)] : []) + copies { try await run.repair(chain) }
@@ -45,7 +45,10 @@ extension AuditCommands {
             reportOtherDamage(besides: scope.node, using: socket)
             guard hasUnrepairedDamage else { return }
             FileHandles.printToStandardError(
-                "Start the nodes that are down, and try again. If the records are lost for good, add --accept-data-loss."
+                confirmation.isDryRun
+                    ? "Nothing was changed. To restore what other nodes have, run this again without --dry-run."
+                    : "Start the nodes that are down, and try again. "
+                        + "If the records are lost for good, add --accept-data-loss."
             )
             throw ExitCode.failure
         }
@@ -99,7 +102,7 @@ private struct RepairRun {
     let socket: AdminClient
     let client: AuditClient
     let node: UInt64
-    let acceptsLoss: Bool
+    let confirmation: Confirmation<DataLossConsent>
     private(set) var outcomes: [RepairOutcome] = []
 
     /// Verifies again after each round of repairs, since verification stops at the first damage in a file.
@@ -108,7 +111,8 @@ private struct RepairRun {
         let folder = isLocalChain ? "audit" : "audit-copies/\(chain.directoryName)"
         var reasonsByRecord: [UInt64: String] = [:]
         var verification = try await client.verification(of: chain, on: node)
-        while case let newFindings = verification.findings.filter({ reasonsByRecord[$0.record] == nil }),
+        while !confirmation.isDryRun,
+            case let newFindings = verification.findings.filter({ reasonsByRecord[$0.record] == nil }),
             !newFindings.isEmpty
         {
             for finding in newFindings {
@@ -162,7 +166,7 @@ private struct RepairRun {
         _ record: UInt64, of chain: ChainID, in folder: String, _ reason: String, isAnchorLoss: Bool = false,
         hasCopy: Bool = false
     ) throws {
-        let isAccepted = acceptsLoss || hasCopy
+        let isAccepted = confirmation.isConfirmed || hasCopy && !confirmation.isDryRun
         if isAccepted {
             _ = try socket.sendRequest(
                 RepairRequest.accept(chain, record: record, isOfAnchor: isAnchorLoss, reason: reason))

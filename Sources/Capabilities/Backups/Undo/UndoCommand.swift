@@ -1,6 +1,5 @@
 internal import ArgumentParser
 internal import CommandLine
-internal import Glibc
 internal import Node
 internal import Operator
 internal import ParameterStore
@@ -33,10 +32,7 @@ struct UndoCommand<Main: Program>: AsyncParsableCommand {
     var prefix: String?
     @Option(help: "Only the changes of this ARN: a user, a role, a session or an account's root.")
     var principal: String?
-    @Flag(help: "Show the plan, and change nothing.")
-    var dryRun = false
-    @Flag(help: "Do not ask for confirmation.")
-    var yes = false
+    @OptionGroup var confirmation: Confirmation<PlainConsent>
     @Flag(help: "Use only the version history, for when the backup cannot be read.")
     var versionsOnly = false
     @Option(help: KeyChoice.help)
@@ -74,8 +70,8 @@ struct UndoCommand<Main: Program>: AsyncParsableCommand {
         let selection = planner.selection
         var report = try makeReport(planner)
         if node.format == .text { FileHandles.print(report.planText) }
-        guard !dryRun, report.writeCount > 0 else {
-            if !dryRun, UndoCheckpoint.read(in: directory)?.since == selection.since {
+        guard !confirmation.isDryRun, report.writeCount > 0 else {
+            if !confirmation.isDryRun, UndoCheckpoint.read(in: directory)?.since == selection.since {
                 try UndoCheckpoint.remove(in: directory)
             }
             if node.format == .json { FileHandles.print(JSONText.line(report)) }
@@ -85,7 +81,7 @@ struct UndoCommand<Main: Program>: AsyncParsableCommand {
         if try cluster.writer().level < .v0_10 {
             warn("until the upgrade to 0.10.0 is finished, a value that is written after this plan is overwritten too")
         }
-        if !yes { try confirm() }
+        guard try confirmation.confirm(typing: "undo", node.format) else { return }
 
         // Reads the keys again, since they may have been rotated while the command waited.
         let writer = try RunningCluster(node, seal: seal, schema: Main.schema).writer(undoSince: selection.since)
@@ -187,17 +183,6 @@ struct UndoCommand<Main: Program>: AsyncParsableCommand {
             description: "no change is known to be by \(principal); check --principal. The known authors are "
                 + listed.joined(separator: ", ")
                 + (authors.count > listed.count ? " and \(authors.count - listed.count) more" : ""))
-    }
-
-    private func confirm() throws(CommandFailure) {
-        guard node.format == .text, isatty(STDIN_FILENO) == 1 else {
-            throw CommandFailure(
-                description: "nothing was changed; add --yes to carry out the plan, or --dry-run to only see it")
-        }
-        FileHandles.printToStandardError("To do it, type 'undo':")
-        guard readLine()?.trimmed == "undo" else {
-            throw CommandFailure(description: "that was not 'undo'; nothing was changed")
-        }
     }
 
     private func warn(_ message: String) { FileHandles.printToStandardError("Warning: \(message).") }

@@ -13,7 +13,7 @@ protocol RegionPlan: Codable {
 
 /// A ``Confirmation`` that is valid only for the plan that the operator has read.
 struct PlanConfirmation: ParsableArguments {
-    @OptionGroup var confirmation: Confirmation
+    @OptionGroup var confirmation: Confirmation<DataLossConsent>
     @Option(help: ArgumentHelp("With --accept-data-loss: proceed only if the plan still has this id.", valueName: "id"))
     var plan: String?
 
@@ -21,13 +21,13 @@ struct PlanConfirmation: ParsableArguments {
     ///
     /// - Parameter confirmationText: What the operator must type to confirm.
     /// - Parameter makeRequest: Builds the request from whether it is confirmed and the ID of the confirmed plan.
-    func run<Body: RegionPlan>(
+    func runOrPreview<Body: RegionPlan>(
         _ type: Body.Type, typing confirmationText: String, _ node: LocalNodeOptions,
         _ makeRequest: (Bool, String?) -> RegionRequest
     ) throws {
         var confirmedPlan = plan?.trimmed
         if confirmedPlan != nil {
-            guard confirmation.acceptsLoss else {
+            guard confirmation.hasConsentFlag else {
                 throw CommandFailure(description: "--plan goes with --accept-data-loss")
             }
             // A node that returns no plan ID would ignore `--plan`, so check with a dry run first.
@@ -35,15 +35,16 @@ struct PlanConfirmation: ParsableArguments {
                 throw CommandFailure(description: "the node's release does not know --plan; upgrade it first")
             }
         }
-        try confirmation.run(typing: confirmationText, node.format) { isConfirmed in
-            var hasChanges = true
-            try node.sendAndPrint(makeRequest(isConfirmed, confirmedPlan)) { (body: Body) -> String in
-                hasChanges = body.hasChanges
-                guard !isConfirmed, let id = body.plan else { return body.text }
+        try confirmation.runOrPreview(typing: confirmationText, node.format) { isConfirmed in
+            let answer = try node.sendRequest(makeRequest(isConfirmed, confirmedPlan))
+            let body = try JSONText.value(Body.self, from: answer)
+            if node.format == .json { FileHandles.print(answer) } else { FileHandles.print(body.text) }
+            guard !isConfirmed else { return }
+            if let id = body.plan {
                 confirmedPlan = id
-                return body.text + "This is plan \(id).\n"
+                if node.format == .text { FileHandles.print("This is plan \(id).\n") }
             }
-            if !isConfirmed, !hasChanges { throw ExitCode.success }
+            if !body.hasChanges { throw ExitCode.success }
         }
     }
 }

@@ -84,7 +84,7 @@ struct RegionAccountsCommands: AsyncParsableCommand {
                 "Let the home's keys that you revoked here after 'leave' work again, instead of deactivating them everywhere."
         )
         var keepHomeKeys = false
-        @OptionGroup var confirmation: Confirmation
+        @OptionGroup var confirmation: Confirmation<DataLossConsent>
 
         func run() async throws {
             if let keys = try node.locallyRevokedKeys(of: account) {
@@ -94,7 +94,7 @@ struct RegionAccountsCommands: AsyncParsableCommand {
                     : "will be deactivated in ALL regions, unless you pass --keep-home-keys or the home runs 0.10.0"
                 FileHandles.printToStandardError("Warning: access keys that were revoked here \(effect): \(keys).")
             }
-            try confirmation.run(typing: account, node.format) { isConfirmed in
+            try confirmation.runOrPreview(typing: account, node.format) { isConfirmed in
                 guard isConfirmed else {
                     let plan =
                         "The users, groups, roles and policies of the account \(account) here will be lost. Its secrets and root keys stay.\n"

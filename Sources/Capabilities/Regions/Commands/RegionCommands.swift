@@ -208,7 +208,7 @@ struct RegionCommands: AsyncParsableCommand {
 
         func run() async throws {
             let region = region.trimmed
-            try confirmation.run(RegionRejoin.self, typing: region, node) {
+            try confirmation.runOrPreview(RegionRejoin.self, typing: region, node) {
                 .rejoin(region: region, acceptsLoss: $0, discardsHistory: discardHistory, plan: $1)
             }
         }
@@ -232,7 +232,7 @@ struct RegionCommands: AsyncParsableCommand {
 
         func run() async throws {
             let region = region.trimmed
-            try confirmation.run(RegionPromotion.self, typing: region, node) {
+            try confirmation.runOrPreview(RegionPromotion.self, typing: region, node) {
                 .promote(from: region, acceptsLoss: $0, plan: $1)
             }
         }

@@ -14,8 +14,8 @@ struct RegionCompare: AsyncParsableCommand {
         commandName: "compare",
         abstract: "Check that another region has what this one has delivered, and repair it.",
         discussion: """
-            Run it in the primary. What loses nothing is repaired at once; the rest is shown, and needs your consent. \
-            Exit status 1 if differences remain.
+            Run it in the primary. What loses nothing is sent again at once, as after the daily comparison, even with \
+            --dry-run. The rest is shown, and needs your consent. Exit status 1 if differences remain.
 
             Example:
               conclave region compare eu-west-1 --data-dir /var/lib/conclave
@@ -28,25 +28,26 @@ struct RegionCompare: AsyncParsableCommand {
     var region: String
 
     func run() async throws {
-        guard consent.plan == nil || consent.confirmation.acceptsLoss else {
+        guard consent.plan == nil || consent.confirmation.hasConsentFlag else {
             throw CommandFailure(description: "--plan goes with --accept-data-loss")
         }
         var report = try compare(accepting: nil)
-        if node.format == .text { FileHandles.print(report.text) }
-        if report.isRepairable {
-            try consent.confirmation.run(typing: report.region, node.format) { isConfirmed in
-                guard isConfirmed else { return }
-                let result = try compare(accepting: consent.plan?.trimmed ?? report.plan)
-                guard !result.isRepairable else {
-                    throw CommandFailure(
-                        description: "the differences have changed meanwhile; run the command again, "
-                            + "and if that recurs, stop the clients that change what it lists")
-                }
-                report.isRepaired = true
-                if node.format == .text { FileHandles.print("Region \(report.region) gets this region's state.\n") }
-            }
+        if node.format == .text {
+            FileHandles.print(report.text)
+        } else if !report.isRepairable || !consent.confirmation.isConfirmed {
+            FileHandles.print(JSONText.line(report))
         }
-        if node.format == .json { FileHandles.print(JSONText.line(report)) }
+        if report.isRepairable, try consent.confirmation.confirm(typing: report.region, node.format) {
+            let result = try compare(accepting: consent.plan?.trimmed ?? report.plan)
+            guard !result.isRepairable else {
+                throw CommandFailure(
+                    description: "the differences have changed meanwhile; run the command again, "
+                        + "and if that recurs, stop the clients that change what it lists")
+            }
+            report.isRepaired = true
+            FileHandles.print(
+                node.format == .json ? JSONText.line(report) : "Region \(report.region) gets this region's state.\n")
+        }
         guard report.differences.allSatisfy({ report.isRepaired && !$0.isOrphan }) else { throw ExitCode(1) }
     }
 

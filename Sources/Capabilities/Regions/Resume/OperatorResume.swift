@@ -1,6 +1,5 @@
 internal import ArgumentParser
 internal import CommandLine
-internal import Glibc
 internal import Operator
 internal import Rotation
 
@@ -16,16 +15,14 @@ struct OperatorResume: AsyncParsableCommand {
 
             With --strict, every warning gives status 1.
 
-            Never run it in a rehearsal. A paired region refuses it while the original answers.
+            Confirm only if the original is gone for good. Never run it in a rehearsal. \
+            A paired region refuses it while the original answers.
 
             Example:
               conclave operator resume --data-dir /var/lib/conclave
             """)
 
-    @Flag(help: "Show the plan, and change nothing.")
-    var dryRun = false
-    @Flag(help: "Do not ask for confirmation: the original is gone for good.")
-    var yes = false
+    @OptionGroup var confirmation: Confirmation<PlainConsent>
     @Flag(help: "Take nothing newer from other regions, as after a restore to an earlier time. They go back to it.")
     var keepRestored = false
     @Flag(
@@ -53,10 +50,6 @@ struct OperatorResume: AsyncParsableCommand {
         }
     }
 
-    func validate() throws {
-        guard !dryRun || !yes else { throw ValidationError("give either --dry-run or --yes") }
-    }
-
     func run() async throws {
         let isText = node.format == .text
         let plan = try send(confirming: nil)
@@ -68,11 +61,12 @@ struct OperatorResume: AsyncParsableCommand {
         if once, !plan.isCopy, !plan.resumesRotations { return node.printSuccess("This cluster is already resumed.") }
         if isText {
             FileHandles.print(plan.text + (plan.hasChanges ? "This is plan \(plan.plan).\n" : ""))
-        } else if !yes || !plan.hasChanges {
+        } else if !confirmation.isConfirmed || !plan.hasChanges {
             FileHandles.print(JSONText.line(Output(plan: plan, isDone: !plan.hasChanges)))
         }
-        guard plan.hasChanges, !dryRun else { return }
-        if !yes { try confirm() }
+        guard plan.hasChanges,
+            try confirmation.confirm(typing: "resume", node.format, condition: "If the original is gone for good")
+        else { return }
 
         let result = try send(confirming: approvedID?.trimmed ?? plan.plan)
         if isText { FileHandles.print(result.resultText) }
@@ -88,16 +82,5 @@ struct OperatorResume: AsyncParsableCommand {
     private func send(confirming plan: String?) throws -> ResumePlan {
         let request = ResumeRequest(takesNewer: !keepRestored, plan: plan)
         return try JSONText.value(ResumePlan.self, from: try node.sendRequest(request))
-    }
-
-    private func confirm() throws(CommandFailure) {
-        guard node.format == .text, isatty(STDIN_FILENO) == 1 else {
-            throw CommandFailure(
-                description: "nothing was changed; add --yes to carry out the plan, or --dry-run to only see it")
-        }
-        FileHandles.printToStandardError("If the original is gone for good, type 'resume':")
-        guard readLine()?.trimmed == "resume" else {
-            throw CommandFailure(description: "that was not 'resume'; nothing was changed")
-        }
     }
 }

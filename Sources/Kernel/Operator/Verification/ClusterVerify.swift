@@ -23,14 +23,15 @@ package struct ClusterVerify: ParsableCommand {
             valueName: "node"))
     var repairFrom: UInt64?
 
-    @OptionGroup var confirmation: Confirmation
+    @OptionGroup var confirmation: Confirmation<DataLossConsent>
 
     package init() {}
 
     package func validate() throws {
-        if confirmation.acceptsLoss, repairFrom == nil {
+        if confirmation.hasConsentFlag, repairFrom == nil {
             throw ValidationError("--accept-data-loss goes only with --repair-from")
         }
+        if confirmation.isDryRun, repairFrom == nil { throw ValidationError("--dry-run goes only with --repair-from") }
     }
 
     package func run() throws {
@@ -52,7 +53,7 @@ package struct ClusterVerify: ParsableCommand {
         func printPlan(_ plan: RepairPlan) { FileHandles.print(node.format == .json ? JSONText.line(plan) : plan.text) }
         let plan = try requestRepair(isConfirmed: false)
         guard !plan.replaced.isEmpty else { return printPlan(plan) }
-        try confirmation.run(typing: "repair", node.format) { isConfirmed in
+        try confirmation.runOrPreview(typing: "repair", node.format) { isConfirmed in
             printPlan(isConfirmed ? try requestRepair(isConfirmed: true) : plan)
         }
     }
