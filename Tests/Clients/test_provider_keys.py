@@ -112,7 +112,8 @@ class Federation:
 
     # Returns the arguments of `conclave operator provider allow` for this issuer.
     def allow_arguments(self, *options: object) -> tuple:
-        return "provider", "allow", self.issuer.url, "--ca-file", self.issuer.ca_file, *options
+        ca_file = () if "--ca-file" in options else ("--ca-file", self.issuer.ca_file)
+        return "provider", "allow", self.issuer.url, *ca_file, *options
 
     def allow(self, *options: object) -> dict:
         return self.run_json(*self.allow_arguments(*options))

@@ -58,7 +58,7 @@ def is_admitted(node: Node, provider: ScriptedProvider, role: str, address: str)
     return f"arn:aws:iam::{ACCOUNT}:role/{role}" in page.roles
 
 
-def run_enable(node: Node, provider: ScriptedProvider, *more: object):
+def run_enable(node: Node, provider: ScriptedProvider, *more: object, client_id: str = ""):
     return conclave(
         "sign-in",
         "enable",
@@ -67,7 +67,7 @@ def run_enable(node: Node, provider: ScriptedProvider, *more: object):
         "--issuer",
         provider.url,
         "--client-id",
-        provider.client_id,
+        client_id or provider.client_id,
         "--client-secret-file",
         provider.secret_file,
         "--public-url",
@@ -276,7 +276,7 @@ def test_failing_sign_ins_are_a_finding_until_one_succeeds(first_node, provider,
 @pytest.mark.usefixtures("restore_settings")
 def test_enable_tests_a_new_client_id_before_it_ends_sessions(first_node, provider, monkeypatch):
     session = sign_in(first_node, provider, "alice")
-    message = refusal(run_enable(first_node, provider, "--client-id", "mistyped"))
+    message = refusal(run_enable(first_node, provider, client_id="mistyped"))
     assert "sessions are kept" in message and "--force" in message and provider.client_secret not in message
     assert (
         call(first_node, "DescribeSignIn")["settings"]["client_id"] == provider.client_id

@@ -22,6 +22,7 @@ package enum EntryPoint {
         let arguments = rewrite(Array(Swift.CommandLine.arguments.dropFirst()))
         do {
             var command = try await parse(arguments, under: root, check, explainParseError)
+            try RepeatedOptions.check(arguments, of: type(of: command))
             if var command = command as? any AsyncParsableCommand {
                 try await command.run()
             } else {
