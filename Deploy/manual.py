@@ -47,7 +47,7 @@ def subcommands(command: dict[str, Any]) -> list[dict[str, Any]]:
     return [one for one in command.get("subcommands", []) if one["shouldDisplay"] and one["commandName"] != "help"]
 
 
-def page(command: dict[str, Any], parents: list[str], date: str, version: str) -> str:
+def page(command: dict[str, Any], parents: list[str], date: str, version: str, intents: list[dict[str, Any]]) -> str:
     words = [*parents, command["commandName"]]
     name = "-".join(words)
     arguments = [argument for argument in command.get("arguments", []) if argument["shouldDisplay"]]
@@ -75,6 +75,10 @@ def page(command: dict[str, Any], parents: list[str], date: str, version: str) -
                 for child in children
             ),
         ]
+    for intent in intents:
+        if any(choice["command"].split() == words[1:] for choice in intent["choices"]):
+            lines.append(f".SH TO {escape(intent['task'].upper())}")
+            lines += [entry(f".B conclave {escape(one['command'])}", one["purpose"]) for one in intent["choices"]]
     if example:
         lines += [".SH EXAMPLE", escape(example.strip())]
     if parents:
@@ -82,11 +86,13 @@ def page(command: dict[str, Any], parents: list[str], date: str, version: str) -
     return "\n".join(lines) + "\n"
 
 
-def pages(command: dict[str, Any], parents: list[str], date: str, version: str) -> Iterator[tuple[str, str]]:
+def pages(
+    command: dict[str, Any], parents: list[str], date: str, version: str, intents: list[dict[str, Any]]
+) -> Iterator[tuple[str, str]]:
     words = [*parents, command["commandName"]]
-    yield "-".join(words) + ".1", page(command, parents, date, version)
+    yield "-".join(words) + ".1", page(command, parents, date, version, intents)
     for child in subcommands(command):
-        yield from pages(child, words, date, version)
+        yield from pages(child, words, date, version, intents)
 
 
 def main(executable: str, directory: str, date: str) -> None:
@@ -94,7 +100,8 @@ def main(executable: str, directory: str, date: str) -> None:
         return subprocess.run([executable, option], check=True, capture_output=True, text=True).stdout
 
     described = json.loads(output_of("--experimental-dump-help"))
-    for name, text in pages(described["command"], [], date, output_of("--version").strip()):
+    intents = json.loads(output_of("dump-reference"))["intents"]
+    for name, text in pages(described["command"], [], date, output_of("--version").strip(), intents):
         (Path(directory) / name).write_text(text)
 
 

@@ -152,8 +152,21 @@ def command_section(path: str, command: Entry) -> Iterator[str]:
 
 def commands_page() -> Iterator[str]:
     yield "# Commands and options"
-    yield "This page has the text of every command's `--help`."
+    yield "This page has the text of every command's `--help`. All commands follow [the same conventions](conventions.md)."
     yield command_index("conclave", top_level_commands())
+    yield "## Commands by task"
+    yield table(
+        ["task", "command", "use"],
+        (
+            [
+                "" if place else intent["task"],
+                f"[`{choice['command']}`](#conclave-{choice['command'].replace(' ', '-')})",
+                escape(choice["purpose"]),
+            ]
+            for intent in dump("dump-reference")["intents"]
+            for place, choice in enumerate(intent["choices"])
+        ),
+    )
     for name, command in top_level_commands().items():
         yield from command_section(f"conclave {name}", command)
 

@@ -60,6 +60,7 @@ def test_a_man_page_has_the_example_after_the_options(tmp_path: Path) -> None:
         "SEE ALSO",
     ]
     assert "conclave access who\\-can prod/payments/db" in page.partition(".SH EXAMPLE")[2]
+    assert "conclave secret rollback" in (tmp_path / "conclave-secret-restore.1").read_text()
     assert not (tmp_path / "conclave-dump-reference.1").exists()
     assert "dump\\-reference" not in (tmp_path / "conclave.1").read_text()
 
@@ -72,6 +73,25 @@ def test_every_command_is_in_a_group_and_everyday_ones_come_first() -> None:
     listed = re.findall(r"^  ([a-z-]+)  ", text.partition("SUBCOMMANDS:")[2], re.M)
     assert listed[0] == "secret" and not {"check", "account", "provider", "kubernetes"} & set(listed)
     assert {"check", "account", "provider"} <= set(re.findall(r"^  (\S+)", conclave("operator", "-h").stdout, re.M))
+
+
+@pytest.mark.parametrize(
+    "typed, status, meant",
+    [
+        ("backup", 64, "operator snapshot schedule"),
+        ("promote", 64, "region switch-over"),
+        ("secret rename a b", 64, "secret copy"),
+        ("help leak", 0, "operator find-value"),
+    ],
+)
+def test_a_task_leads_to_its_commands(typed: str, status: int, meant: str) -> None:
+    done = conclave(*typed.split())
+    assert done.returncode == status and f"\n  conclave {meant}\n" in done.stderr, done.stderr
+
+
+def test_a_duplicate_command_is_hidden_but_exists() -> None:
+    assert "\n  members " not in conclave("cluster", "--help").stdout
+    assert "USAGE: conclave cluster members" in conclave("cluster", "members", "--help").stdout
 
 
 def listed_options(*words: str) -> set[str]:

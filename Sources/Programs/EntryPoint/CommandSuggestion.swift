@@ -1,40 +1,44 @@
 internal import ArgumentParser
 internal import Encodings
 
-/// Suggests commands for a mistyped one. ArgumentParser suggests only options, and reports a mistyped command as an
-/// unexpected argument.
+/// Suggests commands for a mistyped or guessed one. ArgumentParser suggests only options, and reports an unknown
+/// command as an unexpected argument.
 enum CommandSuggestion {
     private static let countMax = 3
 
-    /// - Returns: A "did you mean" message if the first unknown word is in a subcommand position and resembles a
-    ///   command; otherwise nil.
+    /// - Returns: A message if the first unknown word is in a subcommand position, and resembles a command or names a
+    ///   ``CommandIntent``; otherwise nil.
     static func message(for arguments: [String], of root: any ParsableCommand.Type) -> String? {
-        var group = root
-        var path = root._commandName
-        for word in arguments.prefix(while: { !$0.hasPrefix("-") }) {
-            guard
-                let subcommand = subcommands(of: group).first(where: {
-                    $0._commandName == word || $0.configuration.aliases.contains(word)
-                })
-            else {
-                let suggestions = commands(resembling: word, in: group).prefix(countMax).map { "'\(path) \($0)'" }
-                return suggestions.isEmpty
-                    ? nil : "'\(path)' has no command '\(word)'. Did you mean \(suggestions.joined(separator: " or "))?"
-            }
-            group = subcommand
-            path = "\(path) \(word)"
+        let path = CommandPath(arguments.prefix { !$0.hasPrefix("-") }, under: root)
+        guard let word = path.unknownWord, !subcommands(of: path.command).isEmpty else { return nil }
+        let problem = "'\(path.name)' has no command '\(word)'."
+        let tasks = CommandIntent.all.filter { $0.keywords.contains(word.lowercased()) }.compactMap { intent in
+            intent.text(under: root).map { "\n\nTo \(intent.task):\n\($0)" }
         }
-        return nil
+        var names = commands(matching: word, in: path.command)
+        // A keyword is not a typo: 'region move' must not suggest 'region remove'.
+        if names.isEmpty, tasks.isEmpty {
+            names = Spelling.nearest(to: word, among: subcommands(of: path.command).map { $0._commandName })
+        }
+        let suggestions = names.prefix(countMax).map { "'\(path.name) \($0)'" }.joined(separator: " or ")
+        let advice =
+            (names.isEmpty ? "" : " Did you mean \(suggestions)?") + (tasks.isEmpty ? "" : tasks.joined() + "\n")
+        return advice.isEmpty ? nil : problem + advice
+    }
+
+    /// Returns the message for a request for help on an unknown command, which ArgumentParser answers with the help of
+    /// the parent.
+    static func message(forHelp arguments: [String], of root: any ParsableCommand.Type) -> String? {
+        message(for: arguments.first == "help" ? Array(arguments.dropFirst()) : arguments, of: root)
     }
 
     private static func subcommands(of group: any ParsableCommand.Type) -> [any ParsableCommand.Type] {
-        group.configuration.subcommands
+        group.configuration.subcommands.filter { $0.configuration.shouldDisplay }
     }
 
-    /// Returns the group's commands that start with `word`; failing that, commands of that name one level down; failing
-    /// that, commands with a similar spelling.
-    private static func commands(resembling word: String, in group: any ParsableCommand.Type) -> [String] {
-        let visibleCommands = subcommands(of: group).filter { $0.configuration.shouldDisplay }
+    /// Returns the group's commands that start with `word`; failing that, commands of that name one level down.
+    private static func commands(matching word: String, in group: any ParsableCommand.Type) -> [String] {
+        let visibleCommands = subcommands(of: group)
         let names = visibleCommands.map { $0._commandName }
         let prefixMatches = names.filter { !word.isEmpty && $0.hasPrefix(word) }
         guard prefixMatches.isEmpty else { return prefixMatches }
@@ -43,9 +47,6 @@ enum CommandSuggestion {
                 $0._commandName
             }
         // Several groups have a `list` or a `delete`; suggest the most commonly used group, `secret`, first.
-        let nestedMatches = (parents.filter { $0 == "secret" } + parents.filter { $0 != "secret" }).map {
-            "\($0) \(word)"
-        }
-        return nestedMatches.isEmpty ? Spelling.nearest(to: word, among: names) : nestedMatches
+        return (parents.filter { $0 == "secret" } + parents.filter { $0 != "secret" }).map { "\($0) \(word)" }
     }
 }

@@ -35,9 +35,12 @@ package enum EntryPoint {
                 refusal ?? root.fullMessage(for: error, columns: nil), for: arguments)
             let status = root.exitCode(for: error)
             let text =
-                status.isSuccess ? namingProgram(root, in: HelpText.endingWithExample(message, of: root)) : message
+                status.isSuccess ? namingProgram(root, in: HelpText.completing(message, of: root)) : message
             if !text.isEmpty {
                 _ = FileHandles.write(text + "\n", to: status.isSuccess ? STDOUT_FILENO : STDERR_FILENO)
+            }
+            if status.isSuccess, let suggestion = CommandSuggestion.message(forHelp: arguments, of: root) {
+                FileHandles.printToStandardError("\n" + suggestion)
             }
             if message == root.configuration.version, let notice = Release.quickBuildNotice {
                 FileHandles.printToStandardError(notice)

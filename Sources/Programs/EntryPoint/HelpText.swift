@@ -12,38 +12,30 @@ enum HelpText {
     static func usageError(_ error: ValidationError, of arguments: [String], under root: any ParsableCommand.Type)
         -> String
     {
-        var command = root
-        var path = root._commandName
-        for word in arguments {
-            let subcommands = command.configuration.subcommands
-            guard
-                let next = subcommands.first(where: {
-                    $0._commandName == word || $0.configuration.aliases.contains(word)
-                })
-            else { break }
-            command = next
-            path = "\(path) \(next._commandName)"
-        }
-        return
-            "Error: \(error.message)\nUsage: \(root.usageString(for: command))\n  See '\(path) --help' for more information."
+        let path = CommandPath(arguments, under: root)
+        return "Error: \(error.message)\nUsage: \(root.usageString(for: path.command))\n"
+            + "  See '\(path.name) --help' for more information."
     }
 
+    /// Ends a command's help with the commands for the same tasks, and then its example.
+    ///
     /// - Parameter text: ArgumentParser's help for a command under `root`. Any other text is returned unchanged.
-    static func endingWithExample(_ text: String, of root: any ParsableCommand.Type) -> String {
-        guard let usage = text.firstRange(of: usageMarker),
-            let wrappedExample = text[..<usage.lowerBound].firstRange(of: "\n\n" + exampleMarker)
-        else { return text }
-        var command = root
-        for word in text[usage.upperBound...].prefix(while: { $0 != "\n" }).split(separator: " ").dropFirst() {
-            guard let subcommand = command.configuration.subcommands.first(where: { $0._commandName == word }) else {
-                break
-            }
-            command = subcommand
+    static func completing(_ text: String, of root: any ParsableCommand.Type) -> String {
+        guard let usage = text.firstRange(of: usageMarker) else { return text }
+        let words = text[usage.upperBound...].prefix { $0 != "\n" }.split(separator: " ").dropFirst()
+        let path = CommandPath(words.map(String.init), under: root)
+        var sections = CommandIntent.all
+            .filter { $0.choices.contains { "\(root._commandName) \($0.command)" == path.name } }
+            .compactMap { intent in intent.text(under: root).map { "TO \(intent.task.uppercased()):\n\($0)" } }
+        var body = text
+        let discussion = path.command.configuration.discussion
+        if let wrappedExample = text[..<usage.lowerBound].firstRange(of: "\n\n" + exampleMarker),
+            let start = discussion.firstRange(of: exampleMarker)?.upperBound
+        {
+            body.removeSubrange(wrappedExample.lowerBound..<usage.lowerBound)
+            sections.append("EXAMPLE:\n\(discussion[start...])")
         }
-        let discussion = command.configuration.discussion
-        guard let start = discussion.firstRange(of: exampleMarker)?.upperBound else { return text }
-        var rest = text[..<wrappedExample.lowerBound] + text[usage.lowerBound...]
-        while rest.last == "\n" { rest.removeLast() }
-        return "\(rest)\n\nEXAMPLE:\n\(discussion[start...])"
+        while !sections.isEmpty, body.last == "\n" { body.removeLast() }
+        return ([body] + sections).joined(separator: "\n\n")
     }
 }

@@ -1,6 +1,7 @@
 internal import ArgumentParser
 internal import AuditRecords
 internal import CommandLine
+internal import EntryPoint
 internal import Operator
 
 /// Prints the declarations that Tests/reference.py cannot get from the help or from a node's metrics.
@@ -26,6 +27,7 @@ struct DumpReferenceCommand: ParsableCommand {
         let actions: [Action]
         let findings: [Code]
         let limits: [LimitSection]
+        let intents = CommandIntent.all
     }
 
     func run() {

@@ -56,10 +56,11 @@ extension ClusterCommands {
         }
     }
 
+    /// Hidden, since `cluster status` shows the same and more. Its exit status does not depend on the cluster's health.
     struct Members: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "members", abstract: "List the ids and addresses of the members.",
-            discussion: "Example:\n  conclave cluster members --data-dir /var/lib/conclave")
+            discussion: "Example:\n  conclave cluster members --data-dir /var/lib/conclave", shouldDisplay: false)
         @OptionGroup var node: LocalNodeOptions
 
         func run() async throws {

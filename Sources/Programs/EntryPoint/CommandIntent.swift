@@ -1,0 +1,129 @@
+internal import ArgumentParser
+
+/// A task that users look for, with the commands that serve it. Help, suggestions, man pages and the manual's reference
+/// all come from this table.
+package struct CommandIntent: Encodable, Sendable {
+    struct Choice: Encodable {
+        /// The command's words, without the program's name.
+        let command: String
+        /// When to use this command rather than the others. Fits on one line of help.
+        let purpose: String
+    }
+
+    /// Completes "To ...".
+    let task: String
+    /// What users try as a command for this task.
+    let keywords: [String]
+    let choices: [Choice]
+
+    private init(_ task: String, keywords: String, _ choices: KeyValuePairs<String, String>) {
+        self.task = task
+        self.keywords = keywords.split(separator: " ").map(String.init)
+        self.choices = choices.map { Choice(command: $0.key, purpose: $0.value) }
+    }
+
+    /// Lists the choices that the program has; nil if there are none.
+    func text(under root: any ParsableCommand.Type) -> String? {
+        let lines = choices.filter { CommandPath(words: $0.command, under: root).unknownWord == nil }
+            .map { "  \(root._commandName) \($0.command)\n      \($0.purpose)" }
+        return lines.isEmpty ? nil : lines.joined(separator: "\n")
+    }
+
+    package static let all = [
+        Self(
+            "rename a secret", keywords: "rename move mv",
+            [
+                "secret copy": "First copy it. Older versions, tags, policy and rotation are not copied.",
+                "secret delete": "Then, once its readers use the new name, delete the old one.",
+            ]),
+        Self(
+            "get a value back", keywords: "restore recover revert undelete undo",
+            [
+                "secret restore": "For a deleted secret, within its recovery window.",
+                "secret rollback": "For an earlier version that the secret still has.",
+                "operator undo": "For many secrets and parameters, changed since some time.",
+                "operator snapshot restore-secret": "For one secret or parameter that only a backup has.",
+                "region replaced restore": "For one that another region has overwritten or deleted.",
+            ]),
+        Self(
+            "respond to a leak", keywords: "leak leaks leaked breach compromised exposed",
+            [
+                "operator find-value": "Find the secrets and parameters that hold the value.",
+                "secret usage": "See who has read a secret.",
+                "secret rotate": "Replace its value.",
+                "access offboard": "End the access of a person who knows it.",
+            ]),
+        Self(
+            "retry a rotation", keywords: "retry",
+            [
+                "secret rotate": "Finish an unfinished rotation, or else start a new one, and wait.",
+                "rotation retry": "Retry a failed rotation, but never start a new one.",
+                "rotation resume": "Let all rotations run again after a restore or a promotion.",
+            ]),
+        Self(
+            "admit people", keywords: "admit invite grant",
+            [
+                "access grant": "Give rights to secrets: --team for a provider's group, --group for IAM's.",
+                "sign-in grant": "Let people sign in to a role whose policies you manage yourself.",
+            ]),
+        Self(
+            "remove access", keywords: "revoke block",
+            [
+                "access revoke": "Remove one grant of rights to secrets.",
+                "access end": "End one approved request early.",
+                "access offboard": "For a person who leaves: end sessions, grants and requests at once.",
+                "sign-in revoke": "Stop admitting people to a role.",
+                "sign-in end": "End a person's sessions. They can sign in again.",
+            ]),
+        Self(
+            "trust an issuer", keywords: "trust issuer oidc sso",
+            [
+                "sign-in enable": "For people, who sign in with a browser.",
+                "operator provider allow": "For programs' tokens, if the nodes can fetch the issuer's keys.",
+                "access provider-keys": "For programs' tokens, if you must supply the keys yourself.",
+            ]),
+        Self(
+            "manage accounts", keywords: "accounts tenant tenants",
+            [
+                "operator account": "Create and disable accounts and their root keys.",
+                "cluster account": "Choose the account that may inspect the whole cluster.",
+                "region accounts": "Share the accounts with other regions.",
+            ]),
+        Self(
+            "check health", keywords: "health doctor diagnose",
+            [
+                "status": "Start here: what needs attention, and how to fix it.",
+                "cluster status": "Show each node's id, addresses, role and lag.",
+                "cluster verify": "Search the stored data of all nodes for damage.",
+                "operator check": "Test a node's settings before you start it.",
+            ]),
+        Self(
+            "add a node", keywords: "join scale",
+            [
+                "cluster add": "Print the steps, with this cluster's addresses.",
+                "cluster token create": "Create the token that those steps need.",
+            ]),
+        Self(
+            "back up the cluster", keywords: "backup backups",
+            [
+                "operator snapshot schedule": "Save backups regularly.",
+                "operator snapshot save": "Save one snapshot now.",
+                "operator snapshot list": "Show what can be restored.",
+                "operator snapshot drill": "Test that the newest backup can be restored.",
+            ]),
+        Self(
+            "recover from lost nodes", keywords: "restore recover",
+            [
+                "cluster replace": "If a majority of the nodes still runs.",
+                "cluster recover": "If the majority is lost for good, but a node survives.",
+                "operator snapshot restore": "If only a backup is left.",
+            ]),
+        Self(
+            "change the primary region", keywords: "promote failover fail-over failback switchover takeover",
+            [
+                "region promote": "If the primary is lost. Changes that had not arrived are lost too.",
+                "region switch-over": "If both regions run. Nothing is lost.",
+                "region rejoin": "In a former primary that returns after a promotion.",
+            ]),
+    ]
+}
