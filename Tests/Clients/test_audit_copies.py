@@ -87,6 +87,8 @@ def test_repair_restores_a_damaged_original_and_a_damaged_copy(cluster):
     assert [it["state"] for it in verification_results(holder)[0]["copies"]] == ["damaged", "intact"]
 
     for node, file, content in zip((holder, source), (copy, original), reversed(damaged)):
+        status, [outcome] = repair(node, "--dry-run", "--accept-data-loss")
+        assert (status, outcome["state"]) == (1, "damaged")
         status, [outcome] = repair(node)
         assert (status, outcome["state"], outcome["node"]) == (0, "restored", 1)
         # The repair closes the file, which may be compressed before it is replaced.

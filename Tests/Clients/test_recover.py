@@ -67,6 +67,8 @@ def test_a_survivor_goes_on_and_new_nodes_join(cluster, tmp_path):
     found = plan(survivor)
     assert (found["node"], found["voters"], found["answering"]) == (3, [1, 2, 3], []) and "obstacle" not in found
     assert found["last_entry"]["index"] >= found["committed"] >= len(values)
+    assert "nothing was changed" in recover(survivor).stderr
+    assert recover(survivor, "--dry-run", "--accept-data-loss").returncode == 0
     assert plan(survivor) == found, "a plan changes nothing"
     done = recover(survivor, "--accept-data-loss")
     assert done.returncode == 0 and "only member" in done.stdout, done.stderr

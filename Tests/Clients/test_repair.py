@@ -283,6 +283,8 @@ def test_recurring_damage_keeps_the_node_out_until_the_operator_picks_a_source(h
     node.start(same_port=True, wait=False)
     wait_for(lambda: verify_results(leader)[number][0] == "damaged", START_SECONDS, "the node to answer", every=0.5)
     assert "is damaged itself" in refusal(verify(leader, "--repair-from", number))
+    assert "nothing was changed" in verify(leader, "--repair-from", source).stderr
+    assert verify(leader, "--repair-from", source, "--dry-run", "--accept-data-loss").returncode == 0
     assert "Nothing was changed" in verify(leader, "--repair-from", source).stdout and "repair" not in damage_report(
         node
     )
