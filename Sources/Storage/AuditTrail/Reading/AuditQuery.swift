@@ -17,6 +17,11 @@ package struct AuditQuery: Codable, Sendable {
     /// Like `clauses`, but with wildcards. A file's summary indexes whole values only, so patterns cannot exclude a
     /// file. A node of release 0.8.0 ignores them and returns more records, so the caller must check each record again.
     private var patterns: [[PatternTerm]]?
+    /// A record must match the values and patterns of at least one query of each group. Nodes before release 0.11.0
+    /// ignore this and ``requests``, so the caller must check each record again.
+    private var alternatives: [[AuditQuery]]?
+    /// The request IDs of which the record must have one.
+    package var requests: [AuditID]?
     /// The time range in milliseconds since 1970. Both bounds are inclusive.
     package var since = Int64.min
     package var until = Int64.max
@@ -40,6 +45,30 @@ package struct AuditQuery: Codable, Sendable {
         patterns = (patterns ?? []) + [choices.map { PatternTerm(field: $0.field, pattern: $0.pattern) }]
     }
 
+    /// Restricts the query to records that pass the restriction for at least one of the values, if there are any.
+    package mutating func require<Failure>(
+        anyOf values: [String], _ restrict: (inout AuditQuery, String) throws(Failure) -> Void
+    ) throws(Failure) {
+        guard let first = values.first else { return }
+        guard values.count > 1 else { return try restrict(&self, first) }
+        var group = Array(repeating: AuditQuery(), count: values.count)
+        for index in values.indices { try restrict(&group[index], values[index]) }
+        alternatives = (alternatives ?? []) + [group]
+        // What nodes of earlier releases can apply. It is exact if each restriction is one clause.
+        let terms = group.compactMap(\.firstClauseAsPatterns)
+        if terms.count == group.count { patterns = (patterns ?? []) + [Array(terms.joined())] }
+    }
+
+    private var firstClauseAsPatterns: [PatternTerm]? {
+        // A value with a wildcard would become a pattern of unlimited length.
+        let clause = clauses.first { !$0.contains { TextPattern.hasWildcard($0.text) } }
+        return patterns?.first ?? clause?.map { PatternTerm(field: $0.field, pattern: TextPattern($0.text)) }
+    }
+
+    package func matches(requestID: AuditID?) -> Bool {
+        request ?? requestID == requestID && requests?.contains { $0 == requestID } != false
+    }
+
     /// Whether a record with these fields satisfies the required values and patterns.
     package func matches(_ fields: AuditFields) -> Bool {
         fields.bytes.withUnsafeBytes { matches(FieldReader(remainingBytes: $0)) }
@@ -48,10 +77,11 @@ package struct AuditQuery: Codable, Sendable {
     func mayMatch(_ summary: FileSummary) -> Bool {
         summary.latestTime >= since && summary.earliestTime <= until
             && clauses.allSatisfy { $0.contains(where: summary.mayContain) }
+            && (alternatives ?? []).allSatisfy { $0.contains { $0.mayMatch(summary) } }
     }
 
     func matches(_ frame: RecordFrame) -> Bool {
-        guard frame.time >= since, frame.time <= until, request ?? frame.requestID == frame.requestID,
+        guard frame.time >= since, frame.time <= until, matches(requestID: frame.requestID),
             link ?? frame.head.link == frame.head.link
         else {
             return false
@@ -61,6 +91,7 @@ package struct AuditQuery: Codable, Sendable {
     }
 
     private func matches(_ fields: FieldReader) -> Bool {
+        for group in alternatives ?? [] where !group.contains(where: { $0.matches(fields) }) { return false }
         guard
             clauses.allSatisfy({
                 $0.contains { term in fields.contains { $0.field == term.field && $0.text.equals(term.text) } }
