@@ -257,7 +257,6 @@ def test_bad_input_changes_nothing(node: Node) -> None:
         ("a\n\x1b[2J", "not a name"),
         ("a/${aws:userid", "not a name"),
         ("x" * 513, "not a name"),
-        ("prod/", "add '*'"),
         (node.arn("a-AbCdEf"), "is an ARN"),
         ("${secretsmanager:SecretId}", "unsupported variable"),
         ("home/${aws:username}/*", "aws:SourceIdentity"),

@@ -1,29 +1,84 @@
-/// Parses and formats command-line durations, such as `30m`, `2d` or `1h30m`.
-package enum DurationText {
-    private static let units: [(letter: Character, seconds: Int64)] = [
-        ("d", 86_400), ("h", 3_600), ("m", 60), ("s", 1),
+/// A duration as all commands take and print it, such as `30m`, `1h30m` or `2 days`.
+package struct DurationText: Sendable {
+    private static let units: [(names: [String], seconds: Int64)] = [
+        (["w", "week", "weeks"], 7 * 86_400), (["d", "day", "days"], 86_400),
+        (["h", "hr", "hrs", "hour", "hours"], 3_600), (["m", "min", "mins", "minute", "minutes"], 60),
+        (["s", "sec", "secs", "second", "seconds"], 1),
     ]
+    /// Keeps arithmetic in milliseconds from overflowing.
+    private static let secondsMax: Int64 = 100_000_000_000_000
 
-    /// Formats a duration in the largest unit that divides it evenly.
-    package static func text(_ seconds: Int64) -> String {
-        units.first { seconds % $0.seconds == 0 }.map { "\(seconds / $0.seconds)\($0.letter)" } ?? ""
+    package private(set) var seconds: Int64 = 0
+    /// Whether the first unit is `M`, which means months in systemd and Grafana.
+    package private(set) var mayMeanMonths = false
+    /// Completes a sentence that starts with the text.
+    package private(set) var warning: String?
+
+    /// Parses one or more numbers with units, from the largest unit to the smallest. The sum may be zero.
+    package init?(_ text: String) {
+        var scanner = TextScanner(text.trimmed)
+        var allowedUnits = Self.units[...]
+        repeat {
+            guard let number = Int64(scanner.take { $0.isNumber || "+-".contains($0) }) else { return nil }
+            scanner.skipSpaces()
+            let name = scanner.take(while: \.isLetter)
+            guard let index = allowedUnits.firstIndex(where: { $0.names.contains(name.lowercased()) }),
+                (0...(Self.secondsMax - seconds) / Self.units[index].seconds).contains(number)
+            else { return nil }
+            if name == "M" {
+                mayMeanMonths = allowedUnits.count == Self.units.count
+                warning = "has no months: M means minutes; write \(number)m for minutes, or \(number * 30)d for months"
+            }
+            seconds += number * Self.units[index].seconds
+            allowedUnits = Self.units[(index + 1)...]
+            scanner.skipSpaces()
+        } while !scanner.isAtEnd
     }
 
-    /// Parses one or more numbers with units, from the largest unit to the smallest.
-    package static func seconds(_ text: String) throws(CommandFailure) -> Int64 {
-        var rest = Substring(text.trimmed.lowercased())
-        var total: Int64 = 0
-        // Weeks are accepted as input, but formatted as days.
-        for (letter, unit) in [("w", 7 * 86_400)] + units {
-            guard let end = rest.firstIndex(of: letter), let number = Int64(rest[..<end]),
-                (0...100_000_000).contains(number)
-            else { continue }
-            total += number * unit
-            rest = rest[end...].dropFirst().drop { $0 == " " }
+    /// Parses an option's positive duration, and prints its warning.
+    package static func seconds(_ text: String, option: String, max: Int64 = .max) throws(CommandFailure) -> Int64 {
+        let setting = RawSetting(text: text, origin: option)
+        return try setting.parse { text throws(InvalidValue) in
+            guard let duration = DurationText(text), duration.seconds > 0 else {
+                throw InvalidValue("is not a length of time like 30m, 1h30m or 2d")
+            }
+            guard duration.seconds <= max else { throw InvalidValue("is too long; give at most \(Self.text(max))") }
+            if let warning = duration.warning { setting.warn(warning) }
+            return duration.seconds
         }
-        guard rest.isEmpty, total > 0 else {
-            throw CommandFailure(description: "'\(text)' is not a length of time like 30m, 1h30m or 2d")
+    }
+
+    /// Formats a duration in the largest unit, up to days, that divides it evenly.
+    package static func text(_ seconds: Int64) -> String {
+        units.dropFirst().first { seconds % $0.seconds == 0 }.map { "\(seconds / $0.seconds)\($0.names[0])" } ?? ""
+    }
+}
+
+extension SettingParser {
+    /// Parses a number of seconds, or a duration.
+    package static func seconds(in range: ClosedRange<Int>) -> (String) throws(InvalidValue) -> Int {
+        count(ofUnit: 1, named: "seconds", in: range)
+    }
+
+    /// Parses a number of days, or a duration of whole days.
+    package static func days(in range: ClosedRange<Int>) -> (String) throws(InvalidValue) -> Int {
+        count(ofUnit: 86_400, named: "days", in: range)
+    }
+
+    private static func count(ofUnit unitSeconds: Int64, named unit: String, in range: ClosedRange<Int>)
+        -> (String) throws(InvalidValue) -> Int
+    {
+        { text throws(InvalidValue) in
+            if Int(text.trimmed) != nil { return try number(in: range)(text) }
+            guard let duration = DurationText(text), duration.seconds % unitSeconds == 0,
+                range.contains(Int(duration.seconds / unitSeconds))
+            else {
+                throw InvalidValue(
+                    "is not a whole number from \(range.lowerBound) to \(range.upperBound), "
+                        + "or a length of time of that many \(unit)")
+            }
+            if let warning = duration.warning { FileHandles.printToStandardError("Warning: '\(text)' \(warning).") }
+            return Int(duration.seconds / unitSeconds)
         }
-        return total
     }
 }

@@ -30,6 +30,11 @@ package struct RawSetting: Equatable {
         }
     }
 
+    /// Prints a warning whose reason completes a sentence that starts with the value.
+    package func warn(_ reason: String) {
+        FileHandles.printToStandardError("Warning: '\(text.asOneLine)' (\(origin)) \(reason).")
+    }
+
     /// The items of a comma-separated list, with surrounding whitespace removed.
     package var items: [RawSetting] {
         text.split(separator: ",").map { RawSetting(text: $0.trimmed, origin: origin) }.filter { !$0.text.isEmpty }

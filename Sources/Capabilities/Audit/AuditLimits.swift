@@ -6,6 +6,7 @@ enum AuditLimits {
         LimitSection(
             "The audit trail",
             [
+                .count(SearchAuditRecords.filterValuesMax, "Values of one filter in an audit search"),
                 .count(SearchAuditRecords.limitMax, "Records in a page of SearchAuditRecords"),
                 .count(
                     SearchAuditRecords.pageRecordCountMax, "Records that one SearchAuditRecords page counts or hides"),

@@ -66,7 +66,7 @@ extension Retention {
     /// nodes' trails.
     init(_ source: SettingsSource) throws(CommandFailure) {
         self.init()
-        if let count = try source.read("audit-keep-days", SettingParser.number(in: 1...36_500)) { days = count }
+        if let count = try source.read("audit-keep-days", SettingParser.days(in: 1...36_500)) { days = count }
         if let count = try source.read("audit-keep-bytes", SettingParser.number(in: 1...(1 << 50))) {
             byteCount = count
         }

@@ -19,7 +19,10 @@ package enum RequestCommands {
                   conclave access request 'prod/db' --for 1h --reason 'Incident 4711'
                 """)
 
-        @Argument(help: "A name, or a pattern with * and ? in quotes. For parameters, begin with ssm:.")
+        /// The API's limit for any grant.
+        private static let durationSecondsMax: Int64 = 30 * 86_400
+
+        @Argument(help: "A name, a folder, or a pattern with * and ? in quotes. For parameters, begin with ssm:.")
         var pattern: String?
 
         @Flag(help: "Ask to write as well.")
@@ -30,7 +33,7 @@ package enum RequestCommands {
 
         @Option(
             name: .customLong("for"),
-            help: ArgumentHelp("How long: 30m, 2h. Default: 1h, or the grant's limit.", valueName: "time"))
+            help: ArgumentHelp("How long: 30m, 2h. Default: 1h, or the grant's limit.", valueName: "duration"))
         var duration: String?
 
         @Option(help: "Why you need it. The approvers and the audit trail see this text.")
@@ -48,11 +51,13 @@ package enum RequestCommands {
         }
 
         func run() async throws {
-            let seconds = try duration.map(DurationText.seconds)
+            let seconds = try duration.map {
+                try DurationText.seconds($0, option: "--for", max: Self.durationSecondsMax)
+            }
             let client = try options.client()
             let answer = try await client.callAccessAPI("CreateAccessRequest") { json in
                 json.member("Right", admin ? "admin" : write ? "write" : "read")
-                json.member("Pattern", ifPresent: pattern)
+                json.member("Pattern", ifPresent: pattern.map { NameSelection($0).patternText })
                 json.member("Reason", reason)
                 json.member("Approvers", ifPresent: approvers)
                 if let seconds { json.member("DurationSeconds", seconds) }

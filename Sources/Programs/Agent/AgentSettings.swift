@@ -47,7 +47,7 @@ struct AgentSettings: Sendable {
                 description:
                     "'\(managed.file.path)' is the path of two \(managed.templatePath == nil ? "secrets" : "files")")
         }
-        refreshSeconds = try source.read("refresh-seconds", SettingParser.number(in: 1...86_400))
+        refreshSeconds = try source.read("refresh-seconds", SettingParser.seconds(in: 1...86_400))
         reload = ReloadAction(
             pidFile: try source.read("reload-pid-file", SettingParser.path),
             signal: try source.read("reload-signal", SettingParser.signal) ?? SIGHUP,

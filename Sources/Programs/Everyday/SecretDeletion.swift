@@ -42,7 +42,7 @@ struct SecretDelete: AsyncParsableCommand {
 
     func run() async throws {
         let days = try recoveryDays.map {
-            try RawSetting(text: $0, origin: "--recovery-days").parse(SettingParser.number(in: 7...30))
+            try RawSetting(text: $0, origin: "--recovery-days").parse(SettingParser.days(in: 7...30))
         }
         var secret = try SingleSecretClient(self.secret, options)
         if force || confirmation.isDryRun {

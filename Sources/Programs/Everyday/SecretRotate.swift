@@ -54,7 +54,7 @@ struct SecretRotate: AsyncParsableCommand {
     func run() async throws {
         let schedule = try every.map { try RawSetting(text: $0, origin: "--every").parse(Schedule.parse) }
         let timeout = try timeoutSeconds.map {
-            try RawSetting(text: $0, origin: "--timeout-seconds").parse(SettingParser.number(in: 1...86_400))
+            try RawSetting(text: $0, origin: "--timeout-seconds").parse(SettingParser.seconds(in: 1...86_400))
         }
         var client = try SingleSecretClient(secret, options)
         let metadata = SecretMetadata(try await client.call("DescribeSecret"))
@@ -194,11 +194,16 @@ private enum Schedule {
 
     static func parse(_ text: String) throws(InvalidValue) -> Schedule {
         if text.hasPrefix("cron(") || text.hasPrefix("rate(") { return .expression(text) }
-        switch (Int64(text.dropLast()), text.last) {
-        case (let days?, "d") where (1...1_000).contains(days): return .days(days)
-        case (let hours?, "h") where (4...24_000).contains(hours): return .expression("rate(\(hours) hours)")
-        default: throw InvalidValue("is not a schedule from 4h to 1000d, or one like 'cron(0 16 ? * SAT *)'")
+        guard let duration = DurationText(text), !duration.mayMeanMonths, duration.seconds % 3_600 == 0,
+            case let hours = duration.seconds / 3_600, (4...24_000).contains(hours)
+        else {
+            throw InvalidValue(
+                DurationText(text)?.warning
+                    ?? "is not a schedule from 4h to 1000d in whole hours, or one like 'cron(0 16 ? * SAT *)'")
         }
+        // 24h is not 1d: a rate in hours has a rotation window of one hour, and one in days has the whole day.
+        let isInDays = hours % 24 == 0 && !text.lowercased().contains("h")
+        return isInDays ? .days(hours / 24) : .expression("rate(\(hours) hours)")
     }
 
     func write(to json: inout JSONWriter) {

@@ -139,12 +139,12 @@ package struct RunCommand: AsyncParsableCommand {
         let settings = Supervisor.Settings(
             stopSignal: try options.read("restart-signal", SettingParser.signal) ?? SIGTERM,
             gracePeriod: .seconds(
-                try options.read("shutdown-grace-seconds", SettingParser.number(in: 1...86_400)) ?? 30),
+                try options.read("shutdown-grace-seconds", SettingParser.seconds(in: 1...86_400)) ?? 30),
             signalsMainOnly: signalMainOnly)
         let restartDelay = Duration.seconds(
-            try options.read("restart-delay-seconds", SettingParser.number(in: 0...3_600)) ?? 2)
+            try options.read("restart-delay-seconds", SettingParser.seconds(in: 0...3_600)) ?? 2)
         let pollInterval = Duration.seconds(
-            try options.read("refresh-seconds", SettingParser.number(in: 1...86_400)) ?? 60)
+            try options.read("refresh-seconds", SettingParser.seconds(in: 1...86_400)) ?? 60)
         let source = try identity.settingsSource()
         let client = try APIClient(source)
         let connection = ConnectionVariables(

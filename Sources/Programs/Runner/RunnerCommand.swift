@@ -52,7 +52,8 @@ package struct RunnerCommand: AsyncParsableCommand {
         let level = try RawSetting(text: logLevel, origin: "--log-level").parse(SettingParser.logLevel)
         let logger = Logger(label: "conclave.runner") { _ in JSONLogHandler(logLevel: level) }
         let concurrency = try parseInteger(concurrency, "--concurrency", 1...256)
-        let graceSeconds = try parseInteger(shutdownGraceSeconds, "--shutdown-grace-seconds", 0...900)
+        let graceSeconds = try RawSetting(text: shutdownGraceSeconds, origin: "--shutdown-grace-seconds").parse(
+            SettingParser.seconds(in: 0...900))
         let cluster = try makeClient(logger)
         let functions = try await makeDispatcher(cluster, logger)
         await RunnerLoop(

@@ -114,7 +114,7 @@ struct TimelineTests {
     }
 
     @Test(arguments: [
-        "", "yesterday", "2026-02-02", "2026-02-30T00:00:00Z", "2026-02-02T02:40:00", "-5m", "0m", "1h30", "30m1h",
+        "", "2026-02-30T00:00:00Z", "2026-02-02T02:40:00", "-5m", "0m", "1h30", "30m1h",
         "1m1m", "1h-5m", "5ms",
     ])
     func otherTimesAreRefused(text: String) {

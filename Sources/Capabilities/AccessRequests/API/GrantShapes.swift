@@ -12,7 +12,7 @@ package enum GrantShapes {
     /// The size of ``Identities/AccessGrant/ApprovalTerms/approvers``, which each request stores.
     package static let approversByteCountMax = AccessRequestRecord.textByteCountMax
     package static let right = StringShape(oneOf: SecretGrant.Access.allCases.map(\.rawValue))
-    static let approvalSecondsMax: Int64 = 30 * 86_400
+    package static let approvalSecondsMax: Int64 = 30 * 86_400
     package static let approvalSeconds = IntegerShape(range: 1...approvalSecondsMax)
     package static let approvalSecondsDefault: Int64 = 3_600
     static let pattern = StringShape(1...1_024)

@@ -41,7 +41,7 @@ struct ArchivedRecord {
 
     func matches(_ query: AuditQuery) -> Bool {
         let record = entry.record
-        guard query.since <= time, time <= query.until, query.request ?? record.requestID == record.requestID else {
+        guard query.since <= time, time <= query.until, query.matches(requestID: record.requestID) else {
             return false
         }
         var fields = record.fields

@@ -23,7 +23,7 @@ struct AuditCommands: AsyncParsableCommand {
                 """)
 
         @OptionGroup var options: AdminQueryOptions
-        @OptionGroup(title: "Filters") var filter: AuditFilter
+        @OptionGroup(title: AuditFilter.title) var filter: AuditFilter
 
         @Option(help: "The largest number of records to show.")
         var limit = "100"
@@ -48,8 +48,9 @@ struct AuditCommands: AsyncParsableCommand {
             let records = matchingRecords.prefix(recordLimit).reversed()
             if options.format == .json {
                 FileHandles.print(records.map { $0.cloudTrailEvent + "\n" }.joined())
+                if records.isEmpty { filter.reportUnmatchedNames() }
             } else if records.isEmpty {
-                FileHandles.print((["No record matches."] + filter.hints).joined(separator: " ") + "\n")
+                FileHandles.print(filter.noMatchText + "\n")
             } else {
                 FileHandles.print(TextTable.text(FoundRecord.columnHeaders, records.map(\.cells)))
             }
@@ -66,7 +67,7 @@ struct AuditCommands: AsyncParsableCommand {
             discussion: "Example:\n  conclave audit tail --outcome denied")
 
         @OptionGroup var options: AdminQueryOptions
-        @OptionGroup var filter: AuditFilter
+        @OptionGroup(title: AuditFilter.title) var filter: AuditFilter
 
         func run() async throws {
             var search = try filter.makeSearch(.follow)
@@ -75,6 +76,7 @@ struct AuditCommands: AsyncParsableCommand {
             // Get the follow position first, so that no record is missed between the two searches.
             var page = try await reader.run(search)
             let lastRecords = try await reader.newestRecords(10, of: search)
+            if lastRecords.isEmpty { filter.reportUnmatchedNames() }
             lastRecords.reversed().forEach(show)
             let shownEventIDs = Set(lastRecords.map(\.eventId))
             while let token = page.nextToken {
@@ -101,14 +103,19 @@ struct AuditCommands: AsyncParsableCommand {
             discussion: "Example:\n  conclave audit export --since yesterday --until today > audit.jsonl")
 
         @OptionGroup var options: AdminQueryOptions
-        @OptionGroup var filter: AuditFilter
+        @OptionGroup(title: AuditFilter.title) var filter: AuditFilter
         @OptionGroup var archiveOptions: ArchiveOptions
 
         func run() async throws {
             var search = try filter.makeSearch(.oldest)
+            var isEmpty = true
             if let archive = try await archiveOptions.open(options) {
                 var reader = ArchiveSearch(archive, try search.makeQuery(knownActions: []))
-                try await reader.forEachRecord { FileHandles.print($0.line + "\n") }
+                try await reader.forEachRecord {
+                    isEmpty = false
+                    FileHandles.print($0.line + "\n")
+                }
+                if isEmpty { filter.reportUnmatchedNames() }
                 return try await reader.throwIfIncomplete()
             }
             search.limit = SearchAuditRecords.limitMax
@@ -118,7 +125,9 @@ struct AuditCommands: AsyncParsableCommand {
                 FileHandles.print(page.records.map { $0.cloudTrailEvent + "\n" }.joined())
                 reader.reportGaps(page.gaps)
                 search.nextToken = page.nextToken
+                isEmpty = isEmpty && page.records.isEmpty
             } while search.nextToken != nil
+            if isEmpty { filter.reportUnmatchedNames() }
             try reader.throwIfIncomplete()
         }
     }

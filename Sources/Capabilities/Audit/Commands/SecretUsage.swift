@@ -17,7 +17,7 @@ package struct SecretUsage: AsyncParsableCommand {
 
     @OptionGroup var options: AdminQueryOptions
 
-    @Argument(help: "The name or ARN of a secret, or a pattern: 'prod/payments/*'. (default: all)")
+    @Argument(help: "The name or ARN of a secret, a folder, or a pattern: 'prod/payments/*'. (default: all)")
     var secret: String?
 
     @Option(help: "How many days to look back.")
@@ -26,20 +26,22 @@ package struct SecretUsage: AsyncParsableCommand {
     @Flag(help: "Only the secrets that nobody has read in that time.")
     var unused = false
 
-    @Option(help: "Only the secrets that this person, user, role or access key has read.")
-    var principal: String?
+    @Option(help: "Only the secrets that this person, user, role or access key has read. Can be repeated.")
+    var principal: [String] = []
 
     package init() {}
 
     package func validate() throws {
-        if unused, principal != nil { throw ValidationError("give either --unused or --principal") }
+        if unused, !principal.isEmpty { throw ValidationError("give either --unused or --principal") }
     }
 
     package func run() async throws {
         let days = try RawSetting(text: days, origin: "--days").parse(
-            SettingParser.number(in: 1...GetSecretUsage.daysMax))
+            SettingParser.days(in: 1...GetSecretUsage.daysMax))
         var reader = try await TrailReader(try options.connect(), command: GetSecretUsage.command)
-        var query = GetSecretUsage(secret: secret, days: days, principal: principal)
+        let secret = secret.map { NameSelection($0).patternText }
+        var query = GetSecretUsage(
+            secret: secret, days: days, principal: principal.first, principals: principal.furtherValues)
         var secrets = [GetSecretUsage.Secret]()
         var since = ""
         // Read totals, keyed by secret ARN and then by [version, reader].
@@ -62,7 +64,7 @@ package struct SecretUsage: AsyncParsableCommand {
         let allSummaries = secrets.map {
             SecretUsageSummary($0, Array((readTotals[$0.arn] ?? [:]).values), since: since)
         }
-        let summaries = allSummaries.filter { principal == nil ? !unused || $0.unused : !$0.readings.isEmpty }
+        let summaries = allSummaries.filter { principal.isEmpty ? !unused || $0.unused : !$0.readings.isEmpty }
             .sorted { $0.arn < $1.arn }
         if options.format == .json {
             FileHandles.print(JSONText.line(["secrets": summaries]))

@@ -49,6 +49,8 @@ struct GetSecretUsage: TrailAdminQuery {
     let days: Int?
     /// Counts only the reads of this caller.
     var principal: String?
+    /// Further callers whose reads count.
+    var principals: [String]?
     var nextToken: String?
 
     func answer(for viewer: Viewer, from client: AuditClient) async throws -> Answer {
@@ -62,7 +64,9 @@ struct GetSecretUsage: TrailAdminQuery {
         }
         var query = AuditQuery()
         if let secret { try query.require(secret: secret) }
-        if let principal { try query.require(caller: PrincipalName(principal)) }
+        // Each caller is one clause, so nodes of earlier releases apply the filter to their tallies too.
+        let callers = try SearchAuditRecords.values(principal, principals)
+        try query.require(anyOf: callers) { try $0.require(caller: PrincipalName($1)) }
         query.require("GetSecretValue", "BatchGetSecretValue", "GetParameter", "GetParameters", in: .action)
         query.require(AuditOutcome.ok.rawValue, in: .outcome)
         let since = WallClock.now.millisecondsSince1970 - Int64(days ?? 30) * 86_400_000
@@ -81,7 +85,7 @@ struct GetSecretUsage: TrailAdminQuery {
             let tally = await cursor.nextTally(.readings, of: query, from: client, for: viewer, gaps: &page.gaps)
             page.reads = tally.readings.compactMap { Reads($0.key, $0.value, for: viewer) }
             // A filter must not reveal which caller of another account has read a secret.
-            if principal != nil, let account = viewer.onlyAccount {
+            if !callers.isEmpty, let account = viewer.onlyAccount {
                 page.reads.removeAll { !$0.reader.contains("::\(account):") }
             }
         }

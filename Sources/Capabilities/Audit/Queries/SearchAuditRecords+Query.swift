@@ -2,7 +2,6 @@ internal import Access
 internal import AuditRecords
 internal import AuditTrail
 internal import CommandLine
-internal import FoundationEssentials
 internal import Identities
 internal import Node
 internal import Operator
@@ -11,26 +10,31 @@ internal import Telemetry
 
 /// Converts the filters that the user typed into an `AuditQuery`.
 extension SearchAuditRecords {
-    /// - Parameter actions: The known operation names. A search for one of them opens only the files that contain it.
-    func makeQuery(knownActions actions: [String]) throws(CommandFailure) -> AuditQuery {
+    /// - Parameter knownActions: A search for one of these operations opens only the files that contain it.
+    func makeQuery(knownActions: [String]) throws -> AuditQuery {
         var query = AuditQuery()
-        if let principal { try query.require(caller: PrincipalName(principal)) }
-        if let secret { try query.require(secret: secret) }
-        if let account { query.require(account, in: .account) }
-        if let accessRequest { query.require(ApprovedAccess.auditDetail(accessRequest), in: .detail) }
-        if let action { try query.require(ActionName(action), knownActions: actions) }
-        if let outcome {
+        try query.require(anyOf: Self.values(principal, principals)) { try $0.require(caller: PrincipalName($1)) }
+        try query.require(anyOf: Self.values(secret, secrets)) { try $0.require(secret: $1) }
+        try query.require(anyOf: Self.values(account, accounts)) { $0.require($1, in: .account) }
+        try query.require(anyOf: Self.values(accessRequest, accessRequests)) {
+            $0.require(ApprovedAccess.auditDetail($1), in: .detail)
+        }
+        try query.require(anyOf: Self.values(action, actions)) {
+            try $0.require(ActionName($1), knownActions: knownActions)
+        }
+        try query.require(anyOf: Self.values(outcome, outcomes)) { query, outcome in
             guard AuditOutcome(rawValue: outcome) != nil else {
                 throw CommandFailure(description: "'\(outcome)' is not an outcome; give ok, denied, failed or unknown")
             }
             query.require(outcome, in: .outcome)
         }
-        if let requestId {
-            query.request = AuditID(requestId)
-            guard query.request != nil else {
-                throw CommandFailure(description: "'\(requestId)' is not the id of a request, which looks like a UUID")
+        let requests = try Self.values(requestId, requestIds).map { text in
+            guard let id = AuditID(text) else {
+                throw CommandFailure(description: "'\(text)' is not the id of a request, which looks like a UUID")
             }
+            return id
         }
+        if requests.count > 1 { query.requests = requests } else { query.request = requests.first }
         let now = WallClock.now.millisecondsSince1970
         if let since { query.since = try Self.parseTime(since, now: now) }
         if let until { query.until = try Self.parseTime(until, now: now) - 1 }
@@ -41,17 +45,18 @@ extension SearchAuditRecords {
     }
 
     static func parseTime(_ text: String, now: Int64) throws(CommandFailure) -> Int64 {
-        if let daysAgo = ["today", "yesterday"].firstIndex(of: text.lowercased()) {
-            return (now / 86_400_000 - Int64(daysAgo)) * 86_400_000
+        do { return try Moment(text).millisecondsSince1970(now: now) } catch {
+            throw CommandFailure(description: "'\(text)' \(error.reason)")
         }
-        if let seconds = try? DurationText.seconds(text) { return now - seconds * 1_000 }
-        guard let date = try? Date.ISO8601FormatStyle().parse(text.count == 10 ? text + "T00:00:00Z" : text),
-            let time = Int64(exactly: (date.timeIntervalSince1970 * 1_000).rounded())
-        else {
-            throw CommandFailure(
-                description: "'\(text)' is not a time like yesterday, 2026-01-31, 2026-01-31T12:00:00Z or 2d")
+    }
+
+    /// Joins a filter's single member and its list.
+    static func values(_ first: String?, _ others: [String]?) throws(CommandFailure) -> [String] {
+        let values = (first.map { [$0] } ?? []) + (others ?? [])
+        guard others == nil || (1...filterValuesMax).contains(values.count) else {
+            throw CommandFailure(description: "a filter takes 1 to \(filterValuesMax) values; for more, use a pattern")
         }
-        return time
+        return values
     }
 }
 
@@ -61,10 +66,9 @@ extension AuditQuery {
 
     /// - Parameter text: A secret's name, `ssm:` and a parameter's name, an ARN, or a pattern of one of these.
     mutating func require(secret text: String) throws(CommandFailure) {
-        if text.hasPrefix("ssm:") {
-            let name = String(text.trimmingPrefix("ssm:"))
-            if name.hasPrefix("arn:") { return try require(secret: name) }
-            return try require([(.resource, "arn:*:ssm:*:parameter/\(name.trimmingPrefix("/"))")], ignoringCase: false)
+        if case let selection = NameSelection(text), selection.isForParameters {
+            if selection.name.hasPrefix("arn:") { return try require(secret: selection.name) }
+            return try require([(.resource, "arn:*:ssm:*:parameter\(selection.parameterPath)")], ignoringCase: false)
         }
         guard TextPattern.hasWildcard(text) else { return require(resource: text) }
         try require(

@@ -44,6 +44,8 @@ package struct SearchAuditRecords: TrailAdminQuery {
     package static let name = "SearchAuditRecords"
     static let command = "search"
     static let limitMax = 2_000
+    /// Limits the values of one filter, because each is matched against every record.
+    static let filterValuesMax = 16
     /// A page is returned early once it reaches this many bytes, this many records (including counted and hidden ones),
     /// or the time limit.
     private static let pageByteCountMax = 2 << 20
@@ -58,6 +60,14 @@ package struct SearchAuditRecords: TrailAdminQuery {
     let requestId: String?
     var account: String?
     var accessRequest: String?
+    // Further values of the filters above. A record must match one value of each filter.
+    var principals: [String]?
+    var secrets: [String]?
+    var actions: [String]?
+    var outcomes: [String]?
+    var requestIds: [String]?
+    var accounts: [String]?
+    var accessRequests: [String]?
     var since: String?
     var until: String?
     /// Default: newest first.
@@ -110,8 +120,8 @@ package struct SearchAuditRecords: TrailAdminQuery {
         if order == .oldest, nextToken == nil { await search.excludeFutureRecords() }
         await fill(&page, from: &search, query, limit: limit, for: viewer, in: client.overview.region)
 
-        if nextToken == nil, page.records.isEmpty, let action, let hint = client.trailSetting?.typoHint(about: action) {
-            page.gaps.notes.append(hint)
+        if nextToken == nil, page.records.isEmpty || actions != nil {
+            page.gaps.notes += try Self.values(action, actions).compactMap { client.trailSetting?.typoHint(about: $0) }
         }
         for (node, reason) in search.failures.sorted(by: <) { page.gaps.add(failure: reason, of: node, for: viewer) }
         for (node, note) in search.gapMessages.sorted(by: <) { page.gaps.add(note: note, on: node, for: viewer) }
@@ -158,8 +168,8 @@ package struct SearchAuditRecords: TrailAdminQuery {
             var event = CloudTrailEvent(entry, region: region)
             event.viewerAccount = viewer.onlyAccount?.description
             let fields = event.visibleFields
-            // This also applies the patterns for a node of release 0.8.0, which ignores them.
-            guard query.matches(fields) else { continue }
+            // This also applies the filters that a node of an earlier release ignores.
+            guard query.matches(fields), query.matches(requestID: entry.record.requestID) else { continue }
             lastEvent = event
             recordCount += 1
             if hideConsoleLookups == true, fields.isConsoleLookup {

@@ -97,7 +97,8 @@ struct PresentProtection {
             guard let reader = try NodeBackupReader(of: cluster),
                 let range = try await reader.findSnapshot(for: .latest).catalog.ranges.last?.range
             else { return nil }
-            let selection = UndoSelection(since: max(time, range.start), prefix: item.name, principal: nil)
+            let selection = UndoSelection(
+                since: max(time, range.start), prefixes: [NameSelection(item.name)], principals: [])
             return try await BackupHistory.read(selection, from: reader, of: cluster)
         } catch {
             FileHandles.printToStandardError("Warning: the later changes of '\(item.name)' cannot be read: \(error).")

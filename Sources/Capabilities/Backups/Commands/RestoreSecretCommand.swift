@@ -32,13 +32,15 @@ extension SnapshotCommands {
                     """)
         }
 
-        @Argument(help: "The name of the secret or parameter; or its ARN, where several have that name.")
+        @Argument(help: "The name of the secret or parameter; ssm:NAME or its ARN, where several have that name.")
         var name: String
         @Option(
             name: .customLong("from"),
             help: ArgumentHelp(SnapshotSource.help + " (default with --at: the node's backup)"))
         var file: String?
-        @Option(help: "Restore it as it was at this time: RFC 3339, a duration such as 10m, or 'latest'.")
+        @Option(
+            help: ArgumentHelp(
+                "Restore it as it was at this time, like 2026-01-31T12:00:00Z, 10m or latest.", valueName: "time"))
         var at: String?
         @Option(name: .customLong("as"), help: "Restore it under this name.")
         var newName: String?
@@ -186,7 +188,8 @@ extension SnapshotCommands {
         private func restore(_ saved: WholeParameter, from store: StateStore, _ present: PresentProtection) async throws
             -> RestoreResult
         {
-            guard let id = ParameterID(account: saved.id.account, name: newName ?? saved.id.name.path, in: store.scope)
+            let target = newName.map { NameSelection($0).name } ?? saved.id.name.path
+            guard let id = ParameterID(account: saved.id.account, name: target, in: store.scope)
             else { throw CommandFailure(description: "'\(newName ?? name)' (--as) cannot be the name of a parameter") }
             let reason: String
             do {
@@ -240,6 +243,7 @@ extension SnapshotCommands {
         }
 
         private func findSecret(in store: StateStore, from source: String) throws -> SecretKey? {
+            guard !NameSelection(name).isForParameters else { return nil }
             let matches: [WholeSecret]
             switch SecretIdentifier(name, in: store.scope) {
             case .name(let name): matches = try store.wholeSecrets(named: name)
@@ -255,6 +259,8 @@ extension SnapshotCommands {
         }
 
         private func findParameter(in store: StateStore, from source: String) throws -> WholeParameter {
+            let selection = NameSelection(name)
+            let name = selection.name
             let path =
                 name.hasPrefix("arn:") ? name.firstRange(of: ":parameter/").map { "/" + name[$0.upperBound...] } : nil
             let matches = try store.accounts()
@@ -263,7 +269,10 @@ extension SnapshotCommands {
                 .compactMap { try store.wholeParameter($0) }
             try requireOneAccount(matches.map { $0.id.arn(in: store.scope) }, kind: "parameter", in: source)
             guard let parameter = matches.first else {
-                throw CommandFailure(description: "\(source) has no secret '\(name)', and no parameter of that name")
+                throw CommandFailure(
+                    description: selection.isForParameters
+                        ? "\(source) has no parameter '\(name)'"
+                        : "\(source) has no secret '\(name)', and no parameter of that name")
             }
             return parameter
         }

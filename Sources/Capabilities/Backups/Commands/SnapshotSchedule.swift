@@ -21,7 +21,9 @@ extension SnapshotCommands {
                   conclave operator snapshot schedule --every 6h --keep 14 --data-dir /var/lib/conclave
                 """)
         @OptionGroup var node: LocalNodeOptions
-        @Option(name: .customLong("every"), help: "Time between two snapshots, like 30m, 6h or 1d.")
+        @Option(
+            name: .customLong("every"),
+            help: ArgumentHelp("Time between two snapshots, like 30m, 6h or 1d.", valueName: "duration"))
         var interval: String?
         @Option(
             name: .customLong("keep"),
@@ -58,11 +60,19 @@ extension SnapshotCommands {
             FileHandles.print(node.format == .json ? answer.text + "\n" : status.text)
         }
 
-        private func changeSchedule() throws {
-            let seconds = try interval.map(DurationText.seconds)
-            guard seconds ?? 0 <= 366 * 86_400 else {
-                throw CommandFailure(description: "'\(interval ?? "")' (--every) is longer than a year")
+        /// Refuses a change to `1M`: if months are meant, the new snapshots prune all earlier ones within minutes.
+        private func parseInterval(_ text: String) throws -> Int64 {
+            if let duration = DurationText(text), duration.mayMeanMonths, let reason = duration.warning {
+                let current = try? node.sendRequest(BackupRequest.status).decoded(BackupStatus.self)
+                guard current?.intervalSeconds.map(Int64.init) == duration.seconds else {
+                    throw CommandFailure(description: "'\(text)' (--every) \(reason)")
+                }
             }
+            return try DurationText.seconds(text, option: "--every", max: 366 * 86_400)
+        }
+
+        private func changeSchedule() throws {
+            let seconds = try interval.map(parseInterval)
             // A node of an earlier release would ignore the option.
             if isContinuous != nil, try node.status().status.level ?? 0 < FeatureLevel.v0_10.rawValue {
                 throw CommandFailure(description: "\(ProposalFailure.needsUpgrade)")

@@ -176,7 +176,7 @@ final class BackupHistory: ChangeHistory, ReplayObserver {
             let isOverwritten =
                 !change.isLocal && change.after?.isOverwrittenSinceRotation == true
                 && change.after?.content.current?.id != change.before?.rotationToken
-            guard selection.principal == nil || oldEntry != nil || isOverwritten else { return nil }
+            guard selection.principals.isEmpty || oldEntry != nil || isOverwritten else { return nil }
             entry = Entry()
             entry.summary.reason = isOverwritten ? .rotatedAndOverwritten : .rotated
             return entry
@@ -243,7 +243,7 @@ final class BackupHistory: ChangeHistory, ReplayObserver {
     }
 
     private func isSelected(_ author: ChangeAttribution.Author) -> Bool {
-        if case .caller(let arn) = author { selection.includes(author: arn) } else { selection.principal == nil }
+        if case .caller(let arn) = author { selection.includes(author: arn) } else { selection.principals.isEmpty }
     }
 
     private func save(_ state: [UInt8]) throws -> Range<Int> {

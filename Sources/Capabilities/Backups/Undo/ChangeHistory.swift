@@ -31,6 +31,13 @@ enum ItemID: Hashable, Sendable {
         case .parameter(let id): id.name.displayName
         }
     }
+
+    func hasPrefix(_ prefix: NameSelection) -> Bool {
+        switch self {
+        case .secret(let key): prefix.isPrefix(ofSecret: key.name.rawValue)
+        case .parameter(let id): prefix.isPrefix(ofParameter: id.name.path)
+        }
+    }
 }
 
 extension StateStore {
@@ -45,21 +52,21 @@ extension StateStore {
 /// Which changes an undo covers.
 struct UndoSelection: Sendable {
     var since: Timestamp
-    let prefix: String?
-    let principal: String?
+    /// Empty for all names.
+    let prefixes: [NameSelection]
+    /// Empty for all authors.
+    let principals: [String]
 
-    /// A parameter matches with and without its leading slash.
-    func includes(_ item: ItemID) -> Bool {
-        guard let prefix else { return true }
-        guard case .parameter(let id) = item else { return item.name.hasPrefix(prefix) }
-        return id.name.path.hasPrefix(prefix) || id.name.path.dropFirst().hasPrefix(prefix)
+    func includes(_ item: ItemID) -> Bool { prefixes.isEmpty || prefixes.contains(where: item.hasPrefix) }
+
+    /// - Parameter author: The caller's ARN; nil if it is unknown.
+    func includes(author: String?) -> Bool {
+        principals.isEmpty || principals.contains { Self.matches(author: author, principal: $0) }
     }
 
     /// A role's ARN matches all sessions of the role.
-    ///
-    /// - Parameter author: The caller's ARN; nil if it is unknown.
-    func includes(author: String?) -> Bool {
-        guard let principal, principal != author else { return true }
+    static func matches(author: String?, principal: String) -> Bool {
+        guard principal != author else { return true }
         let fields = principal.split(separator: ":", maxSplits: 5, omittingEmptySubsequences: false)
         guard let author, fields.count == 6, fields[2] == "iam", fields[5].hasPrefix("role/"),
             let role = fields[5].split(separator: "/").last

@@ -26,12 +26,13 @@ struct UndoCommand<Main: Program>: AsyncParsableCommand {
 
     private static var concurrentWritesMax: Int { 16 }
 
-    @Option(help: "Undo the changes after this time: RFC 3339, or a duration such as 10m.")
+    @Option(
+        help: ArgumentHelp("Undo the changes after this time, like 2026-01-31T12:00:00Z or 10m.", valueName: "time"))
     var since: String
-    @Option(help: "Only names that begin with this text.")
-    var prefix: String?
-    @Option(help: "Only the changes of this ARN: a user, a role, a session or an account's root.")
-    var principal: String?
+    @Option(help: "Only names that begin with this text; with ssm:, only parameters. Can be repeated.")
+    var prefix: [String] = []
+    @Option(help: "Only the changes of this ARN: a user, a role, a session or an account's root. Can be repeated.")
+    var principal: [String] = []
     @OptionGroup var confirmation: Confirmation<PlainConsent>
     @Flag(help: "Use only the version history, for when the backup cannot be read.")
     var versionsOnly = false
@@ -41,18 +42,27 @@ struct UndoCommand<Main: Program>: AsyncParsableCommand {
     @OptionGroup var node: LocalNodeOptions
 
     func validate() throws {
-        guard prefix != "" else {
-            throw ValidationError("--prefix is empty; leave it out to undo the changes of all names")
-        }
-        guard prefix?.contains("*") != true else {
-            throw ValidationError("--prefix takes no pattern; give only the beginning of the names, such as prod/")
-        }
-        guard principal?.hasPrefix("arn:") != false else {
+        do throws(CommandFailure) { _ = try parsePrefixes() } catch { throw ValidationError(error.description) }
+        guard principal.allSatisfy({ $0.hasPrefix("arn:") }) else {
             throw ValidationError("--principal takes an ARN, as 'conclave audit search --format json' shows it")
         }
-        guard principal?.contains("*") != true else {
+        guard !principal.contains(where: { $0.contains("*") }) else {
             throw ValidationError("--principal takes no pattern; give one ARN, or a role's ARN for all its sessions")
         }
+    }
+
+    private func parsePrefixes() throws(CommandFailure) -> [NameSelection] {
+        let prefixes = try prefix.map { text throws(CommandFailure) in try NameSelection(prefix: text) }
+        guard !prefixes.contains(where: { $0.name.isEmpty }) else {
+            throw CommandFailure(description: "--prefix is empty; leave it out to undo the changes of all names")
+        }
+        return prefixes
+    }
+
+    /// Identifies this undo in its checkpoint.
+    private var checkpointOptions: [String?] {
+        let lists = [prefix.map { NameSelection($0).folderText }, principal]
+        return [since] + lists.map { $0.isEmpty ? nil : $0.sorted().joined(separator: " ") }
     }
 
     func run() async throws {
@@ -64,11 +74,13 @@ struct UndoCommand<Main: Program>: AsyncParsableCommand {
         let cluster = try RunningCluster(node, seal: seal, schema: Main.schema)
         let directory = cluster.client.directory.path
         let requested = UndoSelection(
-            since: resumedTime(in: directory, at: now) ?? givenTime, prefix: prefix, principal: principal)
+            since: resumedTime(in: directory, at: now) ?? givenTime, prefixes: try parsePrefixes(),
+            principals: principal)
         let planner = try UndoPlanner(
             try await readHistory(requested, of: cluster), at: WallClock.now, keyChoice: kmsKey)
         let selection = planner.selection
         var report = try makeReport(planner)
+        try warnOfUnmatchedOptions(planner.history)
         if node.format == .text { FileHandles.print(report.planText) }
         guard !confirmation.isDryRun, report.writeCount > 0 else {
             if !confirmation.isDryRun, UndoCheckpoint.read(in: directory)?.since == selection.since {
@@ -86,7 +98,7 @@ struct UndoCommand<Main: Program>: AsyncParsableCommand {
         // Reads the keys again, since they may have been rotated while the command waited.
         let writer = try RunningCluster(node, seal: seal, schema: Main.schema).writer(undoSince: selection.since)
         try UndoCheckpoint(
-            options: [since, prefix, principal], sinceMilliseconds: selection.since.millisecondsSince1970,
+            options: checkpointOptions, sinceMilliseconds: selection.since.millisecondsSince1970,
             startedAtMilliseconds: WallClock.now.millisecondsSince1970
         ).write(in: directory)
         let interruption = await write(&report, planner, with: writer)
@@ -118,7 +130,7 @@ struct UndoCommand<Main: Program>: AsyncParsableCommand {
     /// Returns the time of an interrupted undo that this run continues.
     private func resumedTime(in directory: String, at now: Timestamp) -> Timestamp? {
         guard let checkpoint = UndoCheckpoint.read(in: directory) else { return nil }
-        guard checkpoint.options == [since, prefix, principal], checkpoint.isRecent(at: now) else {
+        guard checkpoint.options == checkpointOptions, checkpoint.isRecent(at: now) else {
             warn("an undo with --since \(checkpoint.since.rfc3339) did not finish")
             return nil
         }
@@ -173,14 +185,31 @@ struct UndoCommand<Main: Program>: AsyncParsableCommand {
         return report
     }
 
+    /// Names each prefix that selects no item, changed or not, and each of several principals without a change.
+    private func warnOfUnmatchedOptions(_ history: any ChangeHistory) throws {
+        var unmatched = history.selection.prefixes
+        for item in history.items { unmatched.removeAll(where: item.hasPrefix) }
+        if !unmatched.isEmpty {
+            let allItems = try history.currentState.items(changedAfter: Timestamp(millisecondsSince1970: 0))
+            for item in allItems { unmatched.removeAll(where: item.hasPrefix) }
+        }
+        for prefix in unmatched { warn(prefix.noMatchWarning) }
+        guard principal.count > 1 else { return }
+        let authors = try history.authors()
+        for arn in principal where !authors.contains(where: { UndoSelection.matches(author: $0, principal: arn) }) {
+            warn("no change is known to be by \(arn)")
+        }
+    }
+
     /// Fails if there are changes, but none by the principal, which is then probably mistyped.
     private func requireMatchingAuthor(_ planner: UndoPlanner) throws {
-        guard let principal else { return }
+        guard !principal.isEmpty else { return }
         let authors = try planner.history.authors().sorted()
         guard !authors.isEmpty, !authors.contains(where: planner.selection.includes(author:)) else { return }
         let listed = authors.prefix(10)
         throw CommandFailure(
-            description: "no change is known to be by \(principal); check --principal. The known authors are "
+            description:
+                "no change is known to be by \(principal.joined(separator: " or ")); check --principal. The known authors are "
                 + listed.joined(separator: ", ")
                 + (authors.count > listed.count ? " and \(authors.count - listed.count) more" : ""))
     }

@@ -96,13 +96,13 @@ struct VersionHistory: ChangeHistory {
         let laterVersions = record.versions.suffix(laterCount(among: dates))
         var (undoneCount, summary) = countVersionsToUndo(authors: laterVersions.map(\.author))
         let isNewlyScheduled = record.deletion.map { $0.requestedAt > selection.since } ?? false
-        if selection.principal != nil, undoneCount == 0 {
+        if !selection.principals.isEmpty, undoneCount == 0 {
             return ItemHistory(summary: isNewlyScheduled ? ChangeSummary(reason: .unknownAuthor) : summary)
         }
         if undoneCount == record.versions.count, record.createdAt > selection.since {
             return ItemHistory(summary: ChangeSummary(reason: .created))
         }
-        let cutoff = selection.principal == nil ? selection.since : laterVersions.suffix(undoneCount).first?.createdAt
+        let cutoff = selection.principals.isEmpty ? selection.since : laterVersions.suffix(undoneCount).first?.createdAt
         let lastRotatedAt = try currentState.environment.read { [number = record.number] in
             try currentState.rotation(of: number, in: $0)
         }?.lastRotatedAt
@@ -114,7 +114,7 @@ struct VersionHistory: ChangeHistory {
         }
         if isNewlyScheduled {
             record.deletion = nil
-            if selection.principal != nil { summary.recordLaterChange(by: nil) }
+            if !selection.principals.isEmpty { summary.recordLaterChange(by: nil) }
         }
         let earlierVersions = record.versions.dropLast(undoneCount)
         let laterCurrent = record.versions.suffix(undoneCount).first { $0.labels.contains(.current) }
@@ -184,7 +184,7 @@ struct VersionHistory: ChangeHistory {
         let target = parameter.droppingNewestVersions(undoneCount)
         if target == nil {
             summary.reason = parameter.wasCreated(after: selection.since) ? .created : .evicted
-        } else if authors.isEmpty, selection.principal == nil {
+        } else if authors.isEmpty, selection.principals.isEmpty {
             summary.reason = .noNewVersion
         }
         noteDisagreement(of: dates, in: &summary)
@@ -225,7 +225,7 @@ extension UndoSelection {
     }
 
     private var versionIDPrefix: UInt64 {
-        let text = Array("\(since.millisecondsSince1970) \(principal ?? "")".utf8)
+        let text = Array("\(since.millisecondsSince1970) \(principals.sorted().joined(separator: " "))".utf8)
         return SHA256.hash(text.span.bytes).withUnsafeBytes { $0.loadUnaligned(as: UInt64.self) }
     }
 }

@@ -1,5 +1,6 @@
 internal import AWSClient
 internal import AccessRequestClient
+internal import AccessRequests
 internal import ArgumentParser
 internal import CommandLine
 internal import HTTPClient
@@ -16,8 +17,12 @@ extension AccessCommands.Grant {
 
     func grantToPeople() async throws {
         let pattern = try target.pattern()
-        let seconds = try target.duration.map(DurationText.seconds)
-        let maxSeconds = try target.maxDuration.map(DurationText.seconds)
+        let seconds = try target.duration.map {
+            try DurationText.seconds($0, option: "--for", max: PutAccessGrant.durationSecondsMax)
+        }
+        let maxSeconds = try target.maxDuration.map {
+            try DurationText.seconds($0, option: "--max-duration", max: GrantShapes.approvalSecondsMax)
+        }
         let client = try options.client(retryPolicy: .conflicts)
         let answer = try await client.callAccessAPI(PutAccessGrant.name) { json in
             target.writeGrant(on: pattern, to: &json)

@@ -25,7 +25,7 @@ struct SecretGrantOptions: ParsableArguments {
 
     @Option(
         help: ArgumentHelp(
-            "The secrets to read: a name, or a pattern with * and ? in quotes. For parameters, begin with ssm:.",
+            "The secrets to read: a name, a folder, or a pattern with * and ? in quotes. For parameters, begin with ssm:.",
             valueName: "pattern"))
     var read: [String] = []
 
@@ -35,7 +35,8 @@ struct SecretGrantOptions: ParsableArguments {
     @Flag(help: "Everything in the account, including IAM and grants.")
     var admin = false
 
-    @Option(name: .customLong("for"), help: ArgumentHelp("End the grant after this time: 8h, 7d.", valueName: "time"))
+    @Option(
+        name: .customLong("for"), help: ArgumentHelp("End the grant after this time: 8h, 7d.", valueName: "duration"))
     var duration: String?
 
     @Flag(help: "The grant counts only if the provider reports a second factor.")
@@ -51,7 +52,7 @@ struct SecretGrantOptions: ParsableArguments {
             "Like --approvers, but names one person, as --person does. Can be repeated.", valueName: "person"))
     var approverPerson: [String] = []
 
-    @Option(help: ArgumentHelp("The longest time that a request may ask for. Default: 1h.", valueName: "time"))
+    @Option(help: ArgumentHelp("The longest time that a request may ask for. Default: 1h.", valueName: "duration"))
     var maxDuration: String?
 
     @Flag(help: "When an approved access ends, rotate the secrets that were read.")
@@ -91,7 +92,7 @@ struct SecretGrantOptions: ParsableArguments {
     /// Nil for `--admin`.
     func pattern() throws(CommandFailure) -> SecretPattern? {
         guard let text = (read + write).first?.asOneLine else { return nil }
-        do { return try SecretPattern(text) } catch {
+        do { return try SecretPattern(NameSelection(text).patternText) } catch {
             throw CommandFailure(description: "'\(text)' (--\(access)) \(error.reason)")
         }
     }

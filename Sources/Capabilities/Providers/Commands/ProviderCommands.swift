@@ -61,7 +61,7 @@ struct ProviderCommands: AsyncParsableCommand {
             let rule = ProviderRule(
                 issuer: issuer, hosts: settings.hosts, authorities: settings.authorities, tokenFile: tokenFile,
                 keysURL: keysUrl,
-                refreshSeconds: try DurationText.seconds(every))
+                refreshSeconds: try DurationText.seconds(every, option: "--every"))
             // The node validates the interval's lower limit. The rest is validated here, so that the request is small
             // enough to reach the node.
             if let problem = rule.validationError(allowsShortIntervals: true) {

@@ -19,15 +19,18 @@ struct ReplacedSecretsCommands: AsyncParsableCommand {
             commandName: "list", abstract: "Show the secrets and parameters that can be restored, and until when.",
             discussion: "Example:\n  conclave region replaced list --data-dir /var/lib/conclave")
         @OptionGroup var node: LocalNodeOptions
-        @Option(help: "Only names that start with this.")
-        var prefix: String?
+        @Option(help: "Only names that start with this; with ssm:, only parameters. Can be repeated.")
+        var prefix: [String] = []
 
         func run() async throws {
-            var list = try JSONText.value(
-                ReplacedSecrets.self, from: try node.sendRequest(RegionRequest.replacedSecrets(prefix: prefix)))
-            // Filters again, because a node of release 0.9.0 ignores the prefix.
-            if let prefix {
-                list.secrets.removeAll { $0.arn.split(separator: ":", maxSplits: 6).last?.hasPrefix(prefix) != true }
+            let prefixes = try (prefix.isEmpty ? [""] : prefix).map { try NameSelection(prefix: $0) }
+            var list = ReplacedSecrets(secrets: [])
+            for prefix in prefixes {
+                let found = try node.replacedItems(startingWith: prefix)
+                if !prefix.text.isEmpty, found.secrets.isEmpty, found.parameters?.isEmpty != false {
+                    RawSetting(text: prefix.text, origin: "--prefix").warn("matches nothing that was replaced")
+                }
+                list.formUnion(found)
             }
             FileHandles.print(node.format == .json ? JSONText.line(list) : list.text)
         }
@@ -51,10 +54,10 @@ struct ReplacedSecretsCommands: AsyncParsableCommand {
         var arn: String
 
         func run() async throws {
-            var arn = arn.trimmed
+            let selection = NameSelection(arn.trimmed)
+            var arn = selection.name
             if !arn.contains(":") {
-                let response = try node.sendRequest(RegionRequest.replacedSecrets(prefix: arn))
-                arn = try JSONText.value(ReplacedSecrets.self, from: response).arn(named: arn)
+                arn = try node.replacedItems(startingWith: selection).arn(named: arn)
             }
             _ = try node.sendRequest(RegionRequest.restoreReplaced(arn: arn))
             node.printSuccess(
@@ -65,9 +68,19 @@ struct ReplacedSecretsCommands: AsyncParsableCommand {
     }
 }
 
+extension LocalNodeOptions {
+    fileprivate func replacedItems(startingWith prefix: NameSelection) throws -> ReplacedSecrets {
+        let request = RegionRequest.replacedSecrets(prefix: prefix.isForParameters ? prefix.parameterPath : prefix.text)
+        var list = try JSONText.value(ReplacedSecrets.self, from: try sendRequest(request))
+        // Filters again, because nodes do not know `ssm:`, and one of release 0.9.0 ignores the prefix.
+        list.secrets.removeAll { !prefix.isPrefix(ofSecret: String($0.arn.split(separator: ":").last ?? "")) }
+        return list
+    }
+}
+
 /// The response body for ``RegionRequest/replacedSecrets(prefix:)``.
 struct ReplacedSecrets: Codable, Sendable {
-    struct Row: Codable, Sendable {
+    struct Row: Codable, Hashable, Sendable {
         var arn: String
         /// The region that overwrote or removed the secret.
         var replacedBy: String
@@ -96,6 +109,14 @@ struct ReplacedSecrets: Codable, Sendable {
     var parameters: [Row]?
     /// The number of further matches beyond ``listedMax`` of each kind; nil if there are none.
     var omitted: Int?
+
+    /// Adds the result for another prefix. If prefixes overlap, ``omitted`` becomes an upper bound.
+    mutating func formUnion(_ other: ReplacedSecrets) {
+        let known = Set(secrets + (parameters ?? []))
+        secrets += other.secrets.filter { !known.contains($0) }
+        if let rows = other.parameters { parameters = (parameters ?? []) + rows.filter { !known.contains($0) } }
+        if let count = other.omitted { omitted = (omitted ?? 0) + count }
+    }
 
     /// - Throws: Unless exactly one ARN has that name.
     func arn(named name: String) throws(CommandFailure) -> String {

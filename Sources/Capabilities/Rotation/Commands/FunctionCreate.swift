@@ -4,6 +4,7 @@ internal import CommandLine
 internal import Encodings
 internal import FoundationEssentials
 internal import HTTPClient
+internal import JSON
 internal import RotationClient
 
 /// `conclave function create`: creates a function, its role, and the permission for Secrets Manager to invoke it.
@@ -30,7 +31,7 @@ struct FunctionCreate: AsyncParsableCommand {
     var zipFile: String?
     @Option(help: "MODULE.FUNCTION, if the program is in Python. (default: the zip file has an executable 'bootstrap')")
     var handler: String?
-    @Option(help: "Name of a secret that the function may rotate; * matches any characters. Can be repeated.")
+    @Option(help: "A secret or folder that the function may rotate; * matches any characters. Can be repeated.")
     var secret: [String] = []
     @Option(help: "Name of a secret that the function may read, such as the administrator's. Can be repeated.")
     var readSecret: [String] = []
@@ -39,7 +40,7 @@ struct FunctionCreate: AsyncParsableCommand {
     @Option(help: "NAME=VALUE for the function's environment. Can be repeated.")
     var env: [String] = []
     @Option(help: "Seconds that a step may take.")
-    var timeout = NewFunction.defaultTimeoutSeconds
+    var timeout = "\(NewFunction.defaultTimeoutSeconds)"
     @Option(help: "Memory of a program, in MiB.")
     var memorySize = NewFunction.defaultMemoryMiB
     @OptionGroup var options: ClientOptions
@@ -63,17 +64,22 @@ struct FunctionCreate: AsyncParsableCommand {
     }
 
     func run() async throws {
+        let timeoutSeconds = try RawSetting(text: timeout, origin: "--timeout").parse(
+            SettingParser.seconds(in: 1...900))
+        let code = try zipFile.map(Self.base64)
+        let client = try options.client()
         var function = NewFunction(
-            name: name, handler: builtIn?.handler ?? handler ?? "bootstrap", rotating: secret, reading: readSecret)
+            name: name, handler: builtIn?.handler ?? handler ?? "bootstrap",
+            rotating: try await Self.patterns(for: secret, using: client),
+            reading: try await Self.patterns(for: readSecret, using: client))
         if handler != nil { function.runtime = "python3.11" }
-        function.code = try zipFile.map(Self.base64)
+        function.code = code
         function.role = role
-        function.timeoutSeconds = timeout
+        function.timeoutSeconds = Int64(timeoutSeconds)
         function.memoryMiB = memorySize
         function.variables = Dictionary(
             env.map { (String($0.prefix { $0 != "=" }), String($0.drop { $0 != "=" }.dropFirst())) }
         ) { $1 }
-        let client = try options.client()
         guard try await function.existing(using: client) == nil else {
             throw ClientFailure(
                 "the function '\(name)' exists: choose another name, or change it with 'aws lambda update-function-configuration'"
@@ -81,6 +87,30 @@ struct FunctionCreate: AsyncParsableCommand {
         }
         let view = try await function.create(using: client)
         options.printResult(view, view.arn + "\n")
+    }
+
+    /// Turns folders into patterns. A secret's name can end in a slash too, and a role for that one secret must not
+    /// cover the folder.
+    private static func patterns(for names: [String], using client: APIClient) async throws -> [String] {
+        var patterns = names
+        for (index, name) in names.enumerated() {
+            let selection = NameSelection(name)
+            if selection.isForParameters {
+                FileHandles.printToStandardError(
+                    "Warning: '\(name)' matches nothing, since the role covers only secrets; for parameters, give --role."
+                )
+            } else if selection.patternText != name {
+                let answer = try await client.call("DescribeSecret") { $0.member("SecretId", name) }
+                if answer.code == "ResourceNotFoundException" {
+                    patterns[index] = selection.patternText
+                } else {
+                    FileHandles.printToStandardError(
+                        "Warning: '\(name)' is taken as a secret's name; for the folder, write '\(selection.patternText)'."
+                    )
+                }
+            }
+        }
+        return patterns
     }
 
     /// - Parameter file: A path, optionally with the AWS CLI's `fileb://` prefix.

@@ -108,10 +108,7 @@ extension SignInCommands {
                 settings.asksUserinfo = userinfo
                 settings.mfaAmr = mfaAmr
                 settings.mfaAcr = mfaAcr
-                guard let seconds = try? DurationText.seconds(sessionLimit) else {
-                    throw CommandFailure(description: "--session-limit must be a duration like 8h or 90m")
-                }
-                settings.sessionSeconds = Int(seconds)
+                settings.sessionSeconds = Int(try DurationText.seconds(sessionLimit, option: "--session-limit"))
                 return settings
             }
         }

@@ -44,6 +44,20 @@ extension StateStore {
             count: counts.values.reduce(0, +), groups: Array(groups.prefix(RegionFacts.listedMax)))
     }
 
+    /// Returns the rules that cover no secret or parameter. It may read all of them, so call it off the event loop.
+    package func unmatchedRules(among rules: [StandbyRule]) throws -> [StandbyRule] {
+        var unmatched = rules
+        for kind in [ReplicatedResource.Kind.secret, .parameter] where !unmatched.isEmpty {
+            var cursor: [UInt8]?
+            repeat {
+                let page = try environment.read { txn in try namePage(of: kind, after: cursor, in: txn) }
+                for row in page.rows { unmatched.removeAll(where: row.isCovered) }
+                cursor = page.next
+            } while cursor != nil && !unmatched.isEmpty
+        }
+        return unmatched
+    }
+
     private struct NameRow {
         let kind: ReplicatedResource.Kind
         let account: AccountID

@@ -39,8 +39,6 @@ extension APIClient {
     {
         var offer = RequestOffer()
         guard results.canRequestAccess else { return offer }
-        // No secret has a colon in its name, so such a text can only mean a path of parameters.
-        let search = search.text.hasPrefix("ssm:") ? SecretSearch(prefix: search.text) : search
         var token: String?
         do {
             for _ in 0..<pagesMax {

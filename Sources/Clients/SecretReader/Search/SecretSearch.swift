@@ -1,4 +1,5 @@
 internal import AWSClient
+internal import CommandLine
 package import HTTPClient
 package import JSON
 
@@ -8,6 +9,8 @@ package struct SecretSearch: Sendable {
     package struct Results: Sendable {
         /// Entries of `SecretList`, with the same members as in ListSecrets.
         package var secrets: [JSONValue] = []
+        /// Entries of SearchParameters, for a prefix that starts with `ssm:`.
+        package var parameters: [JSONValue] = []
         /// Folder names, each ending in a slash. Clusters before release 0.9 return the folders' secrets instead.
         package var folders: [String] = []
         /// False if the search stopped at the page limit.
@@ -20,7 +23,7 @@ package struct SecretSearch: Sendable {
 
     /// A substring of the name; case-insensitive.
     package var text: String
-    /// A prefix of the name; case-sensitive.
+    /// A prefix of the name; case-sensitive. With `ssm:`, the search is among parameters.
     package var prefix: String
     /// Whether to include secrets that are scheduled for deletion.
     package var includesDeleted: Bool
@@ -67,8 +70,16 @@ extension APIClient {
         -> SecretSearch.Results
     {
         do {
-            return try await fetchPages(
+            // Only SearchSecrets tells whether the caller can request access, so it is called for parameters too.
+            var results = try await fetchPages(
                 of: "SearchSecrets", "Conclave", search, pagesMax: pagesMax, search.writeSearchRequest)
+            let selection = NameSelection(search.prefix)
+            guard selection.isForParameters, !search.groupsByFolder else { return results }
+            let byPath = SecretSearch(text: search.text, prefix: selection.parameterPath)
+            let found = try await fetchPages(
+                of: "SearchParameters", "Conclave", byPath, pagesMax: pagesMax, byPath.writeSearchRequest)
+            (results.parameters, results.isComplete) = (found.parameters, found.isComplete)
+            return results
         } catch {
             guard error.code == "UnknownOperationException" else { throw error }
             return try await list(search, pagesMax: pagesMax)
@@ -111,10 +122,11 @@ extension APIClient {
         for _ in 0..<pagesMax {
             let page = try await call(operation, of: service) { json in
                 writeRequest(&json)
-                json.member("IncludePlannedDeletion", search.includesDeleted)
+                if search.includesDeleted { json.member("IncludePlannedDeletion", true) }
                 json.member("NextToken", ifPresent: token)
             }.successBody()
             results.secrets += page.list("SecretList")
+            results.parameters += page.list("Parameters")
             results.folders += page.list("Folders").compactMap { $0["Name"]?.text }
             results.canRequestAccess = page["CanRequestAccess"] != nil
             token = page["NextToken"]?.text

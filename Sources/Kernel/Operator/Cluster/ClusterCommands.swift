@@ -102,13 +102,15 @@ extension ClusterCommands {
                       conclave cluster token create --valid-for 1h --data-dir /var/lib/conclave
                     """)
             @OptionGroup var node: LocalNodeOptions
-            @Option(help: "How long the token is valid: a number with s, m, h or d, up to 30d.")
+            @Option(
+                help: ArgumentHelp("How long the token is valid, like 30m or 2h, up to 30d.", valueName: "duration"))
             var validFor = "1h"
 
             func run() async throws {
                 try node.show(
                     tokenIn: try node.sendRequest(
-                        ClusterRequest.createToken(validSeconds: try DurationText.seconds(validFor))))
+                        ClusterRequest.createToken(
+                            validSeconds: try DurationText.seconds(validFor, option: "--valid-for"))))
             }
         }
     }

@@ -24,9 +24,11 @@ struct SecretLocation {
 
     init(_ text: String, origin: String, client: APIClient, profile: String? = nil) throws {
         let notSecret = CommandFailure(description: "this command takes only secrets; for a parameter, use 'aws ssm'")
+        let selection = NameSelection(text)
         // A path of parameters does not parse as a reference.
-        guard !text.hasPrefix("ssm:") else { throw notSecret }
-        reference = try RawSetting(text: text, origin: origin).parse(ValueReference.parse)
+        guard !selection.isForParameters else { throw notSecret }
+        reference = try RawSetting(text: text.contains("#") ? text : selection.folderText, origin: origin).parse(
+            ValueReference.parse)
         self.client = client
         self.profile = profile
         guard reference.source.kind == .secret else { throw notSecret }

@@ -57,9 +57,9 @@ struct SecretWatchCommand: AsyncParsableCommand {
                 "'\(name.asOneLine)' names a member, but only a whole secret can be watched; leave out the part from '#' on"
             )
         }
-        if let pattern = (names + prefix).first(where: { $0.contains("*") }) {
+        if let pattern = names.first(where: { $0.contains("*") }) {
             throw ValidationError(
-                "'\(pattern.asOneLine)' is a pattern; give the start of the names with --prefix, without '*'")
+                "'\(pattern.asOneLine)' is a pattern; give the start of the names with --prefix")
         }
         if let path = names.first(where: { $0.hasPrefix(ValueReference.parameterPrefix) && $0.hasSuffix("/") }) {
             throw ValidationError(
@@ -72,7 +72,10 @@ struct SecretWatchCommand: AsyncParsableCommand {
         let logger = Logger(label: "conclave.watch") { _ in JSONLogHandler(logLevel: .notice) }
         let loop = WatchLoop(
             references: try names.map(Self.reference),
-            prefixes: prefix.filter { ValueReference.parameterPart(of: $0) == nil }, paths: try paths(),
+            prefixes: try prefix.filter { ValueReference.parameterPart(of: $0) == nil }.map {
+                try NameSelection(prefix: $0).text
+            },
+            paths: try paths(),
             client: try APIClient(try identity.settingsSource()),
             cursorFile: try cursorFile.map { try CursorFile(path: $0) },
             handler: exec.map { .command($0) } ?? .printEvent(format),
@@ -98,7 +101,7 @@ struct SecretWatchCommand: AsyncParsableCommand {
 
     private func paths() throws -> [String] {
         try prefix.compactMap { text in
-            guard let part = ValueReference.parameterPart(of: text) else { return nil }
+            guard let part = ValueReference.parameterPart(of: NameSelection(text).folderText) else { return nil }
             return try RawSetting(text: text, origin: "--prefix").parse { _ throws(InvalidValue) in
                 try ValueReference.parseParameterPath(part)
             }

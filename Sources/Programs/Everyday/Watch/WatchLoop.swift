@@ -35,6 +35,7 @@ struct WatchLoop: Sendable {
         // On a first start there are no missed changes to report, so only save the cursor.
         if savedCursor != nil { try await handle(page) } else { try cursorFile?.write(page.cursor) }
         await warnOfMissingNames()
+        await warnOfUnmatchedPrefixes()
         logger.notice("watching for changes")
         var savedAt = ContinuousClock.now
         while true {
@@ -83,6 +84,16 @@ struct WatchLoop: Sendable {
         }
         guard let cursorFile, hasCursor, failure.code == "InvalidParameterException" else { return failure }
         return ClientFailure("\(failure) (if '\(cursorFile.path)' is damaged, remove it to watch from now on)")
+    }
+
+    /// Says nothing if a search fails or does not finish.
+    private func warnOfUnmatchedPrefixes() async {
+        for prefix in prefixes + paths.map({ ValueReference.parameterPrefix + $0 }) where !prefix.isEmpty {
+            guard let results = try? await client.search(SecretSearch(prefix: prefix), pagesMax: 1) else { break }
+            if results.isComplete, results.secrets.isEmpty, results.parameters.isEmpty {
+                logger.warning("no name that you can see has this prefix yet", metadata: ["prefix": "\(prefix)"])
+            }
+        }
     }
 
     /// Warns about names that do not exist. The cluster does not report them, so a mistyped name would otherwise be

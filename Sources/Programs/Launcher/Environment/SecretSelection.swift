@@ -87,6 +87,7 @@ struct SecretSelection: Sendable {
     }
 
     private static func parsePrefix(_ text: String) throws(InvalidValue) -> Group {
+        let text = NameSelection(text).folderText
         if let path = ValueReference.parameterPart(of: text) {
             return .parameterPath(try ValueReference.parseParameterPath(path))
         }

@@ -131,7 +131,7 @@ struct ServeSettings: Sendable {
         if let number = try source.read("reserve-free-bytes", SettingParser.number(in: 0...(1 << 50))) {
             reserveFreeByteCount = number
         }
-        if let number = try source.read("shutdown-grace-seconds", SettingParser.number(in: 0...3_600)) {
+        if let number = try source.read("shutdown-grace-seconds", SettingParser.seconds(in: 0...3_600)) {
             shutdownGraceSeconds = number
         }
         if let level = try source.read("log-level", SettingParser.logLevel) { logLevel = level }

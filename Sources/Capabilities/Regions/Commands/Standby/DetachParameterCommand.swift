@@ -24,7 +24,8 @@ struct DetachParameterCommand: AsyncParsableCommand {
     var account: String
 
     func run() async throws {
-        _ = try node.sendRequest(ParameterReplicaRequest.detach(name: name.trimmed, account: account.trimmed))
+        _ = try node.sendRequest(
+            ParameterReplicaRequest.detach(name: NameSelection(name.trimmed).name, account: account.trimmed))
         node.printSuccess("The parameter is independent. It can be changed here, and its policies are enforced here.")
     }
 }

@@ -20,6 +20,17 @@ struct StandbyCommands: AsyncParsableCommand {
             name: .customLong("prefix"),
             help: ArgumentHelp("Only names that start with this. Repeatable.", valueName: "prefix"))
         var prefixes: [String] = []
+
+        /// A rule does not tell secrets from parameters, so `ssm:/shop/` stands for the rule `/shop/`.
+        func rulePrefixes() throws -> [String] {
+            try prefixes.map { text in
+                let prefix = try NameSelection(prefix: text)
+                guard prefix.isForParameters, !prefix.name.isEmpty else { return prefix.name }
+                RawSetting(text: text, origin: "--prefix").warn(
+                    "stands for the rule '\(prefix.parameterPath)', which also covers secrets whose names start so")
+                return prefix.parameterPath
+            }
+        }
     }
 
     struct Add: AsyncParsableCommand {
@@ -37,7 +48,8 @@ struct StandbyCommands: AsyncParsableCommand {
 
         func run() async throws {
             try node.sendAndPrint(
-                standby: .add(region: rule.region.trimmed, account: rule.account?.trimmed, prefixes: rule.prefixes))
+                standby: .add(
+                    region: rule.region.trimmed, account: rule.account?.trimmed, prefixes: try rule.rulePrefixes()))
         }
     }
 
@@ -66,7 +78,8 @@ struct StandbyCommands: AsyncParsableCommand {
 
         func run() async throws {
             try node.sendAndPrint(
-                standby: .remove(region: rule.region.trimmed, account: rule.account?.trimmed, prefixes: rule.prefixes))
+                standby: .remove(
+                    region: rule.region.trimmed, account: rule.account?.trimmed, prefixes: try rule.rulePrefixes()))
         }
     }
 }

@@ -7,6 +7,7 @@ internal import Processes
 internal import RegionLinks
 internal import Replicas
 internal import Secrets
+internal import Standby
 internal import State
 
 /// The requests that `conclave region standby add`, `list` and `remove` send to a running node. The response body of
@@ -37,19 +38,22 @@ enum StandbyRequest: AdminRequest {
     func answer(by handler: RegionHandler?) async throws -> AdminHandler.Response {
         guard let handler else { throw CommandFailure.notServingYet }
         do {
+            let store = handler.localCluster.store
             var warnings: [String]?
             switch self {
             case .add(let region, let account, let prefixes):
-                try await handler.addStandbyRules(try Self.rules(account, prefixes), for: region)
+                let rules = try Self.rules(account, prefixes)
+                try await handler.addStandbyRules(rules, for: region)
                 async let accountWarning = handler.accountSharingWarning(for: region)
                 let policyWarnings = try await handler.policyWarningsAfterKeyComparison(with: region)
                 warnings = (try await accountWarning.map { [$0] } ?? []) + policyWarnings
+                let unmatched = try await runBlocking { try store.unmatchedRules(among: prefixes.isEmpty ? [] : rules) }
+                warnings? += unmatched.map { NameSelection($0.prefix).noMatchWarning + "." }
             case .remove(let region, let account, let prefixes):
                 let rules = account == nil && prefixes.isEmpty ? [] : try Self.rules(account, prefixes)
                 try await handler.removeStandbyRules(rules, for: region)
             case .list: try await handler.localCluster.handle.catchUp()
             }
-            let store = handler.localCluster.store
             var list = try await runBlocking { try StandbyList(store) }
             list.warnings = warnings
             return AdminHandler.Response(json: list)
@@ -104,7 +108,8 @@ struct StandbyList: Codable, Sendable {
 
     var rules: [Rule] = []
     var progress: [Progress] = []
-    /// Accounts that are not shared, and the keys and policies that differ between the regions. Only `add` reports them.
+    /// Accounts that are not shared, keys and policies that differ between the regions, and prefixes that match
+    /// nothing. Only `add` reports them.
     var warnings: [String]?
 
     /// Reads every replication row, so it blocks the calling thread.

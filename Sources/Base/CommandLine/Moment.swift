@@ -1,0 +1,75 @@
+internal import Encodings
+
+/// A point in time as all commands take it: a date and time with a zone, a day in UTC, a Unix time, or an age.
+///
+/// The meaning never depends on the machine's time zone or locale.
+package struct Moment: Sendable {
+    private enum Value {
+        case absolute(millisecondsSince1970: Int64)
+        case age(seconds: Int64)
+        case startOfDay(daysAgo: Int)
+    }
+
+    private static let dayNames = ["today", "yesterday"]
+    private static let millisecondsPerDay: Int64 = 86_400_000
+    /// The end of the year 9999.
+    private static let millisecondsMax: Int64 = 253_402_300_799_999
+
+    private let value: Value
+    /// Completes a sentence that starts with the text.
+    package private(set) var warning: String?
+
+    package init(_ text: String) throws(InvalidValue) {
+        let text = text.trimmed
+        let ageText = text.lowercased().hasSuffix(" ago") ? String(text.dropLast(" ago".count)) : text
+        if let daysAgo = Self.dayNames.firstIndex(of: text.lowercased()) {
+            value = .startOfDay(daysAgo: daysAgo)
+        } else if let age = DurationText(ageText), age.seconds > 0 {
+            value = .age(seconds: age.seconds)
+            warning = age.warning
+        } else if let milliseconds = Self.unixTime(text) {
+            value = .absolute(millisecondsSince1970: milliseconds)
+        } else if let time = CalendarTime(text) {
+            value = .absolute(millisecondsSince1970: try time.millisecondsSince1970())
+            warning = time.hasIgnoredText ? "has text after its time zone, which is ignored" : nil
+        } else {
+            throw InvalidValue("is not a time like 2026-01-31T12:00:00Z, 2026-01-31 or yesterday, or an age like 1h30m")
+        }
+    }
+
+    /// Parses an option's value, and prints its warning.
+    package init(_ text: String, option: String) throws(CommandFailure) {
+        let setting = RawSetting(text: text, origin: option)
+        self = try setting.parse(Moment.init(_:))
+        if let warning { setting.warn(warning) }
+    }
+
+    package func millisecondsSince1970(now: Int64) -> Int64 {
+        switch value {
+        case .absolute(let milliseconds): milliseconds
+        case .age(let seconds): now - seconds * 1_000
+        case .startOfDay(let daysAgo): (now / Self.millisecondsPerDay - Int64(daysAgo)) * Self.millisecondsPerDay
+        }
+    }
+
+    /// A spelling that nodes of earlier releases accept too. An age stays an age, so the node's clock resolves it.
+    package var canonicalText: String {
+        switch value {
+        case .absolute(let time): UTCTime(millisecondsSince1970: min(max(time, 0), Self.millisecondsMax)).text
+        case .age(let seconds): DurationText.text(seconds)
+        case .startOfDay(let daysAgo): Self.dayNames[daysAgo]
+        }
+    }
+
+    /// Parses seconds, milliseconds or microseconds since 1970, which their lengths tell apart. A shorter number needs
+    /// `@`, since it may be an age without its unit.
+    private static func unixTime(_ text: String) -> Int64? {
+        var scanner = TextScanner(text)
+        let isMarked = scanner.skip(oneOf: "@")
+        let digits = scanner.takeDigits()
+        if scanner.isAtEnd, [13, 16].contains(digits.count) { return Int64(digits.prefix(13)) }
+        let fraction = scanner.takeFractionAsMilliseconds()
+        guard scanner.isAtEnd, isMarked ? digits.count <= 10 : digits.count == 10 else { return nil }
+        return Int64(digits).map { $0 * 1_000 + fraction }
+    }
+}
