@@ -7,6 +7,11 @@ package struct YAMLReader {
     static let depthMax = 64
     /// Bounds a file of secrets with its aliases expanded. Without a bound, each line could double the size.
     private static let expandedSizeMax = Size(values: 1_000_000, bytes: 32 << 20)
+    /// Bounds the `%TAG` directives of a document, since libyaml compares each with all earlier ones.
+    private static let tagDirectivesMax = 100
+    /// Bounds all tags together, since each gets its own copy of a `%TAG` prefix.
+    private static let tagBytesMax = 32 << 20
+    private static let noBreakSpaceAdvice = "a no-break space, which YAML reads as text; replace it with a space"
 
     private struct Size {
         var values = 0
@@ -30,8 +35,17 @@ package struct YAMLReader {
     private let parser: UnsafeMutablePointer<yaml_parser_t>
     private let input: UnsafeRawBufferPointer
     private let holdsSecrets: Bool
+    private var cursor: YAMLCursor
+    private var tagBytes = 0
     private var anchors: [String: Subtree] = [:]
     private var expandedSize = Size()
+
+    private init(parser: UnsafeMutablePointer<yaml_parser_t>, input: UnsafeRawBufferPointer, holdsSecrets: Bool) {
+        self.parser = parser
+        self.input = input
+        self.holdsSecrets = holdsSecrets
+        cursor = YAMLCursor(input)
+    }
 
     /// - Parameter path: Names the file in errors.
     /// - Returns: The only document of `text`, or nil if it has none.
@@ -68,6 +82,9 @@ package struct YAMLReader {
     private static func withReader<Value>(
         of text: SecretBytes, holdsSecrets: Bool, _ body: (inout YAMLReader) throws(ParseError) -> Value
     ) throws(ParseError) -> Value {
+        if let line = text.withUnsafeBytes({ YAMLCursor.line(exceedingTagDirectives: tagDirectivesMax, in: $0) }) {
+            throw ParseError(line: line, text: "more than \(tagDirectivesMax) %TAG directives; remove them")
+        }
         // The parser points to itself, so it must not move.
         let parser = UnsafeMutablePointer<yaml_parser_t>.allocate(capacity: 1)
         defer { parser.deallocate() }
@@ -125,16 +142,7 @@ package struct YAMLReader {
             try count(target.size, line: line)
             return Subtree(value: target.value, line: line, height: target.height, size: target.size)
         case YAML_SCALAR_EVENT:
-            let scalar = event.data.scalar
-            let bytes = UnsafeMutableRawBufferPointer(start: scalar.value, count: scalar.length)
-            defer { wipe(bytes) }
-            let size = Size(values: 1, bytes: bytes.count)
-            try count(size, line: line)
-            let value = YAMLValue.Scalar(
-                bytes: SecretBytes(copying: UnsafeRawBufferPointer(bytes)),
-                isPlain: scalar.style == YAML_PLAIN_SCALAR_STYLE, tag: scalar.tag.map { String(cString: $0) },
-                line: line)
-            return registerAnchor(Subtree(value: .scalar(value), line: line, size: size), as: scalar.anchor)
+            return registerAnchor(try readScalar(event, line: line), as: event.data.scalar.anchor)
         case YAML_SEQUENCE_START_EVENT:
             try check(collectionTag: event.data.sequence_start.tag, line: line)
             let sequence = try readCollection(depth: depth + 1, line: line) { .sequence($0.map(\.value)) }
@@ -149,6 +157,38 @@ package struct YAMLReader {
         default:
             return nil
         }
+    }
+
+    private mutating func readScalar(_ event: yaml_event_t, line: Int) throws(ParseError) -> Subtree {
+        let scalar = event.data.scalar
+        let bytes = UnsafeMutableRawBufferPointer(start: scalar.value, count: scalar.length)
+        defer { wipe(bytes) }
+        let size = Size(values: 1, bytes: bytes.count)
+        try count(size, line: line)
+        let style: YAMLValue.Style =
+            switch scalar.style {
+            case YAML_PLAIN_SCALAR_STYLE: .plain
+            case YAML_LITERAL_SCALAR_STYLE, YAML_FOLDED_SCALAR_STYLE: .block
+            default: .quoted
+            }
+        cursor.advance(toLine: event.start_mark.line, column: event.start_mark.column)
+        if style == .plain, cursor.isAtMisplacedSpace { throw ParseError(line: line, text: Self.noBreakSpaceAdvice) }
+        cursor.advance(toLine: event.end_mark.line, column: event.end_mark.column)
+        let value = YAMLValue.Scalar(
+            bytes: SecretBytes(copying: UnsafeRawBufferPointer(bytes)), style: style,
+            tag: try readTag(scalar.tag, line: line), line: line, hasAnchor: scalar.anchor != nil,
+            trailer: style == .plain ? cursor.trailer : nil)
+        return Subtree(value: .scalar(value), line: line, size: size)
+    }
+
+    private mutating func readTag(_ pointer: UnsafeMutablePointer<UInt8>?, line: Int) throws(ParseError) -> String? {
+        guard let pointer else { return nil }
+        let tag = String(cString: pointer)
+        tagBytes += tag.utf8.count
+        guard tagBytes <= Self.tagBytesMax else {
+            throw ParseError(line: line, text: "more than \(Self.tagBytesMax) bytes of tags; shorten the %TAG prefix")
+        }
+        return tag
     }
 
     private mutating func readCollection(
@@ -179,8 +219,8 @@ package struct YAMLReader {
     }
 
     /// Refuses a tag such as CloudFormation's `!Join` in a file of secrets, where ignoring it would change a value.
-    private func check(collectionTag tag: UnsafeMutablePointer<UInt8>?, line: Int) throws(ParseError) {
-        guard holdsSecrets, let tag, !String(cString: tag).hasPrefix("tag:yaml.org,2002:") else { return }
+    private mutating func check(collectionTag tag: UnsafeMutablePointer<UInt8>?, line: Int) throws(ParseError) {
+        guard let tag = try readTag(tag, line: line), holdsSecrets, !tag.hasPrefix("tag:yaml.org,2002:") else { return }
         throw ParseError(line: line, text: "a tag (!) that only another tool can resolve; write the value itself")
     }
 
@@ -215,6 +255,16 @@ package struct YAMLReader {
         let linesBefore =
             state.error == YAML_READER_ERROR
             ? input.prefix(state.problem_offset).count { $0 == UInt8(ascii: "\n") } : state.problem_mark.line
-        return ParseError(line: linesBefore + 1, text: state.problem.map { String(cString: $0) } ?? "not enough memory")
+        var text = state.problem.map { String(cString: $0) } ?? "not enough memory"
+        // An unclosed bracket or quote is noticed only in a later line.
+        if let context = state.context, state.context_mark.line < linesBefore {
+            text += " \(String(cString: context)) from line \(state.context_mark.line + 1)"
+        }
+        if state.error != YAML_READER_ERROR,
+            let line = YAMLCursor.lineWithNoBreakSpace(in: input, upTo: linesBefore + 1)
+        {
+            text += "; line \(line) has \(Self.noBreakSpaceAdvice)"
+        }
+        return ParseError(line: linesBefore + 1, text: text)
     }
 }

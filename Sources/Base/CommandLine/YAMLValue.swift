@@ -5,12 +5,29 @@ package enum YAMLValue: Sendable {
     package struct Scalar: Sendable {
         /// UTF-8, in memory that is wiped, since the file may hold secrets.
         package let bytes: SecretBytes
-        /// Whether it is written without quotes, `|` or `>`.
-        package let isPlain: Bool
+        package let style: Style
         /// The explicit tag, with `!!` expanded to `tag:yaml.org,2002:`.
         package let tag: String?
         package let line: Int
+        package let hasAnchor: Bool
+        package let trailer: Trailer?
+
+        /// Whether it is written without quotes, `|` or `>`.
+        package var isPlain: Bool { style == .plain }
     }
+
+    package enum Style: Sendable { case plain, quoted, block }
+
+    /// What follows a plain scalar in its line.
+    package enum Trailer: Sendable, Equatable {
+        /// `isSpaced`: whether white space follows the `#`.
+        case comment(isSpaced: Bool)
+        /// `,` or `}`.
+        case endOfFlowEntry
+    }
+
+    /// Web pages and word processors put these in place of spaces. To YAML they are text.
+    package static let noBreakSpaces = ["\u{A0}", "\u{2007}", "\u{202F}"]
 
     case scalar(Scalar)
     case sequence([YAMLValue])

@@ -40,6 +40,13 @@ struct YAMLReaderTests {
         #expect(refusal(text).hasPrefix("'f' is not valid YAML: \(expected)"))
     }
 
+    @Test(arguments: ["a:_b", "a_: b", "a:\n__b: c", "a:\n  b:_c", "a:\n  -_b", "a: [b,_c]", "a:_b\nc: d", "a: 'b'_"])
+    func `a no-break space in place of a space is named`(text: String) {
+        for space in YAMLValue.noBreakSpaces {
+            #expect(refusal(text.map { $0 == "_" ? space : String($0) }.joined()).contains("no-break space"))
+        }
+    }
+
     @Test func `deep nesting is refused, also through aliases`() throws {
         let depth = YAMLReader.depthMax
         #expect(try read(String(repeating: "[", count: depth) + String(repeating: "]", count: depth)).items?.count == 1)
