@@ -144,7 +144,7 @@ def test_file_without_values_is_refused_unless_forced(
 @pytest.mark.parametrize("content", ["B=op://a/b/c", '{"B": "b"}'])
 def test_conversion_keeps_the_secret_and_the_connection(node: Node, tmp_path: Path, content: str) -> None:
     done, _ = import_file(node, "env", tmp_path / "d.env", content, "--secret", "app", "--region", "us-east-1")
-    assert "import json - --region us-east-1 " in refusal(done)
+    assert re.search(r"import json \S+ --region us-east-1 ", refusal(done))
     stored = run_suggestion(node, refusal(done))
     assert {name: json.loads(value) for name, value in stored.items()} == {"app": {"B": "b"}}
 

@@ -229,6 +229,10 @@ package struct ImportCommands: AsyncParsableCommand {
         var path: String
         @Option(help: "A prefix for the names in the cluster, like prod/.")
         var prefix = ""
+        @Option(help: .init("Store all values, also empty ones, in one JSON secret.", valueName: "name"))
+        var secret: String?
+        @Flag(help: "Leave out the values that have a placeholder or refer to another store.")
+        var skipPlaceholders = false
         @Flag(help: "Import values that look encrypted, unchanged.")
         var allowEncrypted = false
         @Flag(help: "Import a file that looks like another format or another tool's export, or that has references.")
@@ -253,25 +257,20 @@ package struct ImportCommands: AsyncParsableCommand {
         @OptionGroup var file: FileOptions
         @Option(help: "Read the file as this tool does.")
         var dialect: EnvironmentDialect?
-        @Option(help: .init("Store all variables, also empty ones, in one JSON secret.", valueName: "name"))
-        var secret: String?
         @OptionGroup var target: TargetOptions
 
         func run() async throws {
-            let entries = try file.readEnvironment(dialect: dialect, secret: secret)
+            let (items, entries) = try file.read(as: .env) { reader, text throws(InvalidValue) in
+                try reader.environment(text, dialect: dialect)
+            }
             for warning in entries.compactMap(\.warning) { FileHandles.printToStandardError("Warning: " + warning) }
-            if secret == nil, let last = file.prefix.last, last.isLetter || last.isNumber {
+            if file.secret == nil, let last = file.prefix.last, last.isLetter || last.isNumber {
                 let prefix = file.prefix.asOneLine
                 FileHandles.printToStandardError(
                     "Warning: the prefix is joined to each name as it is, like \(prefix)NAME. "
                         + "For a folder, give --prefix \(prefix)/.")
             }
-            let secretName = secret.map { file.prefix + $0 }
-            let items =
-                secretName.map {
-                    EnvironmentSecret.items(named: $0, from: entries, allowsEncrypted: file.allowEncrypted)
-                }
-                ?? entries.map { ImportItem($0, prefix: file.prefix, allowsEncrypted: file.allowEncrypted) }
+            let secretName = file.secret.map { file.prefix + $0 }
             let advice = RunAdvice(entries, secret: secretName, prefix: file.prefix, arguments: CommandLine.arguments)
             try await target.importAll(FileImportSource(items), runAdvice: advice)
         }
@@ -289,16 +288,13 @@ package struct ImportCommands: AsyncParsableCommand {
                 """)
 
         @OptionGroup var file: FileOptions
-        @Option(help: .init("Store the whole object as one secret.", valueName: "name"))
-        var secret: String?
         @OptionGroup var target: TargetOptions
 
         func run() async throws {
-            try await target.importAll(
-                try file.source(as: .json) { text throws(InvalidValue) in
-                    try JSONSecrets.read(
-                        text, prefix: file.prefix, secret: secret, allowsEncrypted: file.allowEncrypted)
-                })
+            let items = try file.read(as: .json) { reader, text throws(InvalidValue) in
+                try reader.json(text)
+            }
+            try await target.importAll(FileImportSource(items))
         }
     }
 }

@@ -12,22 +12,18 @@ enum JSONSecrets {
     static let binaryMember = "conclave:base64"
 
     /// - Parameter prefix: The prefix for the secrets' names.
-    /// - Parameter secret: If set, the whole object is stored as one secret of this name.
     /// - Throws: ``InvalidValue`` if the text as a whole is unusable.
-    static func read(_ text: SecretBytes, prefix: String = "", secret: String? = nil, allowsEncrypted: Bool = false)
-        throws(InvalidValue)
+    static func read(_ text: SecretBytes, prefix: String = "", allowsEncrypted: Bool = false) throws(InvalidValue)
         -> [ImportItem]
     {
+        items(try readObject(text), prefix: prefix, allowsEncrypted: allowsEncrypted, decodesBinary: true)
+    }
+
+    static func readObject(_ text: SecretBytes) throws(InvalidValue) -> [JSONMember] {
         guard case .object(let members) = try parse(text) else {
             throw InvalidValue(#"does not hold one JSON object of names and values, like {"prod/db": "..."}"#)
         }
-        if let secret {
-            let whole = JSONMember(name: secret, value: .object(members))
-            return items([whole], prefix: prefix, allowsEncrypted: allowsEncrypted)
-        }
-        return zip(members, items(members, prefix: prefix, allowsEncrypted: allowsEncrypted)).map { member, item in
-            binaryValue(member.value).map { ImportItem(name: item.name, value: $0) } ?? item
-        }
+        return members
     }
 
     private static func binaryValue(_ json: JSONValue) -> Result<FetchedSecretValue, InvalidValue>? {
@@ -52,8 +48,14 @@ enum JSONSecrets {
         }
     }
 
-    static func items(_ members: [JSONMember], prefix: String, allowsEncrypted: Bool) -> [ImportItem] {
+    /// - Parameter decodesBinary: Whether ``binaryMember`` has its special meaning.
+    static func items(_ members: [JSONMember], prefix: String, allowsEncrypted: Bool, decodesBinary: Bool)
+        -> [ImportItem]
+    {
         members.map { member in
+            if decodesBinary, let binary = binaryValue(member.value) {
+                return ImportItem(name: prefix + member.name, value: binary)
+            }
             let valueError = allowsEncrypted ? nil : encryptionError(in: member.value)
             return ImportItem(name: prefix + member.name, value: valueError.map { .failure($0) } ?? value(member.value))
         }

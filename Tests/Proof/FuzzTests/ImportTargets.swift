@@ -21,10 +21,8 @@ extension FuzzTarget {
     }
 
     static let yamlSecrets = FuzzTarget("yaml-secrets", texts: [yamlText]) { input in
-        guard let members = try? SecretDocuments.readMapping(SecretBytes(copying: input.span.bytes)) else {
-            return false
-        }
-        return !JSONSecrets.items(members, prefix: "", allowsEncrypted: false).isEmpty
+        let reader = FileReader(fileGuard: FileGuard(path: "-", format: .yaml), skipsPlaceholders: true)
+        return (try? reader.yaml(SecretBytes(copying: input.span.bytes), keepsTypes: true))?.isEmpty == false
     }
 
     static let kubernetesSecrets = FuzzTarget("kubernetes-secrets", texts: manifests) { input in

@@ -7,7 +7,8 @@ extension ImportCommands {
         static let configuration = CommandConfiguration(
             commandName: "kubernetes", abstract: "Import each key of Kubernetes Secrets as the secret NAME/KEY.",
             discussion: """
-                The file is YAML or JSON, with one Secret, a list, or several documents.
+                The file is YAML or JSON, with one Secret, a list, or several documents. With --secret, the keys of \
+                one Secret become the members of a JSON secret.
 
                 Helm's releases and the tokens of service accounts and of bootstrapping are skipped, unless you give \
                 --force.
@@ -21,16 +22,18 @@ extension ImportCommands {
         var includeNamespace = false
         @OptionGroup var target: TargetOptions
 
-        func run() async throws {
-            let reader = KubernetesSecrets(
-                prefix: file.prefix, includesNamespace: includeNamespace, allowsEncrypted: file.allowEncrypted,
-                isForced: file.force)
-            let source = try file.source(as: .kubernetes) { text throws(InvalidValue) in
-                let (items, skipped) = try reader.read(text)
-                for object in skipped { FileHandles.printToStandardError("Skipped " + object.asOneLine + ".") }
-                return items
+        func validate() throws {
+            if includeNamespace, file.secret != nil {
+                throw ValidationError("--secret gives the whole name; leave out --include-namespace")
             }
-            try await target.importAll(source)
+        }
+
+        func run() async throws {
+            let (items, skipped) = try file.read(as: .kubernetes) { reader, text throws(InvalidValue) in
+                try reader.kubernetes(text, includesNamespace: includeNamespace)
+            }
+            for object in skipped { FileHandles.printToStandardError("Skipped " + object.asOneLine + ".") }
+            try await target.importAll(FileImportSource(items))
         }
     }
 
@@ -46,10 +49,10 @@ extension ImportCommands {
         @OptionGroup var target: TargetOptions
 
         func run() async throws {
-            try await target.importAll(
-                try file.source(as: .properties) { text throws(InvalidValue) in
-                    try PropertiesReader.read(text, prefix: file.prefix, allowsEncrypted: file.allowEncrypted)
-                })
+            let items = try file.read(as: .properties) { reader, text throws(InvalidValue) in
+                try reader.properties(text)
+            }
+            try await target.importAll(FileImportSource(items))
         }
     }
 
@@ -57,22 +60,23 @@ extension ImportCommands {
         static let configuration = CommandConfiguration(
             commandName: "yaml", abstract: "Import each member of a YAML mapping as a secret.",
             discussion: """
-                A value is stored as the text that was written. A nested mapping or list is stored as JSON.
+                A value is stored as the text that was written. A nested mapping or list is stored as JSON, in which \
+                numbers and booleans are strings, unless they have a tag such as !!int or you give --keep-types.
 
                 Example:
                   conclave import yaml secrets.yaml --prefix shop/ --dry-run
                 """)
 
         @OptionGroup var file: FileOptions
+        @Flag(help: "Store unquoted numbers, true and false with their JSON types.")
+        var keepTypes = false
         @OptionGroup var target: TargetOptions
 
         func run() async throws {
-            try await target.importAll(
-                try file.source(as: .yaml) { text throws(InvalidValue) in
-                    JSONSecrets.items(
-                        try SecretDocuments.readMapping(text), prefix: file.prefix, allowsEncrypted: file.allowEncrypted
-                    )
-                })
+            let items = try file.read(as: .yaml) { reader, text throws(InvalidValue) in
+                try reader.yaml(text, keepsTypes: keepTypes)
+            }
+            try await target.importAll(FileImportSource(items))
         }
     }
 }

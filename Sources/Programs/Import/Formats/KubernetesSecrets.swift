@@ -12,13 +12,20 @@ struct KubernetesSecrets {
     ]
     /// The kinds from which a controller creates a Secret. They hold ciphertext or references.
     private static let indirectKinds = ["SealedSecret", "ExternalSecret", "OnePasswordItem", "VaultStaticSecret"]
+    /// Kubernetes's own limit. A list's kind is repeated for each of its items.
+    private static let kindBytesMax = 63
+    /// Bounds the names of all items, each of which repeats its Secret's name.
+    private static let nameBytesMax = 64 << 20
 
     var prefix = ""
     /// Whether names begin with the namespace.
     var includesNamespace = false
+    /// Whether the keys become members of one secret. Names then have no folder, and only one Secret may have data.
+    var keysAreMembers = false
     var allowsEncrypted = false
     /// Whether to import Secrets of ``internalTypes``, and to skip ``indirectKinds`` rather than refuse the file.
     var isForced = false
+    var warnings: ImportWarnings?
 
     /// - Returns: The secrets, and a description of each object that was left out.
     /// - Throws: ``InvalidValue`` if the file as a whole is unusable.
@@ -28,7 +35,9 @@ struct KubernetesSecrets {
         var folders: Set<String> = []
         var namespaces: Set<String> = []
         var hasSecret = false
-        for (kind, object) in try SecretDocuments.read(text).flatMap({ Self.objects(in: $0, impliedKind: nil) }) {
+        var nameBytes = 0
+        let documents = try SecretDocuments(importedFields: ["data", "stringData"], warnings: warnings).read(text)
+        for (kind, object) in documents.flatMap({ Self.objects(in: $0, impliedKind: nil) }) {
             guard let kind else {
                 throw InvalidValue(
                     "has an object without 'kind'; for plain names and values, use 'conclave import yaml'")
@@ -51,14 +60,18 @@ struct KubernetesSecrets {
             }
             let namespace = object["metadata"]?["namespace"]?.publicText.flatMap { $0.isEmpty ? nil : $0 }
             if let namespace { namespaces.insert(namespace) }
-            guard includesNamespace || namespaces.count <= 1 else {
+            guard includesNamespace || keysAreMembers || namespaces.count <= 1 else {
                 throw InvalidValue("has Secrets of several namespaces; give --include-namespace to keep them apart")
             }
             let folder = try folder(name: name, namespace: namespace)
-            guard folders.insert(folder).inserted else {
+            guard keysAreMembers || folders.insert(folder).inserted else {
                 throw InvalidValue("has the Secret '\(name)' twice; keep the one that is right")
             }
-            let keys = try self.items(of: object, name: name, folder: folder)
+            let keys = try self.items(of: object, name: name, folder: folder, nameBytes: &nameBytes)
+            guard !keysAreMembers || items.isEmpty || keys.isEmpty else {
+                throw InvalidValue(
+                    "has several Secrets, and --secret stores one; select it with 'kubectl get secret NAME -o json'")
+            }
             if keys.isEmpty { skipped.append("Secret '\(name)', which has no data") }
             items += keys
         }
@@ -73,9 +86,8 @@ struct KubernetesSecrets {
         if case .array(let elements) = json { return elements.flatMap { objects(in: $0, impliedKind: impliedKind) } }
         let kind = json["kind"]?.publicText ?? impliedKind
         guard let kind, kind.hasSuffix("List"), json["items"] != nil else { return [(kind, json)] }
-        return json.list("items").flatMap {
-            objects(in: $0, impliedKind: kind == "List" ? nil : String(kind.dropLast(4)))
-        }
+        let itemKind = kind == "List" ? nil : String(kind.dropLast(4)).truncated(toByteCount: kindBytesMax)
+        return json.list("items").flatMap { objects(in: $0, impliedKind: itemKind) }
     }
 
     private func folder(name: String, namespace: String?) throws(InvalidValue) -> String {
@@ -83,6 +95,7 @@ struct KubernetesSecrets {
         guard [name, namespace ?? "default"].allSatisfy({ (1...253).contains($0.utf8.count) }) else {
             throw InvalidValue("has a Secret whose metadata.name or namespace is missing or too long; correct it")
         }
+        if keysAreMembers { return prefix }
         guard includesNamespace else { return "\(prefix)\(name)/" }
         guard let namespace else {
             throw InvalidValue("has no namespace for the Secret '\(name)'; use --prefix instead of --include-namespace")
@@ -91,7 +104,9 @@ struct KubernetesSecrets {
     }
 
     /// A key of `stringData` replaces the same key of `data`, as in the API server.
-    private func items(of secret: JSONValue, name: String, folder: String) throws(InvalidValue) -> [ImportItem] {
+    private func items(of secret: JSONValue, name: String, folder: String, nameBytes: inout Int) throws(InvalidValue)
+        -> [ImportItem]
+    {
         func members(_ field: String) throws(InvalidValue) -> [JSONMember] {
             switch secret[field] {
             case .object(let members): members
@@ -104,6 +119,13 @@ struct KubernetesSecrets {
         let plain = try members("stringData")
         let replaced = Set(plain.map(\.name))
         let encoded = try members("data").filter { !replaced.contains($0.name) }
+        for key in try members("data") where replaced.contains(key.name) {
+            warnings?.add("in both data and stringData; the value of stringData is stored", at: folder + key.name)
+        }
+        nameBytes += folder.utf8.count * (plain.count + encoded.count)
+        guard nameBytes <= Self.nameBytesMax else {
+            throw InvalidValue("has more than \(Self.nameBytesMax) bytes of names; import it in parts")
+        }
         return encoded.map { ImportItem(name: folder + $0.name, value: value($0.value, isEncoded: true)) }
             + plain.map { ImportItem(name: folder + $0.name, value: value($0.value, isEncoded: false)) }
     }

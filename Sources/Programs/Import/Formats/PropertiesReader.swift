@@ -13,17 +13,35 @@ struct PropertiesReader {
     private var cursor: TextCursor
     /// Wiped memory for one logical line. Unescaping happens in place, since it never lengthens the text.
     private let buffer: UnsafeMutableRawBufferPointer
+    private let keysAreMembers: Bool
+    private let warnings: ImportWarnings?
     private var lineNumber = 1
+    /// The line of the last `#---`, with which Spring separates the documents of its profiles.
+    private var separatorLine = 0
+
+    private init(
+        cursor: TextCursor, buffer: UnsafeMutableRawBufferPointer, keysAreMembers: Bool, warnings: ImportWarnings?
+    ) {
+        self.cursor = cursor
+        self.buffer = buffer
+        self.keysAreMembers = keysAreMembers
+        self.warnings = warnings
+    }
 
     /// - Parameter text: UTF-8.
+    /// - Parameter keysAreMembers: Whether the keys become members of one secret, and so need not be names of secrets.
     /// - Returns: One item per key, with the key's last value.
-    static func read(_ text: SecretBytes, prefix: String = "", allowsEncrypted: Bool = false) throws(InvalidValue)
+    static func read(
+        _ text: SecretBytes, prefix: String = "", allowsEncrypted: Bool = false, keysAreMembers: Bool = false,
+        warnings: ImportWarnings? = nil
+    ) throws(InvalidValue)
         -> [ImportItem]
     {
         var result: Result<[ImportItem], InvalidValue> = .success([])
         _ = SecretBytes(count: text.count) { buffer in
             text.withUnsafeBytes { bytes in
-                var reader = PropertiesReader(cursor: TextCursor(bytes[...]), buffer: buffer)
+                var reader = PropertiesReader(
+                    cursor: TextCursor(bytes[...]), buffer: buffer, keysAreMembers: keysAreMembers, warnings: warnings)
                 result = Result { () throws(InvalidValue) in
                     try reader.readAll(prefix: prefix, allowsEncrypted: allowsEncrypted)
                 }
@@ -49,7 +67,7 @@ struct PropertiesReader {
 
     private mutating func readAll(prefix: String, allowsEncrypted: Bool) throws(InvalidValue) -> [ImportItem] {
         var items: [ImportItem] = []
-        var indexByName: [String: Int] = [:]
+        var seen: [String: (index: Int, line: Int)] = [:]
         while let (line, number) = takeLogicalLine() {
             guard items.count < Self.propertyCountMax else {
                 throw InvalidValue("has more than \(Self.propertyCountMax) properties; import it in parts")
@@ -62,22 +80,45 @@ struct PropertiesReader {
             let mayBeFragment = (rawValue.isEmpty && !hasSeparator) || UnquotedLines.isEndOfBase64(line, after: nil)
             let name = String(decoding: try unescape(rawKey, line: number), as: UTF8.self)
             let value = try unescape(rawValue, line: number)
-            guard !mayBeFragment || indexByName[name] != nil, SecretLimits.isValidName(name) else {
-                let reason = "is not NAME=VALUE, with a name of letters, digits and characters of -/_+=.@"
+            if let reason = keyError(
+                name, hasSeparator: hasSeparator, mayBeFragment: mayBeFragment && seen[name] == nil)
+            {
                 items.append(ImportItem(name: "line \(number)", value: .failure(InvalidValue(reason))))
                 continue
             }
             let error = allowsEncrypted ? nil : EncryptedText.encryptionError(forValue: value)
             let fetched = FetchedSecretValue(isText: true, bytes: SecretBytes(copying: value))
             let item = ImportItem(name: prefix + name, value: error.map { .failure($0) } ?? .success(fetched))
-            if let index = indexByName[name] {
+            if let (index, earlierLine) = seen[name] {
+                if items[index].fileValue != item.fileValue { warnOfRepeatedKey(name, lines: (earlierLine, number)) }
                 items[index] = item
+                seen[name] = (index, number)
             } else {
-                indexByName[name] = items.count
+                seen[name] = (items.count, number)
                 items.append(item)
             }
         }
         return items
+    }
+
+    private func keyError(_ key: String, hasSeparator: Bool, mayBeFragment: Bool) -> String? {
+        if !mayBeFragment, SecretLimits.isValidName(key) { return nil }
+        // Spring has keys like `a[0].b`, and Quarkus like `%dev,test.a."b"`. A line of JSON or XML begins otherwise.
+        let beginsLikeKey = key.first.map { $0.isLetter || $0.isNumber || "%_[/.".contains($0) } ?? false
+        guard !mayBeFragment, hasSeparator, beginsLikeKey else {
+            return "is not NAME=VALUE, with a name of letters, digits and characters of -/_+=.@"
+        }
+        return keysAreMembers
+            ? nil : "has a key that cannot be the name of a secret; --secret NAME stores it as a member"
+    }
+
+    private func warnOfRepeatedKey(_ key: String, lines: (earlier: Int, later: Int)) {
+        warnings?.add(
+            lines.earlier < separatorLine
+                ? "differs between Spring's documents, and the last value is stored whatever its profile; "
+                    + "remove the documents of the other profiles"
+                : "repeated with another value, and the last one is stored; keep the one that is right",
+            at: "\(key) (lines \(lines.earlier) and \(lines.later))")
     }
 
     /// Skips comments and blank lines, and joins the lines that end in an odd number of backslashes.
@@ -91,6 +132,7 @@ struct PropertiesReader {
             cursor.take(while: { $0.isOne(of: Self.blanks) })
             let line = cursor.take(while: { $0 != "\r" && $0 != "\n" })
             if !cursor.take("\r\n") { _ = cursor.next() }
+            if count == 0, Self.isDocumentSeparator(line) { separatorLine = lineNumber }
             lineNumber += 1
             if count == 0, line.isEmpty || line.begins(with: "#") || line.begins(with: "!") { continue }
             let isContinued = (line.count - line.trimmingEnd { $0 == "\\" }.count) % 2 == 1
@@ -100,6 +142,10 @@ struct PropertiesReader {
             if !isContinued { break }
         }
         return count == 0 ? nil : (UnsafeRawBufferPointer(buffer)[..<count], number)
+    }
+
+    private static func isDocumentSeparator(_ line: TextSlice) -> Bool {
+        (line.begins(with: "#---") || line.begins(with: "!---")) && line.trimmingEnd(while: \.isSpaceOrTab).count == 4
     }
 
     /// The key ends at the first `=`, `:` or blank that is not escaped.

@@ -5,21 +5,28 @@ internal import JSON
 
 /// Reads a YAML or JSON file of secrets into one representation, so that the same code imports and checks both.
 ///
-/// A YAML scalar becomes the text that was written: `no`, `010` and `1e3` are strings. Only an unquoted null is not.
-enum SecretDocuments {
-    private static let standardTagPrefix = "tag:yaml.org,2002:"
+/// By default, a YAML scalar becomes the text that was written, unless it is an unquoted null.
+struct SecretDocuments {
+    /// The depth from which scalars are stored inside JSON, and so can have a type. The root's members have depth 1.
+    var jsonDepth = Int.max
+    /// Whether numbers and booleans keep their types even without a tag.
+    var keepsTypes = false
+    /// The keys below which values are imported; nil for the whole document.
+    var importedFields: [String]?
+    var warnings: ImportWarnings?
 
     /// - Returns: The documents that are not empty, with aliases and merge keys expanded.
-    static func read(_ text: SecretBytes) throws(InvalidValue) -> [JSONValue] {
+    func read(_ text: SecretBytes) throws(InvalidValue) -> [JSONValue] {
         // JSON goes first, because libyaml refuses some of it, such as escaped surrogate pairs.
         if let root = try? JSONSecrets.parse(text) { return [root] }
         return try YAMLReader.readSecretDocuments(text).filter { !$0.isNull }.map { root throws(InvalidValue) in
-            try convert(root, depth: 0)
+            if let warnings { YAMLSyntaxCheck.check(root, below: importedFields, warnings: warnings) }
+            return try convert(root, path: [])
         }
     }
 
     /// Reads a file of one mapping, in which each member is a secret.
-    static func readMapping(_ text: SecretBytes) throws(InvalidValue) -> [JSONMember] {
+    func readMapping(_ text: SecretBytes) throws(InvalidValue) -> [JSONMember] {
         let documents = try read(text)
         guard documents.count <= 1 else {
             throw InvalidValue("has \(documents.count) YAML documents; import each by itself, with its own --prefix")
@@ -30,20 +37,43 @@ enum SecretDocuments {
         return members
     }
 
-    private static func convert(_ value: YAMLValue, depth: Int) throws(InvalidValue) -> JSONValue {
+    private func convert(_ value: YAMLValue, path: [String]) throws(InvalidValue) -> JSONValue {
         switch value {
         case .scalar(let scalar):
-            if scalar.tag == nil ? value.isNull : scalar.tag == standardTagPrefix + "null" { return .null }
-            return .secret(try bytes(of: scalar, mayBeBinary: depth == 1))
+            if scalar.tag == nil ? value.isNull : scalar.standardTag == "null" { return .null }
+            let isInJSON = path.count >= jsonDepth
+            if isInJSON, let typed = typedValue(of: scalar, path: path) { return typed }
+            return .secret(try bytes(of: scalar, mayBeBinary: path.count == 1 && !isInJSON))
         case .sequence(let items):
-            return .array(try items.map { item throws(InvalidValue) in try convert(item, depth: depth + 1) })
+            return .array(
+                try items.indices.map { index throws(InvalidValue) in
+                    try convert(items[index], path: path + [String(index)])
+                })
         case .mapping(let pairs):
-            return .object(try members(of: pairs, depth: depth))
+            return .object(try members(of: pairs, path: path))
         }
     }
 
+    /// - Returns: Nil if the scalar stays text.
+    private func typedValue(of scalar: YAMLValue.Scalar, path: [String]) -> JSONValue? {
+        switch scalar.resolvedType {
+        case .typed(let value) where keepsTypes || scalar.tag != nil:
+            return value
+        case .typed:
+            warnings?.add(
+                "a number or boolean is stored as text; give --keep-types to keep its type, or put it in quotes",
+                at: path.dottedPath)
+        case .ambiguous:
+            warnings?.add(
+                "stored as text even with --keep-types, since its type or value is ambiguous; "
+                    + "write true, false or a decimal number, or put it in quotes", at: path.dottedPath)
+        case .text: break
+        }
+        return nil
+    }
+
     /// Applies merge keys (yaml.org/type/merge): a mapping's own keys win, then those of the earlier merged mapping.
-    private static func members(of pairs: [(key: YAMLValue, value: YAMLValue)], depth: Int) throws(InvalidValue)
+    private func members(of pairs: [(key: YAMLValue, value: YAMLValue)], path: [String]) throws(InvalidValue)
         -> [JSONMember]
     {
         var own: [JSONMember] = []
@@ -56,14 +86,14 @@ enum SecretDocuments {
             }
             let name = try bytes(of: key, mayBeBinary: false).unwipedString
             guard name == "<<", key.isPlain else {
-                own.append(JSONMember(name: name, value: try convert(pair.value, depth: depth + 1)))
+                own.append(JSONMember(name: name, value: try convert(pair.value, path: path + [name])))
                 continue
             }
             for source in pair.value.items ?? [pair.value] {
                 guard let pairs = source.pairs else {
                     throw InvalidValue("merges something other than a mapping in line \(key.line); correct its '<<'")
                 }
-                merged += try members(of: pairs, depth: depth)
+                merged += try members(of: pairs, path: path)
             }
         }
         var names = Set(own.map(\.name))
@@ -71,22 +101,23 @@ enum SecretDocuments {
     }
 
     /// - Parameter mayBeBinary: False for a value that will be part of JSON, which holds only text.
-    private static func bytes(of scalar: YAMLValue.Scalar, mayBeBinary: Bool) throws(InvalidValue) -> SecretBytes {
+    private func bytes(of scalar: YAMLValue.Scalar, mayBeBinary: Bool) throws(InvalidValue) -> SecretBytes {
         // `EncryptedText` recognises the value that follows Ansible's tag.
         guard let tag = scalar.tag, tag != "!vault" else { return scalar.bytes }
         // The message omits the tag, which may be a password that begins with an exclamation mark.
-        guard tag.hasPrefix(standardTagPrefix) else {
+        guard let name = scalar.standardTag else {
             throw InvalidValue(
                 "has a tag (!) in line \(scalar.line) that only another tool can resolve; write the value itself, in quotes"
             )
         }
-        guard tag == standardTagPrefix + "binary" else { return scalar.bytes }
+        guard name == "binary" else { return scalar.bytes }
         guard let bytes = Base64.decodeWrapped(scalar.bytes) else {
             throw InvalidValue("has a !!binary value in line \(scalar.line) that is not Base64; correct it")
         }
         guard mayBeBinary || bytes.isUTF8 else {
             throw InvalidValue(
-                "has binary data in line \(scalar.line), which JSON cannot hold; move it to the top level, or remove !!binary"
+                "has binary data in line \(scalar.line), which JSON cannot hold; "
+                    + "import it from the top level without --secret, or remove !!binary"
             )
         }
         return bytes

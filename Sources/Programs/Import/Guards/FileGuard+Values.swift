@@ -4,33 +4,37 @@ internal import Crypto
 
 /// The checks that need the values as the subcommand has read them.
 extension FileGuard {
-    /// How references to other stores begin.
-    private static let references: [(beginning: String, store: String)] = [
-        ("op://", "1Password"), ("{{ op://", "1Password"), ("{{op://", "1Password"), ("keeper://", "Keeper"),
-        ("@Microsoft.KeyVault(", "Azure Key Vault"), ("{{resolve:", "AWS, through CloudFormation"),
-        ("ref+vault://", "Vault, through vals"), ("ref+awssecrets://", "AWS, through vals"),
-        ("ref+awsssm://", "AWS, through vals"),
-    ]
-
     /// Refuses values that only point to a secret.
     func checkReferences(in items: [ImportItem]) throws(InvalidValue) {
         for item in items {
-            guard let value = try? item.secret.get().versions.first?.value, value.isText else { continue }
-            if let error = value.bytes.withUnsafeBytes({ referenceError(in: $0[...], name: item.name) }) { throw error }
+            guard let value = item.fileValue, value.isText,
+                let placeholder = value.bytes.withUnsafeBytes({ Placeholder(in: $0[...], format: format) })
+            else { continue }
+            if let error = refusal(of: placeholder, in: value.bytes, named: item.name) { throw error }
         }
     }
 
-    private func referenceError(in value: TextSlice, name: String) -> InvalidValue? {
-        let isJSON = value.begins(with: "{\"") || value.begins(with: "[")
-        let reference = Self.references.first {
-            value.begins(with: $0.beginning) || (isJSON && value.position(of: "\"" + $0.beginning) != nil)
+    /// - Returns: Nil if the placeholder may be the value itself.
+    func refusal(of placeholder: Placeholder, in value: SecretBytes, named name: @autoclosure () -> String)
+        -> InvalidValue?
+    {
+        let skipAdvice = ", or leave such values out with --skip-placeholders"
+        switch placeholder {
+        case .possible:
+            return nil
+        case .variable(let syntax):
+            return refusal(
+                "has a \(syntax) placeholder in '\(name().asOneLine)'", "write the value itself" + skipAdvice)
+        case .reference(let store):
+            let finding = "has a reference to \(store) in place of the value of '\(name().asOneLine)'"
+            guard store == "1Password" else {
+                return refusal(finding, "export the values from that store" + skipAdvice)
+            }
+            return value.withUnsafeBytes { onePasswordRefusal(finding, value: $0[...]) }
         }
-        guard let reference else {
-            guard hasPlaceholder(value) else { return nil }
-            return refusal("has a ${...} placeholder in '\(name.asOneLine)'", "write the value itself")
-        }
-        let finding = "has a reference to \(reference.store) in place of the value of '\(name.asOneLine)'"
-        guard reference.store == "1Password" else { return refusal(finding, "export the values from that store") }
+    }
+
+    private func onePasswordRefusal(_ finding: String, value: TextSlice) -> InvalidValue {
         guard format == .env, value.begins(with: "op://") else {
             return refusal(finding, "convert it: op inject -i \(fileWord) | " + importCommand(format, from: "-"))
         }
@@ -38,24 +42,6 @@ extension FileGuard {
         let filter = #"[inputs | capture("^\\s*(export\\s+)?(?<name>[\\w.-]+)\\s*=").name | {(.): env[.]}] | add"#
         return conversion(
             finding, command: "op run --no-masking --env-file \(fileWord) -- jq -nR \(filter.shellQuoted) \(fileWord)")
-    }
-
-    /// Whether the value has a `${NAME}` or `${NAME:default}` that Spring or `envsubst` would replace.
-    private func hasPlaceholder(_ value: TextSlice) -> Bool {
-        switch format {
-        // `.env` files have their own rules for references, and JSON has no such convention.
-        case .env, .json: return false
-        // A Secret often holds a whole script or configuration file, whose placeholders are part of the value.
-        case .kubernetes: guard value.begins(with: "${"), value.ends(with: "}") else { return false }
-        case .properties, .yaml: break
-        }
-        var cursor = TextCursor(value)
-        while let character = cursor.next() {
-            guard character == "$", cursor.take("{") else { continue }
-            let name = cursor.take(while: { $0.isIdentifierCharacter || $0.isOne(of: "-.") })
-            if !name.isEmpty, cursor.peek?.isOne(of: "}:") == true { return true }
-        }
-        return false
     }
 
     /// Refuses a `.env` file that seems to be Java properties, if Java reads one of its values differently. A file

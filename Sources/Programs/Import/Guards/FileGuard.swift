@@ -10,7 +10,7 @@ struct FileGuard {
     let format: ImportFile.Format
     var prefix = ""
     var allowsEncrypted = false
-    /// The value of `--secret`, which only `import env` has.
+    /// The value of `--secret`.
     var secret: String?
     var connectionOptions: [String] = []
 
@@ -20,7 +20,7 @@ struct FileGuard {
     /// A suggested import. It is always a dry run, because the user has not yet seen what it would store.
     func importCommand(_ format: ImportFile.Format, from source: String) -> String {
         var options = connectionOptions
-        if let secret, format == .env { options += ["--secret", secret] }
+        if let secret { options += ["--secret", secret] }
         if !prefix.isEmpty { options += ["--prefix", prefix] }
         return (["conclave import", format.rawValue, source] + options.map(\.asShellWord) + ["--dry-run"])
             .joined(separator: " ")
@@ -32,20 +32,12 @@ struct FileGuard {
     }
 
     func wrongSubcommand(_ description: String, use format: ImportFile.Format) -> InvalidValue {
-        let finding = "looks like \(description)"
-        let source = path == "-" ? "-" : fileWord
-        guard secret != nil else { return refusal(finding, "run: " + importCommand(format, from: source)) }
-        if format == .json { return conversion(finding, command: "cat " + source) }
-        return refusal(
-            finding,
-            "that subcommand has no --secret, and stores each value separately; run: "
-                + importCommand(format, from: source))
+        refusal("looks like \(description)", "run: " + importCommand(format, from: path == "-" ? "-" : fileWord))
     }
 
     /// - Parameter command: Writes one JSON object of names and values.
     func conversion(_ finding: String, command: String) -> InvalidValue {
-        let nesting = secret.map { "jq --arg name \($0.asShellWord) '{($name): .}' | " } ?? ""
-        return refusal(finding, "convert it: \(command) | " + nesting + importCommand(.json, from: "-"))
+        refusal(finding, "convert it: \(command) | " + importCommand(.json, from: "-"))
     }
 
     /// Checks that the text has the subcommand's format, and is no export of another tool.
@@ -55,7 +47,7 @@ struct FileGuard {
             if format == .env || format == .properties { throw wrongSubcommand("JSON", use: .json) }
             return
         }
-        let documents = (try? SecretDocuments.read(text)) ?? []
+        let documents = (try? SecretDocuments().read(text)) ?? []
         try checkDocuments(documents, isJSON: false)
         if let error = text.withUnsafeBytes({ lineFormatError(in: $0[...], yaml: documents.first) }) { throw error }
     }

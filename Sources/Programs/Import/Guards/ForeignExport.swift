@@ -1,3 +1,4 @@
+internal import Crypto
 internal import JSON
 
 /// Another tool's export, recognised by its structure. Read as names and values, it would store that structure.
@@ -18,7 +19,32 @@ struct ForeignExport {
                     description: "an encrypted export of Bitwarden",
                     advice: "export it again with 'bw export --format json'")
         }
+        let isPulumiStack = root.has("encryptionsalt") || root.has("encryptedkey")
+        if !allowsEncrypted, hasPulumiCiphertext(root, isStack: isPulumiStack) {
+            return ForeignExport(
+                description: "a configuration of Pulumi with encrypted values",
+                advice: "import the output of \"pulumi config --show-secrets --json | jq 'map_values(.value)'\" "
+                    + "with 'conclave import json - --secret NAME'")
+        }
         return aws(root) ?? passwordManager(root) ?? secretStore(root)
+    }
+
+    /// Pulumi writes an encrypted value as a mapping whose only key is `secure`.
+    ///
+    /// - Parameter isStack: Whether the file names Pulumi's key. Otherwise the text must have the shape of ciphertext.
+    private static func hasPulumiCiphertext(_ value: JSONValue, isStack: Bool) -> Bool {
+        switch value {
+        case .array(let elements):
+            return elements.contains { hasPulumiCiphertext($0, isStack: isStack) }
+        case .object(let members):
+            guard members.count == 1, case .secret(let text)? = value["secure"] else {
+                return members.contains { hasPulumiCiphertext($0.value, isStack: isStack) }
+            }
+            let hasMarker = text.withUnsafeBytes { $0[...].begins(with: "v1:") || $0[...].begins(with: "AAAB") }
+            return isStack || (hasMarker && text.count >= 40)
+        default:
+            return false
+        }
     }
 
     private static func aws(_ root: JSONValue) -> ForeignExport? {

@@ -1,0 +1,113 @@
+import Crypto
+import Testing
+
+@testable import Import
+
+@Suite("Options and guards of all file formats")
+struct FileReaderTests {
+    /// A file in which `A` has this value, and `B` is `b`.
+    private func file(_ format: ImportFile.Format, _ value: String) -> String {
+        switch format {
+        case .env: "A='\(value)'\nB=b\n"
+        case .json: #"{"A": "\#(value)", "B": "b"}"#
+        case .yaml: "A: '\(value)'\nB: b\n"
+        case .properties: "A=\(value)\nB=b\n"
+        case .kubernetes: "kind: Secret\nmetadata: {name: n}\nstringData: {A: '\(value)', B: b}\n"
+        }
+    }
+
+    @Test(arguments: ImportFile.Format.allCases)
+    func `one secret holds all values or none`(format: ImportFile.Format) {
+        #expect(ReadFile(format, file(format, ""), secret: "s").values == ["s": #"{"A":"","B":"b"}"#])
+        let encrypted = ReadFile(format, file(format, "ENC(AAAA)"), secret: "s")
+        #expect(encrypted.values.isEmpty && encrypted.refusals["s"] != nil)
+    }
+
+    @Test(
+        arguments: ImportFile.Format.allCases,
+        [
+            "{{ vault_db_password }}", "{{ .Values.dbPassword | quote }}", "${{ secrets.DB }}", "{{secret:db#p}}",
+            "{{ssm:/a}}", "<path:secret/data/db#password>", "vault:secret/data/db#password", ">>vault:a/b#c",
+            "ref+gcpsecrets://a/b", "secretref+k8s://a", "keeper://a",
+        ])
+    func `a placeholder is refused, skipped or forced`(format: ImportFile.Format, value: String) {
+        let text = file(format, value)
+        for secret in [nil, "s"] {
+            let error = ReadFile(format, text, secret: secret).error
+            #expect(error.contains("A'") && error.contains("--skip-placeholders") && !error.contains(value))
+        }
+        let skipped = ReadFile(format, text, secret: "s", skipsPlaceholders: true)
+        #expect(skipped.values == ["s": #"{"B":"b"}"#] && skipped.warnings.contains("A: left out"))
+        #expect(Set(ReadFile(format, text, isForced: true).values.values) == [value, "b"])
+    }
+
+    @Test(
+        arguments: ImportFile.Format.allCases,
+        [
+            "Hello {{ name }}", "{{message}}", "pw={{secret:db#p}}", "a:<path:b#c>@d", "a:ref+sops://b+@d", "((db.pw))",
+            "#{Db.Password}#", "__TOKEN__", "@db.password@", "<your password>", "<%= pw %>", "%env(PW)%",
+        ])
+    func `a possible placeholder is stored with a warning`(format: ImportFile.Format, value: String) {
+        let read = ReadFile(format, file(format, value))
+        #expect(Set(read.values.values) == [value, "b"] && read.warnings.contains("A: seems to have a placeholder"))
+    }
+
+    @Test(arguments: ["vault:8200/ui#a", "vault:pw@db/a#b", "ref+x", "a{{bc", "{{}}", "<a@b.org>", "<p>a</p>", "@"])
+    func `a similar value is stored without a warning`(value: String) {
+        let read = ReadFile(.yaml, file(.yaml, value))
+        #expect(read.values["A"] == value && read.warnings == "")
+    }
+
+    @Test func `nested placeholders are found, and skipped in place`() {
+        let yaml = "db: {url: '${URL:x}', user: u, hosts: ['${H}', h], none: {}}\nmail: {p: '{{ vault_p }}'}"
+        #expect(ReadFile(.yaml, yaml).error.contains("'db.url'"))
+        let skipped = ReadFile(.yaml, yaml, skipsPlaceholders: true)
+        #expect(skipped.values == ["db": #"{"user":"u","hosts":[null,"h"],"none":{}}"#])
+        #expect(skipped.warnings.contains("db.url, db.hosts.0, mail.p: left out"))
+        #expect(ReadFile(.yaml, "a: ${B}", secret: "s", skipsPlaceholders: true).values.isEmpty)
+        #expect(ReadFile(.yaml, "a:\n  ${B}: c").error.contains("placeholder"))
+    }
+
+    @Test func `ciphertext of Pulumi is refused`() {
+        #expect(ReadFile(.yaml, "encryptionsalt: v1:a\nconfig:\n  a:b:\n    secure: v1:c:d").error.contains("Pulumi"))
+        #expect(
+            ReadFile(.yaml, "config: [{secure: AAAB\(String(repeating: "x", count: 40))}]").error.contains("Pulumi"))
+        #expect(ReadFile(.yaml, "cookie: {secure: always}").values.count == 1)
+    }
+
+    @Test(arguments: [("#---", "Spring"), ("!--- ", "Spring"), ("#-----", "repeated")])
+    func `a repeated property is named with its lines`(separator: String, cause: String) {
+        let read = ReadFile(.properties, "a=1\nb=2\n\(separator)\na=3\nb=2")
+        #expect(read.values == ["a": "3", "b": "2"])
+        #expect(read.warnings.hasPrefix("Warning: a (lines 1 and 4): ") && read.warnings.contains(cause))
+    }
+
+    @Test(arguments: ["a.users[0].password", "%prod.db", "%dev,test.db", "größe"])
+    func `a key that is no name of a secret can be a member`(key: String) {
+        #expect(ReadFile(.properties, key + "=x", secret: "s").values == ["s": #"{"\#(key)":"x"}"#])
+        #expect(ReadFile(.properties, key + "=x").refusals["line 1"]?.contains("--secret") == true)
+    }
+
+    @Test(arguments: ["hunter2", "QWJjZGVmZ2hpag==", #""hunter2": 1}"#])
+    func `the rest of a value does not become a member`(line: String) {
+        let read = ReadFile(.properties, "a=b\n" + line, secret: "s")
+        #expect(read.values.isEmpty && Set(read.refusals.keys) == ["line 2", "s"])
+    }
+
+    @Test func `one secret takes neither binary data nor several Kubernetes Secrets`() {
+        let binary = "kind: Secret\nmetadata: {name: m}\ndata: {a: /w==}\n"
+        #expect(ReadFile(.kubernetes, binary, secret: "s").refusals["s#a"]?.contains("is binary") == true)
+        #expect(ReadFile(.yaml, "a: !!binary /w==", secret: "s").error.contains("binary data in line 1"))
+        #expect(ReadFile(.kubernetes, binary + "---\n" + file(.kubernetes, "a"), secret: "s").error.contains("several"))
+    }
+
+    @Test func `long names of Kubernetes are not copied for each item`() throws {
+        let long = String(repeating: "x", count: 100_000)
+        let list = #"{"kind":"\#(long)List","items":[{},{"kind":"Secret","metadata":{"name":"n"}}]}"#
+        let skipped = try KubernetesSecrets().read(SecretBytes(utf8: list)).skipped
+        #expect(skipped.count == 2 && skipped.allSatisfy { $0.count < 100 })
+        let keys = (0..<700).map { "k\($0): v" }.joined(separator: ", ")
+        let manifest = "kind: Secret\nmetadata: {name: n}\nstringData: {\(keys)}"
+        #expect(ReadFile(.kubernetes, manifest, secret: long).error.contains("bytes of names"))
+    }
+}
