@@ -175,11 +175,12 @@ package struct ImportCommands: AsyncParsableCommand {
         var fromNamespace: String?
         @Option(help: "Where the engine is mounted.")
         var mount = "secret"
-        @Option(help: "Import only this folder of the engine, or this secret.")
+        @Option(
+            help: "Import only this folder of the engine, or this secret.", transform: { NameSelection($0).folderText })
         var folder = ""
         @Flag(help: "Also import the versions before the current one: the newest 50.")
         var history = false
-        @Option(help: "A prefix for the names in the cluster, like prod/.")
+        @Option(help: "A prefix for the names in the cluster, like prod/.", transform: { NameSelection($0).folderText })
         var prefix = ""
         @OptionGroup var target: TargetOptions
 
@@ -227,7 +228,7 @@ package struct ImportCommands: AsyncParsableCommand {
     struct FileOptions: ParsableArguments {
         @Argument(help: ArgumentHelp("The file, or '-' for standard input.", valueName: "file"))
         var path: String
-        @Option(help: "A prefix for the names in the cluster, like prod/.")
+        @Option(help: "A prefix for the names in the cluster, like prod/.", transform: { NameSelection($0).folderText })
         var prefix = ""
         @Option(help: .init("Store all values, also empty ones, in one JSON secret.", valueName: "name"))
         var secret: String?

@@ -1,3 +1,4 @@
+import ArgumentParser
 import Crypto
 import Testing
 
@@ -66,6 +67,13 @@ struct FileReaderTests {
         #expect(skipped.warnings.contains("db.url, db.hosts.0, mail.p: left out"))
         #expect(ReadFile(.yaml, "a: ${B}", secret: "s", skipsPlaceholders: true).values.isEmpty)
         #expect(ReadFile(.yaml, "a:\n  ${B}: c").error.contains("placeholder"))
+    }
+
+    @Test(arguments: ["shop/", "shop/*"])
+    func `a folder has two spellings`(folder: String) throws {
+        #expect(try ImportCommands.FileOptions.parse(["-", "--prefix", folder]).prefix == "shop/")
+        let vault = try ImportCommands.FromVault.parse(["--prefix", folder, "--folder", folder])
+        #expect(vault.prefix == "shop/" && vault.folder == "shop/")
     }
 
     @Test func `ciphertext of Pulumi is refused`() {
