@@ -56,6 +56,34 @@ def test_a_member_creates_its_secret_and_refuses_other_values(cli, sm, name):
     assert "binary" in cli.refusal("set", f"{name}#a", typed=b"x")
 
 
+@LONG
+@pytest.mark.parametrize(
+    "path, typed, verb, warning",
+    [
+        ("PASSWORD", b"x", b"Added", b"both map to PASSWORD"),
+        ("pasword", b"x", b"Added", b"the similar 'password' keeps its value"),
+        ("ssl", b"False", b"Updated", b"was a boolean, and is now a string"),
+        ("password", b"", b"Updated", b"had a value, and is now empty"),
+    ],
+)
+def test_a_doubtful_change_is_named_with_the_command_that_undoes_it(cli, sm, name, value, path, typed, verb, warning):
+    old = json.dumps({"password": value, "ssl": True})
+    sm.create_secret(Name=name, SecretString=old)
+    done = cli.attempt("set", f"{name}#{path}", typed=typed)
+    assert done.returncode == 0 and done.stdout.startswith(verb) and warning in done.stderr
+    cli(*done.stderr.decode().splitlines()[0].partition("To undo that: conclave secret ")[2].split())
+    assert current_value(sm, name) == old
+
+
+@pytest.mark.parametrize("key, members", [("Name", "a"), pytest.param("ARN", "abcdef", marks=LONG)])
+def test_a_secret_without_a_value_gets_its_first_members(cli, sm, name, key, members):
+    secret = sm.create_secret(Name=name)[key]
+    with ThreadPoolExecutor(len(members)) as pool:
+        outcomes = list(pool.map(lambda member: cli.json("set", f"{secret}#{member}", typed=b"x"), members))
+    assert all(outcome["added"] and not outcome["created"] for outcome in outcomes)
+    assert json.loads(current_value(sm, name)) == dict.fromkeys(members, "x") and ["AWSCURRENT"] in labels(sm, name)
+
+
 def test_concurrent_changes_to_other_members_are_kept(cli, sm, name):
     members = {f"m{number}": str(number) for number in range(6)}
     with ThreadPoolExecutor(len(members)) as pool:
@@ -83,4 +111,4 @@ def test_a_write_whose_answer_is_lost_is_recognized(tmp_path):
         done = conclave("secret", "set", "db#a", "--generate", **server.environment, **key)
     finally:
         server.end()
-    assert done.stdout == f"Updated db#a, version {server.version}.\n", done.stderr
+    assert done.stdout == f"Added db#a, version {server.version}.\n", done.stderr

@@ -20,6 +20,12 @@ struct SecretDocument {
     let members: [JSONMember]
     private let text: SecretBytes
 
+    /// An object without members.
+    init() {
+        members = []
+        text = SecretBytes(utf8: "{}")
+    }
+
     /// Throws unless the value is a JSON object.
     init(_ version: FetchedVersion) throws(ClientFailure) {
         guard version.value.isText else { throw ClientFailure("the secret '\(version.name)' is binary") }
@@ -29,6 +35,32 @@ struct SecretDocument {
 
     /// Follows a path as `secret get` does.
     func value(at path: String) -> JSONValue? { JSONValue.object(members).descendant(at: path)?.value }
+
+    /// Follows exact names and indexes for as long as they exist, and returns the last value on that way.
+    func follow(_ names: [String]) -> (value: JSONValue, positions: [Int]) {
+        var value = JSONValue.object(members)
+        var positions: [Int] = []
+        for name in names {
+            let children = value.children
+            guard let position = children.firstIndex(where: { $0.name.hasSameBytes(as: name) }) else { break }
+            value = children[position].value
+            positions.append(position)
+        }
+        return (value, positions)
+    }
+
+    /// Returns the innermost object or list that a new member's path names, and the member's name within it. Nil if
+    /// that is the root.
+    func parent(ofNew path: String) -> (kind: JSONValue.Kind, positions: [Int], memberName: String)? {
+        let bytes = Array(path.utf8)
+        for dot in bytes.indices.reversed() where bytes[dot] == UInt8(ascii: ".") {
+            guard let parent = JSONValue.object(members).descendant(at: String(decoding: bytes[..<dot], as: UTF8.self)),
+                parent.value.kind == .object || parent.value.kind == .array
+            else { continue }
+            return (parent.value.kind, parent.positions, String(decoding: bytes[(dot + 1)...], as: UTF8.self))
+        }
+        return nil
+    }
 
     /// Returns the input as a string, unless it is JSON of the type that the member has now.
     func typedValue(_ input: SecretBytes, at path: String) -> JSONValue {
@@ -42,22 +74,22 @@ struct SecretDocument {
 
     /// Replaces the value at a path. A new member goes into the innermost object that the path names.
     func setting(path: String, to value: JSONValue) throws(CommandFailure) -> SecretBytes {
-        let root = JSONValue.object(members)
-        if let found = root.descendant(at: path) {
-            return applying([(range(at: found.positions), value.serialized)])
+        if let found = JSONValue.object(members).descendant(at: path) {
+            return replacing(at: found.positions, with: value)
         }
-        let bytes = Array(path.utf8)
-        for dot in bytes.indices.reversed() where bytes[dot] == UInt8(ascii: ".") {
-            guard let parent = root.descendant(at: String(decoding: bytes[..<dot], as: UTF8.self)) else { continue }
-            guard parent.value.kind != .array else {
-                throw CommandFailure(
-                    description: "'\(path.asOneLine)' names no element of its list; set the whole list")
-            }
-            guard parent.value.kind == .object else { continue }
-            let member = JSONMember(name: String(decoding: bytes[(dot + 1)...], as: UTF8.self), value: value)
-            return applying([appending([member], toObjectAt: range(at: parent.positions).lowerBound)])
+        let parent = parent(ofNew: path)
+        guard parent?.kind != .array else {
+            throw CommandFailure(description: "'\(path.asOneLine)' names no element of its list; set the whole list")
         }
-        return setting([JSONMember(name: path, value: value)])
+        return adding(JSONMember(name: parent?.memberName ?? path, value: value), toObjectAt: parent?.positions ?? [])
+    }
+
+    func replacing(at positions: [Int], with value: JSONValue) -> SecretBytes {
+        applying([(range(at: positions), value.serialized)])
+    }
+
+    func adding(_ member: JSONMember, toObjectAt positions: [Int]) -> SecretBytes {
+        applying([appending([member], toObjectAt: range(at: positions).lowerBound)])
     }
 
     /// Replaces or adds top-level members.

@@ -18,7 +18,8 @@ struct SecretSet: AsyncParsableCommand {
             other users and the shell's history see those.
 
             NAME#member adds or changes one member of a JSON secret, and keeps the rest of its text. The member becomes \
-            a string, unless it is a number, boolean, list or object and the new value is one too.
+            a string, unless it is a number, boolean, list or object and the new value is one too. A warning names \
+            a changed type, an emptied member, and a new name that resembles an existing one.
 
             Example:
               conclave secret set prod/api-key --generate
@@ -78,24 +79,28 @@ struct SecretSet: AsyncParsableCommand {
             throw CommandFailure(description: "the value is empty, and a secret needs at least one byte")
         }
         let rotationWarning = try await client.rotationWarning()
-        let (outcome, isVerbatim) =
+        let (outcome, change): (SecretOutcome, MemberChange?) =
             if let member = reference.member {
                 try await Self.store(bytes, as: member, in: &client)
             } else {
                 (
                     try await Self.store(
-                        FetchedSecretValue(isText: !binary && bytes.isUTF8, bytes: bytes), in: &client), true
+                        FetchedSecretValue(isText: !binary && bytes.isUTF8, bytes: bytes), in: &client), nil
                 )
             }
         let subject = name?.maskedName ?? outcome.name + (reference.member.map { "#" + $0.asOneLine } ?? "")
         guard outcome.changed != false else { return options.printResult(outcome, "\(subject) is unchanged.\n") }
-        options.printResult(
-            outcome,
-            "\(outcome.created == true ? "Created" : "Updated") \(subject), version \(outcome.versionId ?? "").\n")
+        let verb = outcome.created == true ? "Created" : outcome.added == true ? "Added" : "Updated"
+        options.printResult(outcome, "\(verb) \(subject), version \(outcome.versionId ?? "").\n")
+        if let warning = change?.warning {
+            let text = "Warning: \(warning). To undo that: conclave secret rollback \(outcome.name)".asOneLine
+            FileHandles.printToStandardError(text)
+        }
         if let rotationWarning { FileHandles.printToStandardError(rotationWarning) }
         if bytes.count == 0 { FileHandles.printToStandardError("The value is empty, and is stored that way.") }
         if outcome.created == true { SecretImporter.warnIfNamedLikeFolder(name?.maskedName ?? outcome.name) }
-        guard !binary, isVerbatim else { return }
+        // Input that was parsed as JSON has lost the white space around it.
+        guard !binary, (change?.value.kind ?? .secret) == .secret else { return }
         for warning in ValueWarning.all(for: bytes) {
             FileHandles.printToStandardError(warning.message(file: file == "-" ? nil : file))
         }
@@ -115,9 +120,9 @@ struct SecretSet: AsyncParsableCommand {
 
     /// Sets one member, and creates the secret if there is none.
     ///
-    /// - Returns: `isVerbatim` is false if the bytes were parsed as JSON, which drops the white space around them.
+    /// - Returns: `change` is nil if this is the secret's first value.
     private static func store(_ bytes: SecretBytes, as member: String, in secret: inout SingleSecretClient)
-        async throws -> (outcome: SecretOutcome, isVerbatim: Bool)
+        async throws -> (outcome: SecretOutcome, change: MemberChange?)
     {
         guard bytes.isUTF8 else {
             throw CommandFailure(description: "the value is not UTF-8, which a member must be; store it as Base64")
@@ -126,33 +131,40 @@ struct SecretSet: AsyncParsableCommand {
         let reference = ValueReference(id: name)
         let results = try await secret.client.read([reference])
         var current: FetchedVersion?
-        var isMissing = false
+        var absence: ClientFailure?
         do throws(ClientFailure) { current = try results.version(of: reference) } catch {
-            isMissing = error.code == SingleSecretClient.notFoundCode
+            if error.code == SingleSecretClient.notFoundCode { absence = error }
         }
-        if isMissing, !name.hasPrefix("arn:") {
-            let object = JSONValue.object([JSONMember(name: member, value: .secret(bytes))])
+        let firstValue = JSONValue.object([JSONMember(name: member, value: .secret(bytes))]).asValue
+        // AWS has no error code of its own for a secret without a value.
+        if absence?.description.contains("for staging label") == true {
+            if var outcome = try await secret.storeFirst(firstValue) {
+                (outcome.created, outcome.changed, outcome.added) = (false, true, true)
+                return (outcome, nil)
+            }
+        } else if absence != nil, !name.hasPrefix("arn:") {
             let version = UUID().uuidString.lowercased()
             let creation = try await secret.client.call("CreateSecret") { json in
                 json.member("Name", name)
-                json.members(of: FetchedSecretValue(isText: true, bytes: object.serialized), version: version)
+                json.members(of: firstValue, version: version)
             }
             // Another caller may have created the secret in the meantime.
             if creation.code != "ResourceExistsException" {
                 var outcome = SecretOutcome(try await secret.checkResponse(creation))
                 (outcome.created, outcome.changed) = (true, true)
-                return (outcome, true)
+                return (outcome, nil)
             }
         }
         let base = if let current { current } else { try await secret.read(reference) }
-        var isVerbatim = true
-        let outcome = try await secret.update(from: base) { version in
+        var storedChange: MemberChange?
+        var outcome = try await secret.update(from: base) { version in
             let document = try SecretDocument(version)
-            let value = document.typedValue(bytes, at: member)
-            isVerbatim = value.kind == .secret
-            return try document.setting(path: member, to: value)
+            let change = MemberChange(setting: member, to: bytes, in: document)
+            storedChange = change
+            return try document.setting(path: member, to: change.value)
         }
-        return (outcome, isVerbatim)
+        if storedChange?.isAddition == true { outcome.added = true }
+        return (outcome, storedChange)
     }
 
     private static func store(_ value: FetchedSecretValue, in secret: inout SingleSecretClient) async throws

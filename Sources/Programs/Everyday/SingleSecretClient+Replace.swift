@@ -46,11 +46,7 @@ extension SingleSecretClient {
         // Move the current label onto the version that has it. This no-op detects a missing permission or an earlier
         // conflict before a draft exists.
         try await makeCurrent(old.versionID, after: old)
-        let version = UUID().uuidString.lowercased()
-        try await call("PutSecretValue") { json in
-            json.members(of: value, version: version)
-            json.array("VersionStages", [Self.draftLabel]) { $0.string($1) }
-        }
+        let version = try await putDraft(value).versionID
         var failure: (any Error)?
         do { try await makeCurrent(version, after: old) } catch let conflict as EditConflict {
             failure = conflict
@@ -58,13 +54,46 @@ extension SingleSecretClient {
             // The label may have moved although the response was lost.
             if (try? await read(ValueReference(id: old.arn)))?.versionID != version { failure = error }
         }
-        // Errors are ignored: a leftover label is harmless, and the next edit moves it.
+        await removeDraftLabel(from: version)
+        if let failure { throw failure }
+        return version
+    }
+
+    /// Gives a secret without a value its first one.
+    ///
+    /// - Returns: Nil if another write came first.
+    mutating func storeFirst(_ value: FetchedSecretValue) async throws -> SecretOutcome? {
+        let (version, response) = try await putDraft(value)
+        // A secret's first version is current at once. Any other move of the label fails if a version has it.
+        var move: SecretsAnswer?
+        if !response.list("VersionStages").contains(where: { $0.text == VersionPlan.currentLabel }) {
+            move = try await send("UpdateSecretVersionStage") { json in
+                json.member("VersionStage", VersionPlan.currentLabel)
+                json.member("MoveToVersionId", version)
+            }
+        }
+        await removeDraftLabel(from: version)
+        guard move?.code != "InvalidParameterException" else { return nil }
+        if let move { _ = try await checkResponse(move) }
+        return SecretOutcome(response)
+    }
+
+    private mutating func putDraft(_ value: FetchedSecretValue) async throws -> (versionID: String, response: JSONValue)
+    {
+        let version = UUID().uuidString.lowercased()
+        let response = try await call("PutSecretValue") { json in
+            json.members(of: value, version: version)
+            json.array("VersionStages", [Self.draftLabel]) { $0.string($1) }
+        }
+        return (version, response)
+    }
+
+    /// Ignores errors: a leftover label is harmless, and the next edit moves it.
+    private mutating func removeDraftLabel(from version: String) async {
         _ = try? await send("UpdateSecretVersionStage") { json in
             json.member("VersionStage", Self.draftLabel)
             json.member("RemoveFromVersionId", version)
         }
-        if let failure { throw failure }
-        return version
     }
 
     private mutating func makeCurrent(_ version: String, after old: FetchedVersion) async throws {

@@ -111,6 +111,8 @@ struct SecretOutcome: Encodable {
     var versionId: String?
     var created: Bool?
     var changed: Bool?
+    /// True if an existing secret got a new member; otherwise absent.
+    var added: Bool?
     var deletionDate: String?
 
     init(name: String, arn: String, versionId: String?) {

@@ -76,6 +76,15 @@ extension JSONValue {
 
     fileprivate var isNull: Bool { if case .null = self { true } else { false } }
 
+    /// An object's members, or a list's elements with their indexes as names.
+    package var children: [JSONMember] {
+        switch self {
+        case .object(let members): members
+        case .array(let elements): elements.enumerated().map { JSONMember(name: String($0), value: $1) }
+        default: []
+        }
+    }
+
     /// Follows a path of names and indexes. A name may itself contain dots, so longer names are tried first. Each value
     /// is visited at most once.
     ///
@@ -85,12 +94,6 @@ extension JSONValue {
     }
 
     private func descendant(at path: ArraySlice<UInt8>) -> (value: JSONValue, positions: [Int])? {
-        let children: [JSONMember] =
-            switch self {
-            case .object(let members): members
-            case .array(let elements): elements.enumerated().map { JSONMember(name: String($0), value: $1) }
-            default: []
-            }
         let candidates = children.enumerated().filter { path.starts(with: $0.element.name.utf8) }
         for (position, child) in candidates.sorted(by: { $0.element.name.utf8.count > $1.element.name.utf8.count }) {
             let rest = path.dropFirst(child.name.utf8.count)
