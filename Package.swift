@@ -319,6 +319,7 @@ let package = Package(
             tests("AgentTests", on: ["Agent"]),
             tests("RunnerTests", on: ["Runner"]),
             tests("ImportTests", on: ["Import"]),
+            tests("EverydayTests", on: ["Everyday", "SeededRandom"]),
             tests("LoginTests", on: ["Login"]),
             tests("LauncherTests", on: ["Launcher"]),
             tests("ConclaveTests", on: ["SecretsSupport", "conclave"]),

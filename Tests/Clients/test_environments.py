@@ -22,6 +22,7 @@ from support.keys import allow_statement, make_key, user
 from support.manual import Terminal, page_blocks, transcript
 from support.marks import LONG
 from support.node import ACCOUNT, MARKER, executable, new_name
+from support.operator import conclave
 from support.secret_cli import (
     SecretCLI,
     cli,  # noqa: F401
@@ -93,7 +94,7 @@ def test_diff_compares_secrets_and_members(cli, sm, value):
             "db#tls.key": "missing to",
             "gone": "missing to",
             "same": "equal",
-            "spaced": "different",
+            "spaced": "equal",
         },
     )
     text = cli.attempt("diff", left, right).stdout.decode()
@@ -196,6 +197,43 @@ def test_copy_of_members_keeps_the_rest_of_the_target(cli, sm):
     assert [current_value(sm, folder + name) for name in ("c", "sub/k", "sub/plain")] == ['{"m":1.50}', "new", "p"]
     assert results(copy(cli, source + "#k", folder + "plain", "--overwrite")) == (2, {"#k": "refused"})
     assert "no member 'none'" in cli.refusal("copy", source + "#none", target, status=2)
+
+
+@LONG
+def test_a_copied_member_keeps_its_place(cli, sm):
+    nested = {"smtp": {"password": "s"}}
+    folder = make_folder(sm, {"staging": nested, "prod": {"x": "1"}, "flat": {"smtp.password": 1}})
+    sm.create_secret(Name=folder + "unset")
+    source = folder + "staging#smtp.password"
+    for target, own in [("prod", {"x": "1"}), ("new", {}), ("unset", {})]:
+        cli("copy", source, folder + target)
+        assert json.loads(current_value(sm, folder + target)) == own | nested
+    done = cli.attempt("copy", source, folder + "flat", "--overwrite")
+    assert b"it replaces a number with a string" in done.stdout and b"is nested differently" in done.stderr
+
+
+@LONG
+def test_diff_copy_and_import_agree_that_formatting_is_no_difference(cli, sm, tmp_path):
+    folder = make_folder(sm, {"a": {"A": "1", "B": "2", "C": "3"}, "b": {"A": "1", "C": "3"}})
+    a, b = folder + "a", folder + "b"
+    cli("copy", a, b, "--merge")
+    assert diff(cli, a, b) == (0, {b: "equal"})
+    assert results(copy(cli, a, b)) == (0, {"": "equal"})
+    for kind in ("env", "json"):
+        cli("export", a, "--output", tmp_path / f"a.{kind}")
+        done = conclave("import", kind, tmp_path / f"a.{kind}", "--secret", b, **cli.environment)
+        assert done.returncode == 0 and "1 equal" in done.stdout
+    cli("copy", a, b, "--overwrite")
+    assert current_value(sm, a) == current_value(sm, b)
+
+
+@LONG
+@pytest.mark.parametrize("command", [["diff"], ["copy"], ["copy", "--merge"]], ids=" ".join)
+def test_a_report_does_not_repeat_a_long_name_for_each_member(cli, sm, command):
+    folder = make_folder(sm, {str(side): {"n" * 30_000: dict.fromkeys(range(300), side)} for side in (0, 1)})
+    done = cli.attempt(*command, folder + "0", folder + "1")
+    size = len(done.stdout)
+    assert done.returncode == 1 and size < 100_000
 
 
 def test_merge_never_removes_a_member_of_the_target(cli, sm):

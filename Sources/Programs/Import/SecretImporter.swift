@@ -222,6 +222,8 @@ package struct SecretImporter {
                 }
                 try answer.requireSuccess()
                 guard answer.value != version.value else { continue }
+                // A file's formatting is no difference, unless --overwrite asks for its exact text.
+                if !overwrites, version.id == nil, answer.value?.isEquivalent(to: version.value) == true { continue }
                 different.append(label)
                 if label == VersionPlan.currentLabel, let stored = answer.value {
                     removedMembers = Self.removedMembers(replacing: stored, with: version.value)

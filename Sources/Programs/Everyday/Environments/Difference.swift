@@ -1,5 +1,6 @@
 internal import AWSClient
 internal import Crypto
+internal import Import
 internal import JSON
 internal import SecretReader
 
@@ -7,6 +8,8 @@ internal import SecretReader
 struct Difference {
     enum Result: String, Encodable, CaseIterable { case missing, different, equal, unreadable }
     enum Side: String, Encodable { case from, to }
+
+    private static let parentPathLengthMax = 128
 
     /// The member's path; nil for the whole value.
     var member: String?
@@ -19,18 +22,19 @@ struct Difference {
 
     /// Compares two values. If both are JSON objects and differ, the result has an entry for each member.
     static func between(_ from: FetchedVersion, _ to: FetchedVersion) -> [Difference] {
-        guard from.value != to.value, let fromDocument = try? SecretDocument(from),
+        guard !from.value.isEquivalent(to: to.value), let fromDocument = try? SecretDocument(from),
             let toDocument = try? SecretDocument(to)
         else { return [between(from.value, to.value)] }
-        let members = between(fromDocument.members, toDocument.members, below: "")
-        guard members.allSatisfy({ $0.result == .equal }) else { return members }
-        return [Difference(result: .different, reason: "only in formatting or the order of members")]
+        return between(fromDocument.members, toDocument.members, below: "")
     }
 
     /// - Parameters: At most one is nil.
     static func between(_ from: FetchedSecretValue?, _ to: FetchedSecretValue?) -> Difference {
         guard let from, let to else {
             return Difference(result: .missing, side: from == nil ? .from : .to, from: from, to: to)
+        }
+        if from != to, from.isEquivalent(to: to) {
+            return Difference(result: .equal, reason: "apart from formatting or the order of members")
         }
         return Difference(
             result: from == to ? .equal : .different,
@@ -39,13 +43,21 @@ struct Difference {
 
     /// Compares one member as a whole. At most one side is nil.
     static func ofMember(_ path: String, _ from: JSONValue?, _ to: JSONValue?) -> Difference {
-        var difference = between(from?.asValue, to?.asValue)
-        if difference.result == .equal, from?.kind != to?.kind {
-            difference = Difference(
-                result: .different, reason: "only one is a string", from: difference.from, to: difference.to)
+        let (fromText, toText) = (from?.asValue, to?.asValue)
+        guard let from, let to else {
+            return Difference(
+                member: path, result: .missing, side: from == nil ? .from : .to, from: fromText, to: toText)
         }
-        difference.member = path
-        return difference
+        return Difference(
+            member: path, result: from.isEquivalent(to: to) ? .equal : .different,
+            reason: fromText == toText && from.kind != to.kind ? "only one is a string" : nil, from: fromText,
+            to: toText)
+    }
+
+    /// Returns how the paths of an object's members begin in a report. A long path is cut, since each member repeats it.
+    static func prefix(below path: String) -> String {
+        let start = String(path.unicodeScalars.prefix(parentPathLengthMax))
+        return start + (start.utf8.count < path.utf8.count ? "…." : ".")
     }
 
     /// Descends into objects. Lists are compared as a whole.
@@ -56,7 +68,7 @@ struct Difference {
             let path = prefix + String(decoding: name, as: UTF8.self)
             let (from, to) = (fromValues[name], toValues[name])
             if case .object(let from)? = from, case .object(let to)? = to, !from.isEmpty || !to.isEmpty {
-                return between(from, to, below: path + ".")
+                return between(from, to, below: Self.prefix(below: path))
             }
             return [ofMember(path, from, to)]
         }
@@ -71,9 +83,6 @@ extension JSONValue {
 }
 
 extension [JSONMember] {
-    /// Keyed by bytes, since `String` treats different spellings of a character as equal and JSON does not.
-    var valuesByName: [[UInt8]: JSONValue] { Dictionary(map { ([UInt8]($0.name.utf8), $0.value) }) { $1 } }
-
     /// Replaces members in place, and appends the new ones.
     func setting(_ changes: [JSONMember]) -> [JSONMember] {
         let (oldValues, newValues) = (valuesByName, changes.valuesByName)

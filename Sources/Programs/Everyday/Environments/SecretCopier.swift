@@ -102,10 +102,13 @@ struct SecretCopier {
         if let path = job.targetMember {
             guard value.isText else { throw InvalidValue("a member cannot be binary") }
             let member = JSONMember(name: path, value: sourceMember ?? .secret(value.bytes))
+            let place =
+                try from.reference.member.map { MemberPlace(path, copiedFrom: $0, in: try source.parseObject()) }
+                ?? MemberPlace(path)
             if let target, let version = target.version {
-                return try await writeMembers([member], to: version, of: target.metadata, job)
+                return try await writeMembers([member], at: place, to: version, of: target.metadata, job)
             }
-            value = JSONValue.object([member]).asValue
+            value = FetchedSecretValue(isText: true, bytes: try place.setting(member.value, in: SecretDocument()))
         }
         guard let target else {
             let description = sourceMember == nil ? job.source.json["Description"]?.text : nil
@@ -126,6 +129,8 @@ struct SecretCopier {
                     return [Entry(name: job.label, result: overwrites ? .refused : .different, reason: reason)]
                 }
             }
+            // Formatting is no difference, unless --overwrite asks for the exact text.
+            if !overwrites, version.value.isEquivalent(to: value) { return [Entry(name: job.label, result: .equal)] }
             changes = sourceMember == nil ? Self.memberChanges(Difference.between(source, version)) : nil
             if changes == nil {
                 let removed = SecretImporter.removedMembers(replacing: version.value, with: value)
@@ -140,22 +145,31 @@ struct SecretCopier {
     }
 
     /// Writes the members as one version, without losing a concurrent change.
+    ///
+    /// - Parameter place: Where a single member goes; nil merges top-level members.
     private mutating func writeMembers(
-        _ members: [JSONMember], to current: FetchedVersion, of metadata: SecretMetadata, _ job: Job
+        _ members: [JSONMember], at place: MemberPlace? = nil, to current: FetchedVersion, of metadata: SecretMetadata,
+        _ job: Job
     ) async throws -> [Entry] {
         var entries: [Entry] = []
+        var isNestedDifferently = false
         let overwrites = overwrites
         /// Reports one member, and returns its new value, or nil if it stays as it is.
-        func merge(_ new: JSONValue, into old: JSONValue?, name: String) -> JSONValue? {
+        func merge(_ new: JSONValue, into old: JSONValue?, path: String) -> JSONValue? {
+            let name = job.target + "#" + path
             var entry = Entry(name: name, result: .created)
             if let old {
-                if old.isIdentical(to: new) {
+                if overwrites ? old.isIdentical(to: new) : old.isEquivalent(to: new) {
                     entry = Entry(name: name, result: .equal)
-                } else if job.targetMember == nil, case .object(let new) = new, case .object(let old) = old {
-                    let changes = mergeAll(new, into: old, prefix: name + ".")
+                } else if place == nil, case .object(let new) = new, case .object(let old) = old {
+                    let changes = mergeAll(new, into: old, prefix: Difference.prefix(below: path))
                     return changes.isEmpty ? nil : .object(old.setting(changes))
                 } else {
-                    entry = overwrites ? Entry(name: name, result: .overwritten) : Self.keptEntry(name, of: metadata)
+                    let change = old.kind == new.kind ? nil : "replaces \(old.typeName) with \(new.typeName)"
+                    entry =
+                        overwrites
+                        ? Entry(name: name, result: .overwritten, reason: change.map { "it " + $0 })
+                        : Self.keptEntry(name, of: metadata, changes: change)
                 }
             }
             entries.append(entry)
@@ -165,7 +179,7 @@ struct SecretCopier {
         func mergeAll(_ new: [JSONMember], into old: [JSONMember], prefix: String) -> [JSONMember] {
             let oldValues = old.valuesByName
             return new.compactMap { member in
-                merge(member.value, into: oldValues[Array(member.name.utf8)], name: prefix + member.name)
+                merge(member.value, into: oldValues[Array(member.name.utf8)], path: prefix + member.name)
                     .map { JSONMember(name: member.name, value: $0) }
             }
         }
@@ -175,14 +189,15 @@ struct SecretCopier {
                 throw InvalidValue(error.description)
             }
             entries = []
-            if let path = job.targetMember, let member = members.first {
-                guard let value = merge(member.value, into: document.value(at: path), name: job.label) else {
+            if let place, let member = members.first {
+                isNestedDifferently = place.isNestedDifferently(in: document)
+                guard let value = merge(member.value, into: place.value(in: document), path: member.name) else {
                     return version.value.bytes
                 }
                 try Self.checkIsWritable(metadata)
-                return try document.setting(path: path, to: value)
+                return try place.setting(value, in: document)
             }
-            let changes = mergeAll(members, into: document.members, prefix: job.target + "#")
+            let changes = mergeAll(members, into: document.members, prefix: "")
             guard !changes.isEmpty else { return version.value.bytes }
             try Self.checkIsWritable(metadata)
             return document.setting(changes)
@@ -194,6 +209,10 @@ struct SecretCopier {
         } else {
             var secret = SingleSecretClient(id: metadata.arn, client: client)
             _ = try await secret.update(from: current, merged)
+        }
+        if isNestedDifferently {
+            FileHandles.printToStandardError(
+                "Warning: \(job.label.asOneLine) is nested differently than its source, and keeps its place.")
         }
         return entries.isEmpty ? [Entry(name: job.label, result: .equal)] : entries
     }

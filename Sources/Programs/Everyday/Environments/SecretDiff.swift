@@ -11,7 +11,8 @@ struct SecretDiff: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "diff", abstract: "Compare two folders or secrets, down to JSON members.",
         discussion: """
-            A folder ends with a slash. A folder and a JSON secret are compared as two sets of variables.
+            A folder ends with a slash. A folder and a JSON secret are compared as two sets of variables. In \
+            JSON, spacing, escapes and the order of members do not count.
 
             The exit status is 0 if all is equal, 1 if something is missing or different, and 2 after an error or if \
             you may not read something.
