@@ -435,3 +435,31 @@ def test_realistic_environments_are_accessible(window, fresh_node):
     console.go("secrets", folder="prod/shop/")
     console.press("Reveal prod/shop/DATABASE", "Reveal prod/shop/ALGOLIA_URL")
     check_accessibility(console, "list-revealed")
+
+
+@LONG
+def test_json_is_compared_by_meaning_at_any_depth(console, sm):
+    table = {
+        "nested": ('{"o":{"a":1,"b":"é"}}', '{"o": {"b": "\\u00e9", "a": 1}}', '{"o":{"a":1.0,"b":"é"}}'),
+        "list": ('[1,{"a":1,"b":2}]', '[1, {"b": 2, "a": 1}]\n', '[{"a":1,"b":2},1]'),
+        "text": ('{"s":"[1]"}', '{"s": "[1]"}', '{"s":"[ 1]"}'),
+        "repeated": ('{"a":1,"a":2}', '{"a":1,"a":2}', '{"a":2,"a":1}'),
+    }
+    show(console, create(sm, table)).press("Compare values")
+    for name in (*table, "nested#o", "text#s"):
+        assert_row(console, name, "A", "A", "B", "Different")
+
+
+@LONG
+def test_review_names_doubtful_changes_to_members(console, sm):
+    source = json.dumps({"PASSWORD": "x", "smtp": {"key": "k"}})
+    folders = create(sm, {"db": (source, source, json.dumps({"password": "old", "ssl": True, "user": "u"}))})
+    prod = folders[2]
+    show(console, folders).press("Compare values", f"Fill 2 gaps from staging into {prod}")
+    edit(console, f"{prod}db#ssl", "0")
+    edit(console, f"{prod}db#user", "")
+    console.press("Review and save")
+    console.assert_text("the similar “password” keeps", "“ssl” is a boolean, and becomes a number", "becomes empty")
+    console.press("Save 1 secret")
+    console.assert_text("Saved 1 secret.")
+    assert json.loads(value_of(sm, f"{prod}db"))["smtp"] == {"key": "k"}

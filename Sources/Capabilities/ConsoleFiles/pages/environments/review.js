@@ -14,6 +14,23 @@ import { membersOf, WHOLE } from "./values.js";
 
 const PAGE_SIZE = 50;
 
+/** Names JSON's types by their first characters. */
+const TYPE_NAMES = { '"': "a string", "{": "an object", "[": "a list", t: "a boolean", f: "a boolean", n: "null" };
+const typeName = ({ text, isJSON }) => TYPE_NAMES[isJSON ? text[0] : '"'] ?? "a number";
+const folded = (key) => key.toLowerCase().replace(/[^\p{L}\p{N}]/gu, "");
+
+/** Names the changes to members that are easy to miss while the values are hidden. */
+function memberWarnings({ base, edits }) {
+  const keptKeys = [...(membersOf(base)?.keys() ?? [])].filter((key) => !edits.has(key));
+  const similar = new Map(keptKeys.map((key) => [folded(key), key]));
+  return [...edits].map(([key, { before, after }]) => {
+    if (key === WHOLE || !after) return undefined;
+    if (!before) return similar.has(folded(key)) && `“${key}” is new, and the similar “${similar.get(folded(key))}” keeps its value.`;
+    if (typeName(before) !== typeName(after)) return `“${key}” is ${typeName(before)}, and becomes ${typeName(after)}.`;
+    return !after.text && `“${key}” has a value, and becomes empty.`;
+  });
+}
+
 function warnings(change) {
   const sources = [...change.edits.keys()].map((key) => originOf(change, key)?.secret).filter(Boolean);
   const rotating = sources.find((source) => source.RotationEnabled);
@@ -23,6 +40,7 @@ function warnings(change) {
     rotating && `${rotating.Name} rotates, and this copy will not follow it.`,
     keyed && `${keyed.Name} has its own encryption key. This copy has the default key.`,
     membersOf(change.base) && !membersOf(change.value) && "The old value is a JSON object, and the new one is not.",
+    ...memberWarnings(change),
   ].filter(Boolean);
 }
 

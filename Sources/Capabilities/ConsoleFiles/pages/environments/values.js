@@ -3,7 +3,7 @@
 
 import { session } from "../api/session.js";
 import { merged } from "../secrets/dotenv-editor.js";
-import { toPairs, withPairs } from "../secrets/members.js";
+import { canonical, toPairs, withPairs } from "../secrets/members.js";
 import { fetchValue } from "../secrets/value.js";
 
 /** No member has this key, since `toPairs` rejects an empty one. */
@@ -44,14 +44,12 @@ export const partOf = (value, key) => partsOf(value, [key]).get(key);
 const identity = (part) => [part?.text, Boolean(part?.isBinary), Boolean(part?.isJSON)];
 export const isSamePart = (one, other) => identity(one).every((each, index) => each === identity(other)[index]);
 
-/**
- * Returns `digests`, a map from WHOLE and each member's key to a digest. JSON objects with equal members are equal,
- * whatever their order and spacing.
- */
+/** Returns `digests`, a map from WHOLE and each member's key to a digest. JSON of equal meaning has equal digests. */
 export async function summarize(value) {
   const members = membersOf(value);
-  const digests = await Promise.all([...(members ?? [])].map(async ([key, part]) => [key, await digest(...identity(part))]));
-  const whole = members ? [digests.toSorted(([one], [other]) => (one < other ? -1 : 1))] : identity(value);
+  const meaning = (part, mayBeJSON) => identity(mayBeJSON ? { ...part, text: canonical(part.text) } : part);
+  const digests = await Promise.all([...(members ?? [])].map(async ([key, part]) => [key, await digest(...meaning(part, part.isJSON))]));
+  const whole = meaning(value, !value.isBinary);
   return { version: value.version, isObject: Boolean(members), digests: new Map([[WHOLE, await digest(...whole)], ...digests]) };
 }
 

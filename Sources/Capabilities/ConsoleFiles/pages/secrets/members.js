@@ -2,6 +2,9 @@
 // numeric keys.
 
 const TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*"|[{}[\],:]/g;
+const TOKEN_OR_LITERAL = new RegExp(`${TOKEN.source}|[\\w.+-]+`, "g");
+/** The limit of the commands' JSON reader. */
+const DEPTH_MAX = 32;
 
 export function parsed(text) {
   try {
@@ -9,6 +12,34 @@ export function parsed(text) {
   } catch {
     return undefined;
   }
+}
+
+/**
+ * Returns one spelling for all JSON objects or lists that `conclave secret diff` calls equal: spacing, escapes and the
+ * order of members do not count, and numbers stay as written. Any other text is returned unchanged.
+ */
+export function canonical(text) {
+  if (!/^\s*[{[]/.test(text) || parsed(text.replace(/^\uFEFF/, "")) === undefined) return text;
+  const open = [[]];
+  for (const [token] of text.matchAll(TOKEN_OR_LITERAL)) {
+    if (",:".includes(token)) continue;
+    if ("{[".includes(token)) {
+      if (open.length > DEPTH_MAX) return text;
+      open.push([]);
+      continue;
+    }
+    let item = token.startsWith('"') ? JSON.stringify(JSON.parse(token)) : token;
+    if (token === "]") item = `[${open.pop()}]`;
+    if (token === "}") {
+      const items = open.pop();
+      const keys = items.filter((_, index) => index % 2 === 0);
+      // With a repeated key, the order decides the value.
+      if (new Set(keys).size < keys.length) return text;
+      item = `{${keys.map((key, index) => `${key}:${items[2 * index + 1]}`).sort()}}`;
+    }
+    open.at(-1).push(item);
+  }
+  return open[0][0];
 }
 
 /** Splits a text into leading white space, content, and trailing white space. */
