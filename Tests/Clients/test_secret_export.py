@@ -5,20 +5,25 @@
 
 from __future__ import annotations
 
+import base64
 import json
 import os
 import random
 import re
+import shutil
 import stat
+import string
 import subprocess
 
 import pytest
+import yaml
 
-from support.env_readers import READERS
+from support.env_readers import READERS, output
 from support.importer import import_file
 from support.marks import LONG, long_cases
 from support.node import executable, new_name
 from support.operator import conclave
+from support.programs import conda
 from support.secret_cli import (
     cli,  # noqa: F401
     current_value,
@@ -50,12 +55,13 @@ def random_texts(seed, count):
     return {f"V{n}": "".join(generator.choices(PIECES, k=generator.randint(1, 5))) for n in range(count)}
 
 
-def exportable(cli, sm, values):
+def exportable(cli, sm, values, *options):
     """Returns the `.env` file of the values that are not refused by name, and those values."""
-    refused = re.findall(r"^  '(\w+)' ", cli.refusal("export", make_folder(sm, {"all": values}) + "all"), flags=re.M)
+    error = cli.refusal("export", make_folder(sm, {"all": values}) + "all", *options)
+    refused = re.findall(r"^  '(\w+)' ", error, flags=re.M)
     kept = {name: text for name, text in values.items() if name not in refused}
     assert len(kept) > len(values) * 0.6
-    return cli("export", make_folder(sm, {"kept": kept}) + "kept"), kept
+    return cli("export", make_folder(sm, {"kept": kept}) + "kept", *options), kept
 
 
 @pytest.mark.parametrize("seed", [1, *long_cases(2, 3, 4)])
@@ -91,6 +97,56 @@ def test_other_programs_read_the_same_values_from_an_env_file(cli, sm, tmp_path,
     exported, kept = exportable(cli, sm, random_texts(5, 1_500) | {"EMPTY": ""})
     (tmp_path / "export.env").write_bytes(exported)
     assert READERS[reader]([tmp_path / "export.env"]) == [kept]
+
+
+def kustomize(files):
+    kubectl = shutil.which("kubectl") or conda("kubernetes-client=1.34") / "bin" / "kubectl"
+    (file,) = files
+    generator = {"secretGenerator": [{"name": "app", "envs": [file.name]}]}
+    (file.parent / "kustomization.yaml").write_text(json.dumps(generator))
+    manifest = yaml.safe_load(output([kubectl, "kustomize", "."], file.parent))
+    return [{name: base64.b64decode(text).decode() for name, text in manifest["data"].items()}]
+
+
+@LONG
+@pytest.mark.parametrize("dialect", [*READERS, pytest.param("raw", marks=pytest.mark.real)])
+def test_each_program_reads_its_dialect(cli, sm, tmp_path, dialect):
+    generator = random.Random(1)
+    alphabet = string.ascii_letters + string.digits + string.punctuation
+    passwords = {f"P{n}": "".join(generator.choices(alphabet, k=32)) for n in range(400)}
+    exported, kept = exportable(cli, sm, random_texts(6, 1_200) | passwords | {"EMPTY": ""}, "--dialect", dialect)
+    assert len(passwords.keys() - kept) <= (10 if dialect in ("node", "python-dotenv") else 0)
+    (tmp_path / "export.env").write_bytes(exported)
+    assert (READERS | {"raw": kustomize})[dialect]([tmp_path / "export.env"])[0] == kept
+
+
+@LONG
+def test_the_extension_chooses_the_format(cli, sm, tmp_path):
+    folder = make_folder(sm, {"A": " é\\x"})
+    cli("export", folder, "--output", tmp_path / "app.properties")
+    assert (tmp_path / "app.properties").read_text().lower() == "a=\\ \\u00e9\\\\x\n"
+    assert b"has .env syntax" in cli.attempt("export", folder, "--output", tmp_path / "app.yaml").stderr
+    assert "needs --format env" in cli.refusal("export", folder, "--format", "json", "--dialect", "raw", status=64)
+
+
+@LONG
+@pytest.mark.parametrize("style", ["upper", "keep"])
+def test_names_are_those_of_run(cli, sm, style):
+    folder = make_folder(sm, {"api-key": "1", "db/password": "2", "2fa": "3"})
+    lines = cli("export", folder, "--names", style, "--dialect", "raw").decode().splitlines()
+    done = conclave("run", "--prefix", folder, "--names", style, "--", shutil.which("env"), **cli.environment)
+    assert len(lines) == 3 and set(lines) <= set(done.stdout.splitlines())
+
+
+@LONG
+def test_every_variable_that_bash_cannot_set_is_named(cli, sm, tmp_path):
+    script = """for n in $(compgen -v); do [ "$(eval "$n=x"; echo "${!n}")" = x ] || echo $n; done"""
+    names = set(output([shutil.which("bash"), "--norc", "-c", script], tmp_path).split())
+    _, kept = exportable(cli, sm, dict.fromkeys(names, "x"))
+    secret = make_folder(sm, {"app": kept}) + "app"
+    warned = re.findall(r"bash cannot set (\w+)", cli.attempt("export", secret).stderr.decode())
+    assert "UID" in warned and warned == list(kept)
+    assert b"bash" not in cli.attempt("export", secret, "--dialect", "compose").stderr
 
 
 def test_env_refuses_binary_values_and_names_that_are_no_variables(cli, sm):

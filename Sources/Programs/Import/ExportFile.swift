@@ -1,56 +1,22 @@
 package import AWSClient
-package import CommandLine
+internal import ArgumentParser
+internal import CommandLine
 package import Crypto
 internal import Encodings
 internal import JSON
 internal import NIOCore
 internal import SecretReader
 
-/// Writes the files of `conclave secret export`, which the import reads back unchanged.
+/// The formats of `conclave secret export`, which the import reads back unchanged.
 package enum ExportFile {
-    /// Bash evaluates what is assigned to these as arithmetic, even if it is quoted, and so runs `a[$(command)]`.
-    private static let bashIntegerVariables: Set = [
-        "BASHPID", "HISTCMD", "MAILCHECK", "OPTIND", "RANDOM", "SECONDS", "SRANDOM",
-    ]
-
-    /// Returns a line of a `.env` file from which bash, Compose, Node.js, python-dotenv and the import all read this
-    /// value. They share no escape sequence, so the value must fit between one kind of quotes as it is.
-    package static func environmentLine(name: String, value: FetchedSecretValue) throws(InvalidValue) -> SecretBytes {
-        guard VariableName.isValid(name) else {
-            throw InvalidValue("is not a variable's name, which has only letters, digits and '_', and no leading digit")
-        }
-        guard !bashIntegerVariables.contains(name) else {
-            throw InvalidValue("is a special variable of bash, which could run its value as a command")
-        }
-        guard value.isText else { throw InvalidValue("is binary") }
-        let quote = try value.bytes.withUnsafeBytes(quote(for:)).get()
-        return SecretBytes("\(name)=\(quote)", value.bytes, "\(quote)\n")
-    }
-
-    private static func quote(for bytes: UnsafeRawBufferPointer) -> Result<String, InvalidValue> {
-        func contains(_ texts: String...) -> Bool { texts.contains { bytes[...].position(of: $0) != nil } }
-        if contains("\0", "\r") { return .failure(InvalidValue("has a carriage return or a NUL byte")) }
-        guard !contains("'") else {
-            return contains("\"", "$", "`", "\\")
-                ? .failure(InvalidValue(#"has ' together with one of " $ ` \"#)) : .success("\"")
-        }
-        // python-dotenv interprets these even between single quotes.
-        if contains("${") { return .failure(InvalidValue("has ${")) }
-        if contains(#"\\"#) || bytes.last == UInt8(ascii: "\\") {
-            return .failure(InvalidValue("has two backslashes in a row, or ends with one"))
-        }
-        return .success("'")
-    }
+    /// Each raw value is also the format's file extension.
+    package enum Format: String, CaseIterable, ExpressibleByArgument, Sendable { case env, json, properties }
 
     /// Returns a JSON object with one member on each line.
     ///
-    /// - Parameter members: Each value is JSON text.
-    package static func jsonObject(_ members: [(name: String, json: SecretBytes)]) -> SecretBytes {
-        let lines = members.enumerated().map { index, member in
-            SecretBytes(
-                (index == 0 ? "\n  " : ",\n  ") + JSONValue.string(member.name).serialized.unwipedString + ": ",
-                member.json, "")
-        }
+    /// - Parameter members: The JSON text of each name and value.
+    package static func jsonObject(_ members: [SecretBytes]) -> SecretBytes {
+        let lines = members.enumerated().map { SecretBytes($0 == 0 ? "\n  " : ",\n  ", $1, "") }
         return SecretBytes("{", SecretBytes(joining: lines), "\n}\n")
     }
 
@@ -68,17 +34,28 @@ package enum ExportFile {
     }
 
     /// Says what the import needs in order to accept this file, if its checks would stop it.
-    package static func importWarning(for text: SecretBytes, isJSON: Bool) -> String? {
+    package static func importWarning(for text: SecretBytes, format: Format, dialect: EnvironmentDialect?) -> String? {
         guard text.count <= ImportFile.byteCountMax else {
             return "'conclave import' takes at most \(ImportFile.byteCountMax) bytes; export smaller folders for it"
         }
-        let fileGuard = FileGuard(path: isJSON ? "export.json" : "export.env", format: isJSON ? .json : .env)
-        let items =
-            isJSON
-            ? (try? JSONSecrets.read(text)) ?? []
-            : EnvironmentReader.read(text).map { ImportItem($0, prefix: "", allowsEncrypted: false) }
+        func read(allowsEncrypted: Bool) -> [ImportItem]? {
+            switch format {
+            case .json: (try? JSONSecrets.read(text, allowsEncrypted: allowsEncrypted)) ?? []
+            case .properties: try? PropertiesReader.read(text, allowsEncrypted: allowsEncrypted)
+            case .env:
+                EnvironmentReader.read(text, dialect: dialect).map {
+                    ImportItem($0, prefix: "", allowsEncrypted: allowsEncrypted)
+                }
+            }
+        }
+        func isAccepted(_ item: ImportItem) -> Bool { (try? item.secret.get()) != nil }
+        guard let items = read(allowsEncrypted: false),
+            format == .json || read(allowsEncrypted: true)?.allSatisfy(isAccepted) == true
+        else { return "'conclave import' would refuse some of these lines; for it, give --format json" }
+        let fileGuard = FileGuard(
+            path: "export." + format.rawValue, format: format == .json ? .json : format == .env ? .env : .properties)
         let looksEncrypted =
-            items.contains { (try? $0.secret.get()) == nil }
+            !items.allSatisfy(isAccepted)
             || text.withUnsafeBytes { EncryptedText.encryptionError(forFile: $0, format: fileGuard.format) } != nil
         var flags = looksEncrypted ? ["--allow-encrypted"] : []
         do throws(InvalidValue) {

@@ -13,9 +13,18 @@ import Testing
 struct EncodedPasswordTests {
     enum Encoding: Sendable {
         case filter(TemplateFilter)
-        case export(SecretExport.Format)
+        case export(ExportFile.Format, EnvironmentDialect?)
 
-        static let all = TemplateFilter.allCases.map(filter) + SecretExport.Format.allCases.map(export)
+        static let all: [Encoding] =
+            TemplateFilter.allCases.map(filter) + ExportFile.Format.allCases.map { export($0, nil) }
+            + EnvironmentDialect.allCases.map { export(.env, $0) }
+
+        var isUnquotedSetting: Bool {
+            switch self {
+            case .export(.properties, _), .export(_, .sops), .export(_, .raw): true
+            default: false
+            }
+        }
 
         /// - Returns: Nil if the format cannot hold the text.
         func encode(_ text: String) -> String? {
@@ -23,8 +32,10 @@ struct EncodedPasswordTests {
             let encoded: SecretBytes? =
                 switch self {
                 case .filter(let filter): try? filter.apply(to: value.bytes)
-                case .export(.env): try? ExportFile.environmentLine(name: "SHOP_LOGIN", value: value)
-                case .export(.json): ExportFile.jsonObject([("SHOP_LOGIN", ExportFile.json(of: value))])
+                case .export(let format, let dialect):
+                    try? ExportWriter(format: format, dialect: dialect).text(of: [
+                        .init(name: "SHOP_LOGIN", value: value)
+                    ])
                 }
             return encoded?.unwipedString
         }
@@ -49,12 +60,14 @@ struct EncodedPasswordTests {
 
     /// Returns a function that puts a password into random surroundings, and encodes the result up to three times.
     private func wrapper(with encoding: Encoding, _ random: inout SplitMix) -> (String) -> String {
-        let text = random.pick(Self.surroundings).replacing(
+        var text = random.pick(Self.surroundings).replacing(
             "$U", with: random.pick(["ci", "app", "shop", "deployment"])
         )
         .replacing("$H", with: "db\(Int.random(in: 1...200, using: &random)).internal.example.org")
         let others = (0..<Int.random(in: 0...2, using: &random)).map { _ in random.pick(Encoding.all) }
         let encodings = (others + [encoding]).shuffled(using: &random)
+        // Directly after `NAME=`, a comment may be a password, so offboard rightly lists it.
+        if encodings.contains(where: \.isUnquotedSetting) { text.trimPrefix("# The shop's login\n") }
         return { password in encodings.reduce(text.replacing("$P", with: password)) { $1.encode($0) ?? $0 } }
     }
 
@@ -92,7 +105,7 @@ struct EncodedPasswordTests {
 
     @Test(arguments: Encoding.all)
     func everySpecialCharacterIsFoundInBothDirections(encoding: Encoding) {
-        for special in Self.specials + ["\n", "\r\n", "\t", "\u{1}", "\u{2028}", #"\n"#] {
+        for special in Self.specials + ["\n", "\r\n", "\t", "\u{1}", "\u{2028}", #"\n"#, #"'"`$$\"#, "\\\n", "'${a}"] {
             let password = "first\(special)second"
             guard let encoded = encoding.encode(password) else { continue }
             #expect(isFound(password, in: encoded))

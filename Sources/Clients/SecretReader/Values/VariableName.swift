@@ -1,5 +1,17 @@
+internal import ArgumentParser
+
 /// Rules for the names of a program's environment variables, which `run` applies and `import env` predicts.
 package enum VariableName {
+    /// The values of `--names`.
+    package enum Style: String, CaseIterable, ExpressibleByArgument, Sendable {
+        case upper, keep
+
+        /// Nil for an empty name.
+        package func variable(for name: String) -> String? {
+            self == .keep ? preserved(from: name) : derived(from: name)
+        }
+    }
+
     /// Variables that make a loader, a shell or a runtime load other code, or that redirect traffic and trust. `*`
     /// matches any suffix.
     ///

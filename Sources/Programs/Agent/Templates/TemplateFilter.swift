@@ -1,9 +1,9 @@
-internal import CommandLine
-internal import Crypto
+package import CommandLine
+package import Crypto
 internal import Encodings
 
 /// Escapes or encodes a value so that a parser of the target format reads it back unchanged, as a single value.
-enum TemplateFilter: String, CaseIterable, Sendable {
+package enum TemplateFilter: String, CaseIterable, Sendable {
     case json, yaml, url, shell, base64, xml, properties
     case jsonUnquoted = "json-unquoted"
 
@@ -17,7 +17,7 @@ enum TemplateFilter: String, CaseIterable, Sendable {
     }
 
     /// - Throws: ``InvalidValue`` if the format cannot represent the value.
-    func apply(to value: SecretBytes) throws(InvalidValue) -> SecretBytes {
+    package func apply(to value: SecretBytes) throws(InvalidValue) -> SecretBytes {
         if self != .url, self != .base64 { try Self.requireText(value, allowsNUL: self != .shell) }
         if self == .xml { try Self.requireXMLCharacters(value) }
         return value.withUnsafeBytes { bytes in

@@ -11,24 +11,21 @@ internal import SecretReader
 
 struct SecretExport: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "export", abstract: "Write a folder or a JSON secret as a .env or JSON file.",
+        commandName: "export", abstract: "Write a folder or a JSON secret as a .env, JSON or properties file.",
         discussion: """
-            'conclave import' reads the file back unchanged. JSON holds any value. A .env file holds only what bash, \
-            Compose, Node.js and python-dotenv all read alike. Nothing is written unless everything can be.
+            'conclave import' reads the file back unchanged. JSON holds any value. Without --dialect, a .env file holds \
+            only what bash, Compose, Node.js and python-dotenv all read alike. Nothing is written unless everything can be.
+
+            'docker run --env-file', kubectl and kustomize take quotes as part of a value, so they need --dialect raw.
 
             Example:
               conclave secret export dev/shop --output .env
             """)
 
-    enum Format: String, CaseIterable, ExpressibleByArgument { case env, json }
+    private typealias Variable = ExportWriter.Variable
 
-    /// A secret of the folder, or a member of the secret.
-    private struct Variable {
-        let name: String
-        let value: FetchedSecretValue
-        /// Nil for a whole secret.
-        var member: JSONValue?
-    }
+    /// File extensions whose readers would misread `.env` syntax.
+    private static let foreignExtensions = ["yaml", "yml", "xml", "ini", "csv", "tfvars"]
 
     @Argument(help: "A folder, which ends with a slash, or a JSON secret.", completion: .secretName)
     var source: String
@@ -38,15 +35,29 @@ struct SecretExport: AsyncParsableCommand {
         completion: .file())
     var output: String?
 
-    @Option(help: "The kind of file. (default: json if --output ends with .json, else env)")
-    var format: Format?
+    @Option(help: "The kind of file. (default: by the extension of --output, else env)")
+    var format: ExportFile.Format?
+
+    @Option(help: "Write a .env file for this tool.")
+    var dialect: EnvironmentDialect?
+
+    @Option(help: "Turn names into variables as 'conclave run' does: db/api-key into DB_API_KEY or db_api-key.")
+    var names: VariableName.Style?
 
     @Flag(help: "Print the values even to a terminal.")
     var showValues = false
 
     @OptionGroup(title: "The cluster, and who calls it (default: the AWS_... variables)") var identity: IdentityOptions
 
-    private var isJSON: Bool { format.map { $0 == .json } ?? (output?.lowercased().hasSuffix(".json") == true) }
+    private var resolvedFormat: ExportFile.Format {
+        format ?? ExportFile.Format.allCases.first { hasExtension($0.rawValue) } ?? .env
+    }
+
+    private func hasExtension(_ name: String) -> Bool { output?.lowercased().hasSuffix("." + name) == true }
+
+    func validate() throws {
+        guard dialect == nil || resolvedFormat == .env else { throw ValidationError("--dialect needs --format env") }
+    }
 
     func run() async throws {
         let file = try (output == "-" ? nil : output).map {
@@ -59,11 +70,16 @@ struct SecretExport: AsyncParsableCommand {
         let location = try SecretLocation(source, origin: "SOURCE", client: client)
         let variables = location.isFolder ? try await readFolder(location) : try await readMembers(location)
         guard !variables.isEmpty else { throw CommandFailure(description: "\(location.label) has nothing to export") }
-        let text =
-            isJSON
-            ? ExportFile.jsonObject(variables.map { ($0.name, $0.member?.serialized ?? ExportFile.json(of: $0.value)) })
-            : try Self.environmentFile(variables, from: location)
-        if let warning = ExportFile.importWarning(for: text, isJSON: isJSON) { Self.warn(warning) }
+        let writer = ExportWriter(format: resolvedFormat, dialect: dialect, names: names)
+        let text = try writer.text(of: variables, folder: location.isFolder ? location.id : "")
+        variables.flatMap(writer.warnings).forEach(Self.warn)
+        if let warning = ExportFile.importWarning(for: text, format: writer.format, dialect: dialect) {
+            Self.warn(warning)
+        }
+        if format == nil, dialect == nil, let name = Self.foreignExtensions.first(where: hasExtension) {
+            Self.warn(
+                "the file has .env syntax, although it ends with .\(name); give --format, or use 'conclave render'")
+        }
         guard let file else { return try Self.print(text) }
         try file.write(text)
         FileHandles.printToStandardError(
@@ -95,32 +111,8 @@ struct SecretExport: AsyncParsableCommand {
             case .unreadable(let reason): denials.append(reason)
             }
         }
-        guard denials.isEmpty else { throw Self.refusal("the file would be incomplete", denials) }
+        guard denials.isEmpty else { throw ExportWriter.refusal("the file would be incomplete", denials) }
         return variables
-    }
-
-    private static func environmentFile(_ variables: [Variable], from location: SecretLocation) throws -> SecretBytes {
-        var lines: [SecretBytes] = []
-        var problems: [String] = []
-        for variable in variables {
-            do throws(InvalidValue) {
-                lines.append(try ExportFile.environmentLine(name: variable.name, value: variable.value))
-            } catch {
-                // A secret that is named like its folder has an empty name within it.
-                let name = variable.name.isEmpty && location.isFolder ? location.id : variable.name
-                problems.append("'\(name)' \(error.reason)")
-            }
-        }
-        guard problems.isEmpty else { throw refusal("a .env file cannot hold these, but --format json can", problems) }
-        for variable in variables {
-            if let member = variable.member, member.kind != .secret {
-                warn("\(variable.name) is not a string, and becomes one; --format json keeps its type")
-            }
-            if VariableName.isProtected(variable.name) {
-                warn("\(variable.name) can steer a program that loads this file")
-            }
-        }
-        return SecretBytes(joining: lines)
     }
 
     private static func print(_ text: SecretBytes) throws {
@@ -134,9 +126,5 @@ struct SecretExport: AsyncParsableCommand {
         try text.writeToStandardOutput()
     }
 
-    private static func refusal(_ cause: String, _ details: [String]) -> CommandFailure {
-        CommandFailure(description: "nothing was written: \(cause):" + details.map { "\n  " + $0.asOneLine }.joined())
-    }
-
-    private static func warn(_ message: String) { FileHandles.printToStandardError("Warning: \(message).") }
+    private static func warn(_ message: String) { FileHandles.printToStandardError("Warning: \(message.asOneLine).") }
 }

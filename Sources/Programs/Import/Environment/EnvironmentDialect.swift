@@ -1,5 +1,5 @@
-/// The tool for which a `.env` file was written. There is no standard, and tools interpret many lines differently.
-enum EnvironmentDialect: String, CaseIterable {
+/// The tool for which a `.env` file is written. There is no standard, and tools interpret many lines differently.
+package enum EnvironmentDialect: String, CaseIterable, Sendable {
     /// `source` in bash. Quotes, `$'…'` and backslashes may stand anywhere in a value. Expands `$NAME` and `${NAME}`.
     case shell
     /// Docker Compose: `.env` and `env_file`. Double quotes take escapes. Expands `$NAME` and `${NAME}`; `$$` is `$`.
@@ -11,4 +11,6 @@ enum EnvironmentDialect: String, CaseIterable {
     case node
     /// The output of `sops decrypt`. It has no quotes or references, and `\n` is a newline.
     case sops
+    /// `docker run --env-file`, kubectl's `--from-env-file` and kustomize's `envs`. The value is the rest of the line.
+    case raw
 }

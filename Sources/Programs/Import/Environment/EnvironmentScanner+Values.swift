@@ -11,6 +11,7 @@ extension EnvironmentScanner {
     /// - Parameter isShellSyntax: Whether a shell would treat the line as an assignment.
     mutating func takeValue(isShellSyntax: Bool, isExported: Bool) -> EnvironmentStatement {
         if dialect == .sops { return takeSOPSValue() }
+        if dialect == .raw { return takeRawValue() }
         let start = cursor.position
         cursor.take(while: \.isSpaceOrTab)
         if dialect == .node, cursor.text[start..<cursor.position].occurrences(of: "\t") > 0 { refuseOuterWhitespace() }
@@ -41,6 +42,14 @@ extension EnvironmentScanner {
         return EnvironmentStatement(
             value: valueBuilder.finish(), trailingText: text,
             hasUnexpandedVariable: dialect == nil && hasVariableReference(text))
+    }
+
+    private mutating func takeRawValue() -> EnvironmentStatement {
+        let line = takeLine()
+        let text = line.dropLast(line.ends(with: "\r") ? 1 : 0)
+        if text.occurrences(of: "\r") > 0 { valueBuilder.refuse(Self.carriageReturnReason) }
+        valueBuilder.append(contentsOf: text)
+        return EnvironmentStatement(value: valueBuilder.finish(), trailingText: text)
     }
 
     /// Parses a sops value, which has no quoting and no comments.

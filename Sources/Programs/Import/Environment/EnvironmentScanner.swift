@@ -110,11 +110,12 @@ struct EnvironmentScanner {
 
     private mutating func takeAssignment() -> EnvironmentStatement {
         let line = self.line
-        let isExported = dialect != .sops && takeKeyword("export")
+        let allowsBlanks = dialect != .sops && dialect != .raw
+        let isExported = allowsBlanks && takeKeyword("export")
         // In sops output, a name can be a key of any kind of document.
         let punctuation = dialect == .sops ? "-./@" : "-."
         let name = cursor.take(while: { $0.isIdentifierCharacter || $0.isOne(of: punctuation) })
-        let isSpaced = dialect != .sops && !cursor.take(while: \.isSpaceOrTab).isEmpty
+        let isSpaced = allowsBlanks && !cursor.take(while: \.isSpaceOrTab).isEmpty
         if !name.isEmpty, cursor.take("=") || (dialect == .compose && cursor.take(": ")) {
             var statement = takeValue(isShellSyntax: name.isIdentifier && !isSpaced, isExported: isExported)
             statement.name = String(decoding: name, as: UTF8.self)

@@ -4,7 +4,7 @@ internal import SecretReader
 /// The options that decide how values become variables. An option that is not given has its default, and a warning
 /// says when that changes a variable.
 struct VariableRules: Sendable {
-    enum Names: String, CaseIterable, ExpressibleByArgument { case upper, keep }
+    typealias Names = VariableName.Style
     enum Nulls: String, CaseIterable, ExpressibleByArgument { case text, omit }
 
     var names: Names?
@@ -13,7 +13,5 @@ struct VariableRules: Sendable {
     var overridesInherited = false
 
     /// Returns the variable for a member, or for a secret in a folder. Nil for an empty name.
-    func variable(for name: String) -> String? {
-        names == .keep ? VariableName.preserved(from: name) : VariableName.derived(from: name)
-    }
+    func variable(for name: String) -> String? { (names ?? .upper).variable(for: name) }
 }
