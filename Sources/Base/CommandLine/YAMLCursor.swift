@@ -26,6 +26,8 @@ struct YAMLCursor {
         }
     }
 
+    func isAt(_ text: String) -> Bool { input[offset...].starts(with: text.utf8) }
+
     /// What comes next in the line, with the cursor at the end of a scalar.
     var trailer: YAMLValue.Trailer? {
         let rest = input[offset...].drop { " \t".utf8.contains($0) }
@@ -82,7 +84,7 @@ struct YAMLCursor {
     private var lineBreakLength: Int? {
         switch input[offset] {
         case 0x0A, 0x0D, 0xC2, 0xE2:
-            ["\n", "\r\n", "\r", "\u{85}", "\u{2028}", "\u{2029}"].first { input[offset...].starts(with: $0.utf8) }?
+            ["\n", "\r\n", "\r", "\u{85}", "\u{2028}", "\u{2029}"].first { isAt($0) }?
                 .utf8.count
         default: nil
         }

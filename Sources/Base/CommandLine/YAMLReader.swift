@@ -260,6 +260,10 @@ package struct YAMLReader {
         if let context = state.context, state.context_mark.line < linesBefore {
             text += " \(String(cString: context)) from line \(state.context_mark.line + 1)"
         }
+        var problem = YAMLCursor(input)
+        problem.advance(toLine: linesBefore, column: state.problem_mark.column)
+        if problem.isAt("\t") { text += "; use spaces, not tabs" }
+        if problem.isAt("```") { text += "; remove the ``` lines of Markdown" }
         if state.error != YAML_READER_ERROR,
             let line = YAMLCursor.lineWithNoBreakSpace(in: input, upTo: linesBefore + 1)
         {

@@ -102,6 +102,12 @@ struct FileReaderTests {
         #expect(read.values.isEmpty && Set(read.refusals.keys) == ["line 2", "s"])
     }
 
+    @Test(arguments: ["\u{A0}a=b", "a\u{A0}= b", "a =\u{A0}b", "a\u{A0}b"])
+    func `a no-break space around the key of a property is named`(line: String) {
+        let read = ReadFile(.properties, line, secret: "s")
+        #expect((read.refusals["line 1"] ?? read.warnings).contains("no-break space"))
+    }
+
     @Test func `one secret takes neither binary data nor several Kubernetes Secrets`() {
         let binary = "kind: Secret\nmetadata: {name: m}\ndata: {a: /w==}\n"
         #expect(ReadFile(.kubernetes, binary, secret: "s").refusals["s#a"]?.contains("is binary") == true)

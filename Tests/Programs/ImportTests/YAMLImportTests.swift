@@ -72,6 +72,11 @@ struct YAMLImportTests {
         #expect(ReadFile(.yaml, "db:\n  password:\u{A0}x").error.contains("line 2: a no-break space"))
     }
 
+    @Test(arguments: [("a:\n\tb: c", "not tabs"), ("```yaml\na: b\n```", "Markdown"), ("a: [b\nc: d", "from line 1")])
+    func `a syntax error names its cause`(yaml: String, cause: String) {
+        #expect(ReadFile(.yaml, yaml).error.contains(cause))
+    }
+
     @Test func `a no-break space inside text is kept`() {
         let file = ReadFile(.yaml, "#\u{A0}c\na: Note:\u{A0}x\nb: '\u{A0}'\nc: |\n  \u{A0}x\nd:\n- 5\u{A0}kg")
         #expect(file.values == ["a": "Note:\u{A0}x", "b": "\u{A0}", "c": "\u{A0}x\n", "d": "[\"5\u{A0}kg\"]"])

@@ -78,6 +78,7 @@ struct PropertiesReader {
                     #"has a PEM text in line \#(number) of which Java reads only the start; end its lines with \n\"#)
             }
             let mayBeFragment = (rawValue.isEmpty && !hasSeparator) || UnquotedLines.isEndOfBase64(line, after: nil)
+            let beginsWithNoBreakSpace = rawValue.begins(with: "\u{A0}")
             let name = String(decoding: try unescape(rawKey, line: number), as: UTF8.self)
             let value = try unescape(rawValue, line: number)
             if let reason = keyError(
@@ -85,6 +86,9 @@ struct PropertiesReader {
             {
                 items.append(ImportItem(name: "line \(number)", value: .failure(InvalidValue(reason))))
                 continue
+            }
+            if beginsWithNoBreakSpace {
+                warnings?.add("the value begins with a no-break space, which is stored too", at: name)
             }
             let error = allowsEncrypted ? nil : EncryptedText.encryptionError(forValue: value)
             let fetched = FetchedSecretValue(isText: true, bytes: SecretBytes(copying: value))
@@ -103,6 +107,9 @@ struct PropertiesReader {
 
     private func keyError(_ key: String, hasSeparator: Bool, mayBeFragment: Bool) -> String? {
         if !mayBeFragment, SecretLimits.isValidName(key) { return nil }
+        guard !key.contains(where: { $0.isWhitespace && !$0.isASCII }) else {
+            return "has a no-break space or other unusual white space in its key; replace it with a space"
+        }
         // Spring has keys like `a[0].b`, and Quarkus like `%dev,test.a."b"`. A line of JSON or XML begins otherwise.
         let beginsLikeKey = key.first.map { $0.isLetter || $0.isNumber || "%_[/.".contains($0) } ?? false
         guard !mayBeFragment, hasSeparator, beginsLikeKey else {
