@@ -74,6 +74,7 @@ OMITTED = {
     "EndTime",
     "EventCategory",
     "ContextProvider",
+    "MaxSigninSessionDuration",
     "IdentityCenterInstanceArn",
     "ResourceOwner",
     "CallerArn",

@@ -21,6 +21,9 @@ enum CreateOpenIDConnectProvider: IAMChange {
             thumbprints = members.optional("ThumbprintList", IAMShapes.thumbprints) ?? []
             url = members.required("Url", IAMShapes.providerURL)
             tags = members.tags()
+            for member in ["ContextProvider", "IdentityCenterInstanceArn"] {
+                members.optional(member, UnsupportedShape("trusted identity propagation"))
+            }
         }
     }
 

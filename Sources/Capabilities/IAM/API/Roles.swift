@@ -3,6 +3,8 @@ internal import Identities
 
 // Roles (iam-api.md section 7). Each operation's response omits different members of the role.
 
+private let signInDurationShape = UnsupportedShape("a sign-in duration for each role")
+
 enum CreateRole: IAMChange {
     static let name = "CreateRole"
     static let readsOtherAccounts = true
@@ -27,6 +29,7 @@ enum CreateRole: IAMChange {
             boundaryARN = members.optional("PermissionsBoundary", IAMShapes.arn)
             name = members.required("RoleName", IAMShapes.newRoleName)
             tags = members.tags()
+            members.optional("MaxSigninSessionDuration", signInDurationShape)
         }
     }
 
@@ -97,6 +100,7 @@ enum UpdateRole: IAMChange {
         init(reading members: inout IAMMembers) {
             description = members.optional("Description", IAMShapes.description)
             maxSessionDuration = members.optional("MaxSessionDuration", IAMShapes.maxSessionDuration)
+            members.optional("MaxSigninSessionDuration", signInDurationShape)
             name = members.required("RoleName", IAMShapes.name)
         }
     }

@@ -22,6 +22,7 @@ enum SimulatePrincipalPolicy: IAMOperation {
         init(reading members: inout IAMMembers) {
             principalARN = members.required("PolicySourceArn", IAMText(1...2048))
             simulation = SimulationMembers(reading: &members, principal: principalARN)
+            members.optional("PolicyExclusionList", UnsupportedShape("excluding policies from a simulation"))
         }
     }
 
@@ -49,7 +50,10 @@ enum SimulateCustomPolicy: IAMOperation {
     struct Request: IAMRequest {
         let simulation: SimulationMembers
 
-        init(reading members: inout IAMMembers) { simulation = SimulationMembers(reading: &members, principal: nil) }
+        init(reading members: inout IAMMembers) {
+            simulation = SimulationMembers(reading: &members, principal: nil)
+            members.optional("OrderedOrganizationPolicyInputList", UnsupportedShape("service control policies"))
+        }
     }
 
     static func targetResource(of request: Request, _ call: Call) -> Resource { .wholeAccount }

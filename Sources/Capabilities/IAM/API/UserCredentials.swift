@@ -30,6 +30,18 @@ enum NoSigningCertificates: UnsupportedCredentials {
 enum ListCredentials<Credentials: UnsupportedCredentials>: IAMRead {
     static var name: String { "List\(Credentials.typeName)" }
 
+    struct Request: UserTargetedRequest {
+        let userName: String?
+        let isForAllUsers: Bool
+
+        init(reading members: inout IAMMembers) {
+            userName = members.optional("UserName", IAMShapes.name)
+            isForAllUsers =
+                Credentials.self == NoServiceSpecificCredentials.self
+                && members.optional("AllUsers", QueryBoolean()) == true
+        }
+    }
+
     struct Output: XMLOutput {
         func write(to xml: inout XMLWriter) {
             xml.list(Credentials.listName, [])
@@ -37,10 +49,10 @@ enum ListCredentials<Credentials: UnsupportedCredentials>: IAMRead {
         }
     }
 
-    static func answer(_ request: OptionalUserRequest, from iam: AccountIdentities, _ call: Call)
+    static func answer(_ request: Request, from iam: AccountIdentities, _ call: Call)
         throws(IdentityFailure) -> Output
     {
-        _ = try iam.user(try call.targetUser(request.userName))
+        if !request.isForAllUsers { _ = try iam.user(try call.targetUser(request.userName)) }
         return Output()
     }
 }

@@ -26,6 +26,7 @@ enum AssumeRole: Operation {
             session.sourceIdentity = members.optional("SourceIdentity", SessionShapes.sourceIdentity)
             self.session = session
             hasMFA = members.readMFAMembers()
+            members.optional("ProvidedContexts", UnsupportedShape("trusted identity propagation"))
         }
     }
 

@@ -12,10 +12,12 @@ package enum GetSessionToken: Operation {
     package struct Input: InputStructure {
         let durationSeconds: Int?
         let hasMFA: Bool
+        let minimumTokenSize: Int
 
         package init(reading members: inout Members) {
             durationSeconds = members.optional("DurationSeconds", LongTermCaller.durationShape)
             hasMFA = members.readMFAMembers()
+            minimumTokenSize = members.optional("MinimumSessionTokenSize", SessionShapes.minimumTokenSize) ?? 0
         }
     }
 
@@ -38,7 +40,9 @@ package enum GetSessionToken: Operation {
             let session = Session(
                 caller.user.map { .user($0) } ?? .root, issuedAt: now,
                 expiresAt: now + Int64(caller.duration(input.durationSeconds)))
-            return Output(session: try NewSession(session, in: call.principal.account, call))
+            return Output(
+                session: try NewSession(
+                    session, in: call.principal.account, minimumTokenSize: input.minimumTokenSize, call))
         }
     }
 }

@@ -12,7 +12,7 @@ extension Service {
             GetAccessKeyInfo.self, GetConsoleSession.self,
         ], writeMode: .afterBarrier,
         recordedParameters: RecordedParameters(
-            "AccessKeyId DurationSeconds Key Name Policy PolicyArns RoleArn RoleSessionName SourceIdentity Tags TransitiveTagKeys Value arn",
+            "AccessKeyId DurationSeconds Key MinimumSessionTokenSize Name Policy PolicyArns RoleArn RoleSessionName SourceIdentity Tags TransitiveTagKeys Value arn",
             policies: ["Policy"]),
         secretMembers: [], requiredComponents: [IdentityProviders.self], quotesWholeValues: true)
 }

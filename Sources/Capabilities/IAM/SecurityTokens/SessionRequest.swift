@@ -26,6 +26,7 @@ struct SessionRequest: Sendable {
     var isRoleListedInToken: Bool?
     /// The approved access request with which the session ends.
     var accessRequestID: String?
+    let minimumTokenSize: Int
 
     init(name: String, durationSeconds: Int?, reading members: inout Members) {
         self.name = name
@@ -33,6 +34,7 @@ struct SessionRequest: Sendable {
         policy = members.optional("Policy", SessionShapes.policy)
         managedPolicyARNs = (members.optional("PolicyArns", SessionShapes.policyARNs) ?? []).map(\.arn)
         tags = (members.optional("Tags", SessionShapes.tags) ?? []).map(\.tag)
+        minimumTokenSize = members.optional("MinimumSessionTokenSize", SessionShapes.minimumTokenSize) ?? 0
     }
 
     /// Maximum number of policy ARNs in one request.
@@ -119,7 +121,8 @@ struct SessionRequest: Sendable {
         session.sourceIdentity = sourceIdentity
         session.webIdentity = webIdentity
         session.isChained = call.principal.session != nil
-        return try NewSession(session, in: account, accessRequestID: accessRequestID, call)
+        return try NewSession(
+            session, in: account, accessRequestID: accessRequestID, minimumTokenSize: minimumTokenSize, call)
     }
 }
 
@@ -129,8 +132,9 @@ package struct NewSession: Sendable {
     private let credentials: TemporaryCredentials
 
     /// - Throws: PackedPolicyTooLarge.
-    package init(_ session: Session, in account: String, accessRequestID: String? = nil, _ call: Call) throws(APIError)
-    {
+    package init(
+        _ session: Session, in account: String, accessRequestID: String? = nil, minimumTokenSize: Int = 0, _ call: Call
+    ) throws(APIError) {
         let id = AccessKeyID.make(
             prefix: .temporary, account: account, random: SecureRandom.bytes(AccessKeyID.randomByteCount))
         var session = session
@@ -145,8 +149,11 @@ package struct NewSession: Sendable {
                 session.expiresAt, callerSession.isChained ? callerSession.expiresAt : signIn.expiresAt)
         }
         guard let tokens = try? call.services.sessionKeys.tokens() else { throw .internalFailure }
+        // Nodes older than release 0.11 cannot open a padded token.
+        let isPadded = minimumTokenSize > 0 && (try? call.services.state.store.level() >= .v0_11) == true
         do throws(OversizedSessionToken) {
-            credentials = try tokens.issue(session, in: account, accessKeyID: id)
+            credentials = try tokens.issue(
+                session, in: account, accessKeyID: id, paddedTo: isPadded ? minimumTokenSize : 0)
         } catch {
             throw APIError(.securityToken(.packedPolicyTooLarge), error.message)
         }
@@ -169,11 +176,11 @@ package struct NewSession: Sendable {
         json.member("SessionToken", credentials.sessionToken)
     }
 
-    /// Writes `PackedPolicySize`: the token's size as a percentage of the maximum.
+    /// Writes `PackedPolicySize`: the token's size without padding, as a percentage of the maximum.
     func writePackedPolicySize(to xml: inout XMLWriter) {
         xml.element(
             "PackedPolicySize",
-            (100 * credentials.sessionToken.utf8.count + SessionTokens.characterCountMax - 1)
+            (100 * credentials.unpaddedTokenSize + SessionTokens.characterCountMax - 1)
                 / SessionTokens.characterCountMax)
     }
 }

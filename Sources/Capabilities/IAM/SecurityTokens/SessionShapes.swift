@@ -21,6 +21,8 @@ enum SessionShapes {
     static let tagKey = StringShape(1...128, pattern: .tagKey)
     static let tagValue = StringShape(0...256, pattern: .tagValue)
 
+    static let minimumTokenSize = QueryInteger(range: 0...SessionTokens.characterCountMax, isSensitive: false)
+
     static let serialNumber = StringShape(9...256)
     static let tokenCode = StringShape(6...6, isSensitive: true)
 

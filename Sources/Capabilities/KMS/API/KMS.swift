@@ -31,7 +31,7 @@ extension Service {
             AliasName BypassPolicyLockoutSafetyCheck Constraints Description DestinationEncryptionContext DestinationKeyId DryRun EncryptionAlgorithm
             EncryptionContext EncryptionContextEquals EncryptionContextSubset GrantId GranteePrincipal KeyId KeySpec KeyUsage Limit Name NumberOfBytes
             Operations PendingWindowInDays Policy PolicyName RetiringPrincipal RotationPeriodInDays SourceArn SourceEncryptionContext SourceKeyId
-            TagKey TagKeys Tags TagValue TargetKeyId
+            TagKey TagKeys Tags TagValue TargetKeyId DryRunModifiers GranteeServicePrincipal ResourceOwners
             """, policies: ["Policy"],
             // As in AWS, encryption contexts are not secret, so they are audited.
             maps: [

@@ -73,10 +73,13 @@ enum ListFunctions: RESTOperation {
         /// The name of the last function on the previous page.
         let marker: String
         let maxItems: String?
+        /// If true, the list is empty, since there are no Lambda@Edge functions.
+        let isForEdgeReplicas: Bool
 
         init(reading members: inout Members) {
             marker = members.query("Marker").first ?? ""
             maxItems = members.query("MaxItems").first
+            isForEdgeReplicas = !members.query("MasterRegion").isEmpty
         }
     }
 
@@ -91,7 +94,9 @@ enum ListFunctions: RESTOperation {
         }
         let count = min(requestedCount, pageSizeMax)
         return try call.readOffloaded { store in
-            let storedFunctions = try store.functions(of: call.account, after: input.marker, limit: count + 1)
+            let storedFunctions =
+                input.isForEdgeReplicas
+                ? [] : try store.functions(of: call.account, after: input.marker, limit: count + 1)
             let page = try storedFunctions.prefix(count).map {
                 try LambdaFunction($0, of: call.account, in: store.scope).withEnvironmentVisible(to: call)
             }

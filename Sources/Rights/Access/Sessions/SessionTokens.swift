@@ -13,7 +13,7 @@ internal import Threads
 /// `format | master key number (4) | salt (16) | nonce (12) | sealed key id, account and session | tag (16)`
 ///
 /// Format 2 includes the long-term key that opened the session. Format 1 does not, and is still written for sessions
-/// without one.
+/// without one. In either format, the sealed part may start with padding.
 ///
 /// Each token has its own key, derived from its salt, so the limit on random nonces is never reached. Thread-safe.
 package final class SessionTokens: Sendable {
@@ -41,6 +41,8 @@ package final class SessionTokens: Sendable {
 
     private static let formatWithoutKey: UInt8 = 1
     private static let formatWithKey: UInt8 = 2
+    /// Differs from the first byte of the contents, which is the length of an access key ID.
+    private static let paddingByte: UInt8 = 0xFF
     private static let saltOffset = 5
     private static let nonceOffset = saltOffset + 16
     private static let payloadOffset = nonceOffset + AESGCM.nonceByteCount
@@ -73,9 +75,10 @@ package final class SessionTokens: Sendable {
     /// Issues credentials for a session in an account.
     ///
     /// - Parameter accessKeyID: A fresh temporary key ID (`ASIA...`).
+    /// - Parameter minimumSize: The least number of characters in the token.
     /// - Throws: ``OversizedSessionToken`` if the policies and tags do not fit into a token.
     package func issue(
-        _ session: Session, in account: String, accessKeyID: String
+        _ session: Session, in account: String, accessKeyID: String, paddedTo minimumSize: Int = 0
     ) throws(OversizedSessionToken) -> TemporaryCredentials {
         let saltAndNonce = SecureRandom.bytes(Self.payloadOffset - Self.saltOffset)
         let salt = Array(saltAndNonce.prefix(Self.nonceOffset - Self.saltOffset))
@@ -86,6 +89,10 @@ package final class SessionTokens: Sendable {
         payload.write(accessKeyID)
         payload.write(account)
         session.encode(to: &payload)
+        // Base64 writes four characters for three bytes.
+        let unpaddedByteCount = token.count + payload.count + AESGCM.tagByteCount
+        let paddingCount = max(0, (minimumSize * 3 + 3) / 4 - unpaddedByteCount)
+        payload.insert(contentsOf: repeatElement(Self.paddingByte, count: paddingCount), at: 0)
         let aad = associatedData
         currentKey.withTokenKey(salt.span.bytes) {
             AESGCM.seal(
@@ -99,7 +106,7 @@ package final class SessionTokens: Sendable {
         }
         return TemporaryCredentials(
             accessKeyID: accessKeyID, secret: currentKey.secretAccessKey(salt.span.bytes), sessionToken: text,
-            expiresAt: session.expiresAt)
+            unpaddedTokenSize: (unpaddedByteCount * 4 + 2) / 3, expiresAt: session.expiresAt)
     }
 
     /// Returns the access key for a token, even an expired one; the verifier checks expiry after the signature.
@@ -145,6 +152,7 @@ package final class SessionTokens: Sendable {
                     aad: aad.span.bytes, into: &payload)
             }
         } catch { return nil }
+        payload.removeFirst(payload.prefix { $0 == Self.paddingByte }.count)
         return payload
     }
 }
@@ -154,6 +162,7 @@ package struct TemporaryCredentials: Sendable {
     package let accessKeyID: String
     package let secret: SecretBytes
     package let sessionToken: String
+    package let unpaddedTokenSize: Int
     /// In seconds since 1970.
     package let expiresAt: Int64
 }

@@ -18,6 +18,17 @@ struct SessionTokenTests {
         #expect(credentials.expiresAt == session.expiresAt)
     }
 
+    @Test(arguments: ExampleSessions.all, [1, 1_000, 1_001, 1_002, 1_003, 4_095, 4_096])
+    func `a padded token has the requested size and the same session`(_ session: Session, size: Int) throws {
+        let id = ExampleSessions.accessKeyID
+        let unpaddedSize = try tokens.issue(session, in: Example.account, accessKeyID: id).sessionToken.count
+        let padded = try tokens.issue(session, in: Example.account, accessKeyID: id, paddedTo: size)
+        let excess = padded.sessionToken.count - max(size, unpaddedSize)
+        #expect((0...1).contains(excess))
+        #expect(padded.unpaddedTokenSize == unpaddedSize)
+        #expect(tokens.open(padded.sessionToken, of: id)?.principal.session == session)
+    }
+
     @Test func `callers get the same ARNs and user IDs as on AWS`() throws {
         func caller(_ session: Session) throws -> [String] {
             let credentials = try tokens.issue(session, in: Example.account, accessKeyID: ExampleSessions.accessKeyID)

@@ -11,11 +11,14 @@ extension KMS {
             let list: KeyListInput
             let grantID: String?
             let grantee: String?
+            /// If true, the list is empty, since there are no grants for services.
+            let isForService: Bool
 
             init(reading members: inout Members) {
                 list = KeyListInput(reading: &members)
                 grantID = members.optional("GrantId", KMSShapes.grantID)
                 grantee = members.optional("GranteePrincipal", KMSShapes.principal)
+                isForService = members.optional("GranteeServicePrincipal", StringShape(1...128)) != nil
             }
         }
 
@@ -28,6 +31,7 @@ extension KMS {
             func matchesGrantee(_ grant: KeyGrant) -> Bool { grantee == nil || grant.grantee == grantee }
             let window = try input.list.paging.window(of: key.arn, defaultLimit: KMSPaging.defaultGrantLimit, call)
             let grants = try call.store.runQuery { store -> [KeyGrant] in
+                if input.isForService { return [] }
                 guard let id = input.grantID else {
                     return try store.grants(on: key.id, after: window.after, limit: window.limit, where: matchesGrantee)
                 }
@@ -43,6 +47,7 @@ extension KMS {
             let paging: KMSPaging
 
             init(reading members: inout Members) {
+                members.optional("RetiringServicePrincipal", UnsupportedShape("grants for services"))
                 retiringPrincipal = members.required("RetiringPrincipal", KMSShapes.principal)
                 paging = KMSPaging(reading: &members)
             }

@@ -43,8 +43,8 @@ extension KMS {
 
             init(reading members: inout Members) {
                 cipher = CipherParameters(reading: &members, needsKey: false)
-                blob = CiphertextInput(reading: &members)
                 options = CipherOptions(reading: &members)
+                blob = CiphertextInput(reading: &members, isDryRun: options.isDryRun)
             }
         }
 
@@ -73,8 +73,8 @@ extension KMS {
             init(reading members: inout Members) {
                 source = CipherParameters(reading: &members, prefix: "Source", needsKey: false)
                 destination = CipherParameters(reading: &members, prefix: "Destination")
-                blob = CiphertextInput(reading: &members)
                 options = CipherOptions(reading: &members)
+                blob = CiphertextInput(reading: &members, isDryRun: options.isDryRun)
             }
         }
 
@@ -101,9 +101,12 @@ extension KMS {
         }
 
         static func target(of input: Input, _ call: Call) throws(APIError) -> Source {
-            let isSame =
-                try call.services.keys.key(try call.keyName(input.destination.keyID ?? ""))?.id
-                == input.blob.generation?.key
+            func id(of name: String?) throws(APIError) -> KeyID? {
+                guard let name else { return nil }
+                return try call.services.keys.key(try call.keyName(name))?.id
+            }
+            let sourceID = input.blob.isIgnored ? try id(of: input.source.keyID) : input.blob.generation?.key
+            let isSame = try id(of: input.destination.keyID) == sourceID
             return Source(
                 key: try input.source.key(
                     decrypting: input.blob, conditionValues: conditionValues(onSameKey: isSame), call),
@@ -133,11 +136,17 @@ extension KMS {
     }
 }
 
-struct CiphertextInput: InputStructure {
-    let bytes: [UInt8]
+struct CiphertextInput: Sendable {
+    private static let modifiersShape = StringListShape(element: StringShape(oneOf: ["IGNORE_CIPHERTEXT"]))
 
-    init(reading members: inout Members) {
-        bytes = members.required("CiphertextBlob", KMSShapes.ciphertext).withUnsafeBytes { [UInt8]($0) }
+    let bytes: [UInt8]
+    /// Whether the call is a dry run that checks everything but the ciphertext, which may then be absent.
+    let isIgnored: Bool
+
+    init(reading members: inout Members, isDryRun: Bool) {
+        isIgnored = members.optional("DryRunModifiers", Self.modifiersShape)?.isEmpty == false && isDryRun
+        bytes =
+            isIgnored ? [] : members.required("CiphertextBlob", KMSShapes.ciphertext).withUnsafeBytes { [UInt8]($0) }
     }
 
     /// The key generation that produced the ciphertext; nil if the ciphertext is malformed.
@@ -169,9 +178,10 @@ struct CipherParameters: Sendable {
         throws(APIError) -> NamedKey
     {
         try context.validate()
-        guard keyID != nil || algorithm == KMSShapes.symmetricDefault else {
+        guard keyID != nil || (algorithm == KMSShapes.symmetricDefault && !blob.isIgnored) else {
             throw APIError(.validation, "KeyId must not be null")
         }
+        if blob.isIgnored { return try encryptingKey(conditionValues: conditionValues, call) }
         guard let generation = blob.generation else { throw .invalidCiphertext }
         let use = KeyUse(directContext: context, conditionValues: conditionValues)
         var key =
@@ -194,6 +204,11 @@ struct CipherParameters: Sendable {
     func decrypt(_ blob: CiphertextInput, under key: LoadedKey, _ call: Call) throws(APIError) -> (
         generation: KeyGeneration, plaintext: SecretBytes
     ) {
+        if blob.isIgnored {
+            // The dummy plaintext lets a dry run go through its remaining checks. It is never returned.
+            _ = try material(key.record.newestGeneration, of: key, call)
+            return (key.record.newestGeneration, SecretBytes(count: 1) { $0[0] = 0 })
+        }
         guard let generation = blob.generation else { throw .invalidCiphertext }
         guard key.id == generation.key else {
             throw APIError(
@@ -222,7 +237,7 @@ struct CipherParameters: Sendable {
 
 /// Request options that prevent a cryptographic operation from returning its result: `DryRun` and `Recipient`.
 struct CipherOptions: InputStructure {
-    private let isDryRun: Bool
+    let isDryRun: Bool
     private let hasRecipient: Bool
 
     init(reading members: inout Members) {

@@ -102,16 +102,28 @@ extension KMS {
     }
 
     enum ListKeys: KMSQuery {
-        typealias Input = KMSPaging
+        struct Input: InputStructure {
+            private static let ownersShape = StringListShape(
+                count: 1...2, element: StringShape(oneOf: ["SELF", "OTHER_ACCOUNTS_VIA_RAM"]))
+
+            let paging: KMSPaging
+            /// If false, the list is empty, since no key is shared through AWS's Resource Access Manager.
+            let includesOwnKeys: Bool
+
+            init(reading members: inout Members) {
+                paging = KMSPaging(reading: &members)
+                includesOwnKeys = members.optional("ResourceOwners", Self.ownersShape)?.contains("SELF") ?? true
+            }
+        }
 
         static func target(of input: Input, _ call: Call) -> AnyResource { AnyResource() }
 
         static func answer(_ input: Input, on _: Void, _ call: Call) throws(APIError) -> ClosureOutput {
-            let window = try input.window(of: "", defaultLimit: 100, call)
+            let window = try input.paging.window(of: "", defaultLimit: 100, call)
             let ids = try call.store.runQuery {
-                try $0.keyUUIDs(of: call.account, after: window.after, limit: window.limit)
+                input.includesOwnKeys ? try $0.keyUUIDs(of: call.account, after: window.after, limit: window.limit) : []
             }
-            return try input.page("Keys", ids, of: "", defaultLimit: 100, call, sortKey: \.self) { json, id in
+            return try input.paging.page("Keys", ids, of: "", defaultLimit: 100, call, sortKey: \.self) { json, id in
                 json.member("KeyId", id)
                 json.member("KeyArn", call.services.scope.kmsARN(account: call.account, "key/" + id))
             }
