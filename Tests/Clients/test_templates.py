@@ -70,6 +70,7 @@ MISTAKES = [
     ("export A='a {{secret:NAME|shell}}'", MARKER + ";echo RAN", "has shell syntax"),
     ('  readonly url="a {{secret:NAME|shell}}"', MARKER + "$(echo RAN)", "would take effect"),
     ('A="a {{secret:NAME|json-unquoted}}"', MARKER + "$(echo RAN)", "would expand or run"),
+    ('A="a"{{secret:NAME|json-unquoted}}', MARKER + ";echo RAN", "use |shell, outside"),
     ("{{- secret:NAME -}}", "x", "resembles a placeholder"),
     ("# A={{secret:NAME|shell}}", MARKER + "\necho RAN", "end the comment"),
     ("""curl -d '{"a": {{secret:NAME|json}}}'""", MARKER + "'", "end the quotes"),

@@ -52,6 +52,7 @@ struct TemplateTests {
             "url: postgres://app:VALUE", "URL=postgres://app:VALUE", "a: Bearer VALUE", "- --password=VALUE",
             "a = VALUE.example.org", "a=bVALUE", "a: |\n  VALUE", "a = `b VALUE`",
         ],
+        "json-unquoted": ["a: VALUE", "{\"a\": VALUE}", "a: 'b VALUE'", "# 5\"\na: VALUE", "#!/bin/sh\nA=VALUE"],
         "xml": ["<a><![CDATA[VALUE]]></a>", "<a b=VALUE/>", "<?a b=\"VALUE\"?>", "<!ENTITY a \"VALUE\">"],
     ]
 
@@ -70,7 +71,7 @@ struct TemplateTests {
             "{default_pass, <<VALUE>>}", "config: a.B required username=VALUE password=VALUE;", ": PSK VALUE",
             "users: |\n  VALUE VALUE", "define(\"A\", \"x\".VALUE);", "pw = \"x\"..VALUE", "pw<-VALUE",
         ],
-        "json-unquoted": ["a: \"VALUE\""],
+        "json-unquoted": ["a: \"VALUE\"", "a: \"b\\\" VALUE\"", "a = \"\"\"\nVALUE\n\"\"\"", "a: 5\"\nb: \"VALUE\""],
         "json|base64": ["a: \"b VALUE\""],
     ]
 
@@ -112,6 +113,7 @@ struct TemplateTests {
         "secret db#p", " secret db | yaml ", "secretsmanager:db", "secert:db", "secret/db",
         "ssm /a/b", "\nsecret:db", "arn:aws:secretsmanager:r:1:secret:db", " with secret \"db\" ",
         "- $a := secret (print $b) -", " (secret \"db\").Data ", " op://prod/db/password ", "vault:secret/db#p",
+        ".NAME", " tojson .API_KEY ", "- .S3_KEY | quote ", "\u{A0}secret:db",
     ]
 
     @Test("a near miss gets a warning unless it is escaped", arguments: nearMisses)
@@ -120,10 +122,23 @@ struct TemplateTests {
         #expect(diagnostics("{{\\\(content)}}").isEmpty)
     }
 
+    @Test(
+        "an invisible character anywhere in a placeholder is harmless, or is named",
+        arguments: ["\u{A0}", "\u{200B}", "\u{202F}", "\u{3000}", "\u{FEFF}"], ["secret:db#p|json ", " ssm:/a "])
+    func invisibleCharacter(character: String, content: String) throws {
+        let expected = try Template("{{\(content)}}", path: "t").references
+        for index in content.indices {
+            let text = "{{\(content[..<index])\(character)\(content[index...])}}"
+            if (try? Template(text, path: "t").references) == expected { continue }
+            #expect(diagnostics(text).contains("invisible character U+"), "\(text)")
+        }
+    }
+
     private static let otherExpressions: [String] = [
         " $labels.instance ", " .Values.secret | quote ", "- include \"secret\" . -", "- with .Values.secret ",
         " secret ", "- secret -", " secret | default('a') ", " secret if a else b ", " secret ~ 'a' ", " secret.name ",
         " secret['a'] ", " secrets.TOKEN ", " secret_key ", "#secret", "secure: true", " lookup('env', 'secret') ",
+        ".ID", ".Name", " .URL.Path ", "\u{A0}name\u{A0}",
     ]
 
     @Test("other template languages pass", arguments: otherExpressions)

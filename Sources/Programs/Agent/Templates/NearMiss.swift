@@ -1,3 +1,4 @@
+internal import AgentConfig
 internal import Encodings
 
 /// Text in double braces that looks like a reference to a secret but is no placeholder. Copied unchanged, it may become a
@@ -6,6 +7,8 @@ internal import Encodings
 /// Expressions of other template languages, such as `{{ secret | quote }}` or `{{ secrets.TOKEN }}`, do not match.
 enum NearMiss {
     case misspelledPlaceholder
+    /// A placeholder or reference with the named character in it, such as a no-break space.
+    case invisibleCharacter(String)
     /// A reference in the syntax of the named tool.
     case foreignReference(tool: String)
 
@@ -26,10 +29,14 @@ enum NearMiss {
     init?(_ afterBraces: ArraySlice<UInt8>) {
         // Go, Jinja and Handlebars mark the trimming of white space with these characters.
         let content = afterBraces.drop { $0.isWhitespace || $0.isOne(of: "-~+") }.prefix { !$0.isOne(of: "{}") }
-        if Self.isMisspelledPlaceholder(content) {
+        if let character = Self.invisibleCharacter(inReference: content) {
+            self = .invisibleCharacter(character)
+        } else if Self.isMisspelledPlaceholder(content) {
             self = .misspelledPlaceholder
         } else if let tool = Self.tool(withPrefixOf: content) ?? Self.tool(withFunctionIn: content) {
             self = .foreignReference(tool: tool)
+        } else if Self.isDopplerReference(content) {
+            self = .foreignReference(tool: "Doppler")
         } else {
             return nil
         }
@@ -39,10 +46,30 @@ enum NearMiss {
         let cause =
             switch self {
             case .misspelledPlaceholder: "this resembles a placeholder, but is none"
+            case .invisibleCharacter(let character): "this resembles a placeholder, but has \(character)"
             case .foreignReference(let tool): "this is a reference of \(tool), which Conclave does not fill in"
             }
         return
             "\(cause); write {{secret:NAME#member}} or {{ssm:NAME}}, or put a backslash after the {{ to keep it as text"
+    }
+
+    private static func invisibleCharacter(inReference content: ArraySlice<UInt8>) -> String? {
+        let text = String(decoding: content, as: UTF8.self)
+        guard let character = text.invisibleCharacter else { return nil }
+        let visibleParts = text.unicodeScalars.split(whereSeparator: \.isInvisible).map { String($0) }
+        let isReference = ["", " "].contains { NearMiss(Array(visibleParts.joined(separator: $0).utf8)[...]) != nil }
+        return isReference ? character : nil
+    }
+
+    /// Finds `.API_KEY` and `tojson .API_KEY`. Short names are left out, since other Go templates have `.ID` or `.URL`.
+    private static func isDopplerReference(_ content: ArraySlice<UInt8>) -> Bool {
+        let words = content.split { $0.isWhitespace || $0 == "|" }.drop { word in
+            ["if", "with", "tojson", "fromjson"].contains { word.elementsEqual($0.utf8) }
+        }
+        guard let field = words.first, field.starts(with: ".") else { return false }
+        let name = field.dropFirst()
+        return name.count > 3 && name.first?.isLetter == true
+            && name.allSatisfy { $0.isWordCharacter && $0 < UInt8(ascii: "a") }
     }
 
     private static func isMisspelledPlaceholder(_ content: ArraySlice<UInt8>) -> Bool {

@@ -105,7 +105,8 @@ package struct Template: Sendable {
             switch placeholder.placement {
             case .forbids(let texts, let reason) where value.contains(anyOf: texts): throw InvalidValue(reason)
             case .suspect(let reason, let forbidden) where value.contains(anyOf: forbidden):
-                throw InvalidValue("has shell syntax that would take effect here: |shell \(reason)")
+                let advice = placeholder.filters.last == .shell ? "|shell \(reason)" : "use |shell, outside of quotes"
+                throw InvalidValue("has shell syntax that would take effect here: \(advice)")
             default: break
             }
         } catch { throw ClientFailure("\(location): the value of '\(placeholder.reference)' \(error.reason)") }

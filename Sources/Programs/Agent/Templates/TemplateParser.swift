@@ -105,6 +105,14 @@ struct TemplateParser {
         remainingBytes = afterBraces[end...].dropFirst(Self.closingBraces.count)
         let fields = afterBraces[..<end].split(separator: UInt8(ascii: "|"), omittingEmptySubsequences: false)
             .map { String(decoding: $0, as: UTF8.self).trimmed }
+        let note = fields.joined().invisibleCharacter.map { "this placeholder has \($0)" }
+        if let note { warnings.append((line, note + "; remove it unless the name has it too")) }
+        do throws(InvalidValue) { return try placeholder(fields: fields) } catch {
+            throw note.map { InvalidValue($0 + "; remove it") } ?? error
+        }
+    }
+
+    private func placeholder(fields: [String]) throws(InvalidValue) -> Template.Placeholder {
         let filters = try fields.dropFirst().map(TemplateFilter.read)
         do throws(InvalidValue) {
             return Template.Placeholder(reference: try Self.reference(fields[0]), filters: filters, line: line)

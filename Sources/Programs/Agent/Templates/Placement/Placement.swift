@@ -40,7 +40,7 @@ enum Placement: Sendable {
         case .json: JSONStringScanner.scan(outline)
         case .xml: XMLScanner.scan(outline)
         case .properties: escapedMarkers(in: outline)
-        case .jsonUnquoted: ShellScanner.forbidExpansions(in: outline).merging(escapedMarkers(in: outline)) { $1 }
+        case .jsonUnquoted: UnquotedJSONScanner.scan(outline).merging(escapedMarkers(in: outline)) { $1 }
         case .url, .base64: [:]
         }
     }
