@@ -255,3 +255,46 @@ def test_every_kind_of_command_assumes_the_role_at_a_real_node(home: Home, node:
     ):
         done = home.run(*command, AWS_PROFILE="work")
         assert done.returncode == 0, done.stderr
+
+
+ROLE_LINES = f"role_arn = {ROLES}r\nsource_profile = default\n"
+KEY_LINES = "AWS_ACCESS_KEY_ID: OWN\naws_secret_access_key:\u00a0s3cr3t\n"
+
+
+@LONG
+@pytest.mark.parametrize(
+    ("file", "text", "identity"),
+    [
+        ("config", f"[profile 'a b']\ncredential_process = printf '{PROCESS_OUTPUT % 'AS%s'}'\n  reader", "ASreader"),
+        ("config", f"[DEFAULT]\n{ROLE_LINES}[profile 'a b']\n{KEY_LINES}", "KEYdefault:r"),
+        ("config", f'[profile "a b"]\n{KEY_LINES}', "OWN"),
+        ("credentials", f"[a b] ; comment\n{KEY_LINES}", "OWN"),
+    ],
+    ids=["continuation", "DEFAULT", "quoted name", "colons"],
+)
+def test_files_are_read_as_by_boto3(home: Home, cluster: TracingCluster, file: str, text: str, identity: str) -> None:
+    home.write(file, text)
+    assert home.output(*GET, "--profile", "a b", **cluster.environment) == identity
+
+
+def test_repeated_section_is_refused_only_if_it_hides_a_role(home: Home) -> None:
+    home.write("config", f"[profile p]\n{ROLE_LINES}[profile p]\n{home.settings}")
+    assert "same section as line 4, and only one of them has role_arn" in home.refusal(*GET, "--profile", "p")
+    home.write("config", f"[profile p]\n{ROLE_LINES}{home.settings}" * 2)
+    done = home.run(*GET, "--profile", "p")
+    assert done.stdout == "KEYdefault:r" and done.stderr.startswith("Warning: line 1 of")
+
+
+def test_command_needs_only_the_endpoints_that_it_calls(home: Home, node: Node) -> None:
+    home.write("config", "")
+    name = new_name("/endpoints/")
+    node.client(service="ssm").put_parameter(Name=name, Value="v", Type="String")
+    variables = {key: text for key, text in node.client_environment().items() if key.startswith("AWS_")}
+    url = variables.pop("AWS_ENDPOINT_URL")
+    assert ":root" in home.output("whoami", **variables, AWS_ENDPOINT_URL_STS=url)
+    variables["AWS_ENDPOINT_URL_SSM"] = url
+    assert home.output("secret", "get", f"ssm:{name}", **variables) == "v"
+    assert home.output("run", "--env", f"A=ssm:{name}", "--", "printenv", "A", **variables) == "v\n"
+    for words in (GET, ("whoami",), ("agent", "--listen", "none", "--secret", f"x={home.folder}/x")):
+        done = home.run(*words, **variables)
+        assert done.returncode == 1 and "no cluster to ask" in done.stderr

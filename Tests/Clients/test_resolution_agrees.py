@@ -5,9 +5,10 @@ botocore sends nothing: a hook answers its requests in this process. The intende
 1. What `--profile` defines wins over AWS's variables.
 2. AWS_REGION counts, and wins over AWS_DEFAULT_REGION, as in the AWS CLI 2.
 3. AWS_ROLE_ARN also applies to a key or a credential process.
-4. Where botocore would call AWS, Conclave calls the cluster, or refuses if there is none.
+4. Where botocore would call AWS, Conclave calls the cluster, or refuses the call if there is none.
 5. Credentials in variables work beside an unknown profile, with a warning.
 6. The settings in UNSUPPORTED are refused by name.
+7. A profile that botocore cannot parse gets a warning with the line, or an error if its identity is in doubt.
 """
 
 from __future__ import annotations
@@ -15,6 +16,7 @@ from __future__ import annotations
 import json
 import os
 import random
+import re
 import subprocess
 from collections.abc import Iterator
 from dataclasses import dataclass, field
@@ -28,7 +30,7 @@ import botocore.session
 import pytest
 from botocore.awsrequest import AWSResponse
 from botocore.configprovider import ConfiguredEndpointProvider
-from botocore.exceptions import BotoCoreError, ProfileNotFound
+from botocore.exceptions import BotoCoreError, ConfigParseError, ProfileNotFound
 
 from support.marks import long_cases
 from support.node import executable, plain_environment
@@ -69,7 +71,7 @@ def generate(seed: int, home: Path, urls: list[str], ca: bytes) -> Setup:
         (home / name).write_bytes(content)
         return str(home / name)
 
-    def maybe(odds: float, target: dict, **values: str) -> bool:
+    def maybe(odds: float, target: dict, **values: Any) -> bool:
         if is_chosen := chance.random() < odds:
             target.update(values)
         return is_chosen
@@ -114,17 +116,45 @@ def generate(seed: int, home: Path, urls: list[str], ca: bytes) -> Setup:
     maybe(0.04, variables, AWS_IGNORE_CONFIGURED_ENDPOINT_URLS=chance.choice(["True", "false"]))
     for suffix in ("", *(f"_{key.upper()}" for key in SERVICES.values())):
         maybe(0.25, variables, **{f"AWS_ENDPOINT_URL{suffix}": chance.choice(urls)})
+    maybe(0.15, setup.config, DEFAULT={"role_arn": ROLES + "inherited", "source_profile": chance.choice(PROFILES)})
+    maybe(0.15, setup.credentials, DEFAULT={"aws_access_key_id": "INHERITED", "aws_secret_access_key": "s3cr3t"})
     return setup
 
 
-def write_files(setup: Setup, home: Path, **saved_as: str) -> None:
+def section_lines(section: str, values: dict, chance: random.Random) -> list[str]:
+    """Writes a section in one of the spellings that `configparser` and botocore accept."""
+    kind, _, name = section.partition(" ")
+    if name:
+        section = kind + chance.choice([" {}", "  {} ", '\t"{}"', " '{}'"]).format(name)
+    lines = [f"[{section}]" + chance.choice(["", " ; comment", "# role_arn = x", "\u00a0"])]
+    indent = chance.choice(["", "", "  ", "\t", "\u00a0"])
+    if chance.random() < 0.3:
+        values = {**values, "s3": f"\n  role_arn = {ROLES}nested\n  aws_access_key_id = NESTED"}
+    for key, value in chance.sample(sorted(values.items()), len(values)):
+        if key == "credential_process":
+            value = value.replace(" ", chance.choice([" ", "\n  ", "\n\n# comment\n\t"]), chance.randint(1, 3))
+        separator = chance.choice([" = ", "=", ": ", ":", "\t=\t", "\u00a0=\u00a0"])
+        text = chance.choice([key, key, key.upper()]) + separator + value + chance.choice(["", " ", "\u00a0"])
+        lines += [indent + line for line in text.split("\n")]
+        lines += chance.choice([[], [], [""], ["# region = comment"], ["    ; [default]"]])
+    return lines
+
+
+def write_files(setup: Setup, home: Path, seed: int, encoding: str = "utf-8") -> None:
+    chance = random.Random(f"syntax {seed}")
     (home / ".aws").mkdir(exist_ok=True)
     for name, sections in (("config", setup.config), ("credentials", setup.credentials)):
         path = home / ".aws" / name
         lines = []
-        for section, values in sections.items():
-            lines += [f"[{section}]", *(f"{key} = {value}" for key, value in values.items())]
-        path.write_text("\n".join(lines), **saved_as)
+        has_faults = name == "config" and chance.random() < 0.1
+        for section, values in chance.sample(sorted(sections.items()), len(sections)):
+            if name == "config" and section == "default":
+                section = chance.choice([section, "profile default"])
+            header, *body = section_lines(section, values, chance)
+            lines += [header, *body]
+            if has_faults:
+                lines += chance.choice([["stray"], ["output = json", "OUTPUT = text"], [header], [header, *body]])
+        path.write_text("\n".join(lines), encoding=encoding, newline=chance.choice(["\n", "\r\n", "\r"]))
         path.chmod(0o600)
 
 
@@ -138,7 +168,7 @@ def refuse_prompt(*_: Any) -> str:
 
 
 def resolve_with_botocore(setup: Setup, home: Path) -> dict | None:
-    """Returns None if botocore fails, or would call AWS for secrets."""
+    """Returns None if botocore fails, or has an endpoint for neither STS nor Secrets Manager."""
     variables = dict(setup.variables)
     if "AWS_REGION" in variables:  # Difference 2.
         variables["AWS_DEFAULT_REGION"] = variables["AWS_REGION"]
@@ -165,7 +195,11 @@ def resolve_with_botocore(setup: Setup, home: Path) -> dict | None:
                 os.environ.pop(variable, None)
         cluster = endpoint("secretsmanager")
         region = session.get_config_variable("region")
-        if session.get_config_variable("ignore_configured_endpoint_urls") or not cluster or not region:
+        if (
+            session.get_config_variable("ignore_configured_endpoint_urls")
+            or not (cluster or endpoint("sts"))
+            or not region
+        ):
             return None
         chain = session.get_component("credential_provider")
         for method in ("iam-role", "container-role", "boto-config"):
@@ -191,12 +225,14 @@ def resolve_with_botocore(setup: Setup, home: Path) -> dict | None:
 def check(seed: int, home: Path, servers: list[TracingCluster]) -> str:
     """Compares one set-up, and returns the kind of its outcome."""
     setup = generate(seed, home, [server.url for server in servers], servers[0].authority.file.read_bytes())
-    write_files(setup, home)
+    write_files(setup, home, seed)
+    is_malformed = False
     try:
         expected = resolve_with_botocore(setup, home)
-    except ProfileNotFound:
+    except (ProfileNotFound, ConfigParseError) as error:
         expected = None
-    write_files(setup, home, encoding=("utf-8", "utf-8-sig", "utf-16")[seed % 3], newline=("\n", "\r\n")[seed % 2])
+        is_malformed = isinstance(error, ConfigParseError)
+    write_files(setup, home, seed, encoding=("utf-8", "utf-8-sig", "utf-16")[seed % 3])
     for server in servers:
         server.requests.clear()
     done = subprocess.run(
@@ -210,6 +246,10 @@ def check(seed: int, home: Path, servers: list[TracingCluster]) -> str:
     context = f"seed {seed}: {setup}\n{done.stderr}"
     called = {server.url for server in servers if server.requests}
     assert "s3cr3t" not in done.stdout + done.stderr, context
+    if "unknown" not in (setup.flag, *setup.variables.values()):  # Difference 7.
+        assert bool(re.search(r"line \d+ of", done.stderr)) == is_malformed, context
+    if is_malformed:
+        return "malformed"
     if any(f"has {key}, which" in done.stderr for key in UNSUPPORTED):  # Difference 6.
         assert done.returncode == 1 and not called, context
         return "unsupported"
@@ -225,7 +265,7 @@ def check(seed: int, home: Path, servers: list[TracingCluster]) -> str:
         "identity": report["arn"],
         "region": report["region"],
         "ca": next(row["value"] for row in report["settings"] if row["name"] == "ca-bundle"),
-        **{service: report["endpoints"][service][0] for service in SERVICES},
+        **{service: report["endpoints"].get(service, [None])[0] for service in SERVICES},
     }
     assert actual == expected and called == {expected["sts"]}, context
     return "same"

@@ -77,7 +77,7 @@ package struct APIClient: Sendable {
         to service: String, isIdempotent: Bool,
         _ request: (HTTPSConnection, AccessCredentials) async throws(ClientFailure) -> ClientResponse
     ) async throws(ClientFailure) -> ClientResponse {
-        let endpoints = settings.endpointsToCall(for: service)
+        let endpoints = try settings.endpointsToCall(for: service)
         func send(as credentials: AccessCredentials) async throws(ClientFailure) -> ClientResponse {
             if !isIdempotent { try await findWorkingNode(among: endpoints, as: credentials) }
             return try await failover.send(

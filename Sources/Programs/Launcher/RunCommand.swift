@@ -148,7 +148,8 @@ package struct RunCommand: AsyncParsableCommand {
         let source = try identity.settingsSource()
         let client = try APIClient(source)
         let connection = ConnectionVariables(
-            nodes: try source.endpoints(), caFile: client.settings.caFile, handling: connectionVariables)
+            nodes: client.settings.endpoints(for: "secretsmanager"), caFile: client.settings.caFile,
+            handling: connectionVariables)
         let credentials = EnvironmentVariables.credentialNames.union(client.settings.identity.fileVariables)
         let program = UserProgram(program, hiding: connection.hiddenNames.union(keepCredentials ? [] : credentials))
         let fetcher = VariableFetcher(

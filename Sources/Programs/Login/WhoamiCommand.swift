@@ -36,7 +36,9 @@ package struct WhoamiCommand: AsyncParsableCommand {
     package func run() async throws {
         let source = try identity.settingsSource()
         let settings = try ClientSettings(source)
-        let endpoints = AWSService.allCases.map { ($0.rawValue, settings.endpoints(for: $0.rawValue).map(\.url)) }
+        let endpoints = AWSService.allCases.filter(settings.hasEndpoint).map {
+            ($0.rawValue, settings.endpoints(for: $0.rawValue).map(\.url))
+        }
         var report = Report(
             region: settings.region, endpoints: Dictionary(uniqueKeysWithValues: endpoints),
             settings: try source.explain(settings))

@@ -66,6 +66,7 @@ package struct RunnerCommand: AsyncParsableCommand {
     /// - Throws: If a setting or file is unusable. Does not contact the cluster.
     private func makeClient(_ logger: Logger) throws -> APIClient {
         var client = try APIClient(try identity.settingsSource(), retryPolicy: .untilCancelled)
+        try client.settings.requireEndpoint(of: .secretsManager)
         // Short enough to fail over from a hung node before a claim expires.
         client.responseTimeout = .seconds(8)
         client.logger = logger

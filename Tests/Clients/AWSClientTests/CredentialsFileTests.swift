@@ -8,9 +8,8 @@ import Testing
 private func key(_ profile: String, _ text: String) -> String? { key(profile, bytes: Array(text.utf8)) }
 
 private func key(_ profile: String, bytes: [UInt8]) -> String? {
-    guard let found = CredentialsFile.credentials(of: profile, in: SecretBytes(copying: bytes.span.bytes)) else {
-        return nil
-    }
+    let file = CredentialsFile(SecretBytes(copying: bytes.span.bytes))
+    guard let found = try? file.credentials(of: profile, path: "f") else { return nil }
     let secret = found.secret.withUnsafeBytes { String(decoding: $0, as: UTF8.self) }
     return [found.accessKeyID, secret, found.sessionToken].compactMap { $0 }.joined(separator: " ")
 }
@@ -30,10 +29,28 @@ struct CredentialsFileTests {
             "  [ default ]  # the first\n\taws_access_key_id\t=\tAKIA1  # since May\n  AWS_SECRET_ACCESS_KEY =a/b+c=   ; rotated\n\n [profile   app]\n"
                 + "region = eu-central-1\ns3 =\n  max_queue_size = 10\naws_access_key_id = AKIA2\naws_secret_access_key = d",
             "[default]\naws_access_key_id = AKIA0\n" + plain,
+            plain.replacing(" ", with: "\u{A0}").replacing("\n", with: "\u{A0}\n"),
+            plain.replacing("\n", with: "\r"),
+            plain.replacing("]", with: "] ; comment").replacing(" = ", with: ": "),
+            plain.replacing("[default]", with: "[DEFAULT]") + "[default]",
+            plain + "s3 =\n  aws_access_key_id = OTHER\n[default]\nregion = r",
         ])
     func forms(text: String) {
         #expect(key("default", text) == "AKIA1 a/b+c=")
         #expect(key("app", text) == "AKIA2 d")
+    }
+
+    @Test("an invisible character anywhere is harmless, or is named", arguments: ["\u{A0}", "\u{200B}", "\u{3000}"])
+    func invisibleCharacter(character: String) {
+        let text = "[p]\naws_access_key_id = AB\naws_secret_access_key = s3cr3t\n"
+        for index in text.indices {
+            let bytes = Array((text[..<index] + character + text[index...]).utf8)
+            if key("p", bytes: bytes) == "AB s3cr3t" { continue }
+            let file = CredentialsFile(SecretBytes(copying: bytes.span.bytes))
+            var messages = SectionSettings("p", in: file.config)?.problems.map(\.reason).joined() ?? ""
+            do { _ = try file.credentials(of: "p", path: "f") } catch { messages = "\(error)" }
+            #expect(messages.contains("invisible character U+") && !messages.contains("s3"), "\(text[..<index])")
+        }
     }
 
     @Test("UTF-16 files from Windows editors are read")

@@ -11,9 +11,9 @@ extension FuzzTarget {
             "[default]\nservices: a\n; b\n[services a]\nsts =\n  endpoint_url = https://a.example\n",
         ]
     ) { input in
-        let text = SecretBytes(copying: input.span.bytes)
-        _ = CredentialsFile.credentials(of: "default", in: text)
-        let config = SharedConfig(CredentialsFile.textWithoutSecrets(text))
+        let file = CredentialsFile(SecretBytes(copying: input.span.bytes), kind: .config)
+        _ = try? file.credentials(of: "default", path: "fuzz")
+        let config = file.config
         _ = config.nestedValues(of: "sts", in: "services a")
         return config.values(in: "default") != nil
     }

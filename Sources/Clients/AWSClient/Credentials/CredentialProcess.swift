@@ -49,7 +49,7 @@ package struct CredentialProcess: Equatable, Sendable {
             } else if quote == nil, character == "'" || character == "\"" {
                 quote = character
                 word = word ?? ""
-            } else if quote == nil, character == " " || character == "\t" {
+            } else if quote == nil, " \t\n".contains(character) {
                 if let word { words.append(word) }
                 word = nil
             } else {

@@ -67,7 +67,7 @@ package struct CredentialsFetcher: Sendable {
             form.append(("Action", "AssumeRole"))
         }
         form.append(("Version", Self.version))
-        let endpoints = settings.endpointsToCall(for: "sts")
+        let endpoints = try settings.endpointsToCall(for: "sts")
         return try await failover.tryEach(of: endpoints) { endpoint async throws(ClientFailure) in
             let tls = ClientTLS(caPath: settings.caFile, unknownCAAdvice: unknownCAAdvice)
             let connection = try await HTTPSConnection.open(endpoint, tls: tls, responseTimeout: responseTimeout)

@@ -1,77 +1,99 @@
+internal import AgentConfig
 internal import CommandLine
 internal import Crypto
+internal import HTTPClient
 
-/// Parses AWS's shared credentials file: profile names in brackets, each followed by `name = value` lines.
-///
-/// Parsing is lenient. It accepts any line endings, surrounding whitespace, `#` and `;` comments, keys in either case,
-/// and `[profile x]` as in AWS's configuration file. If a key is repeated, the last value wins.
-enum CredentialsFile {
-    /// - Returns: Nil unless the profile has both an access key ID and a secret access key.
-    static func credentials(of profile: String, in text: SecretBytes) -> AccessCredentials? {
-        TextEncoding.ascii(text).withUnsafeBytes { bytes in
-            read(bytes, section: profile) ?? read(bytes, section: "profile \(profile)")
-        }
-    }
+/// A file with access keys. ``SharedConfig`` parses a copy in which each secret is replaced by a placeholder, since
+/// strings are not wiped.
+struct CredentialsFile {
+    static let secretNames: Set = ["aws_secret_access_key", "aws_session_token", "aws_security_token"]
 
-    /// Returns the file's text with secret keys and tokens masked, so that its other settings can be kept in strings.
-    static func textWithoutSecrets(_ text: SecretBytes) -> String {
-        let secretKeys = ["aws_secret_access_key", "aws_session_token", "aws_security_token"]
-        return (TextEncoding.utf8(text) ?? text).withUnsafeBytes { bytes in
-            bytes.split(whereSeparator: isLineEnd).map { line in
-                let key = line.prefix { $0 != UInt8(ascii: "=") && $0 != UInt8(ascii: ":") }
-                let name = key.count < line.count ? String(decoding: key, as: UTF8.self) : ""
-                return secretKeys.contains(name.trimmed.lowercased())
-                    ? name + "= *" : String(decoding: line, as: UTF8.self)
-            }.joined(separator: "\n")
-        }
-    }
+    let config: SharedConfig
+    private let secretsByPlaceholder: [String: SecretBytes]
 
-    private static func isLineEnd(_ byte: UInt8) -> Bool { byte == UInt8(ascii: "\n") || byte == UInt8(ascii: "\r") }
-
-    private static func read(_ text: UnsafeRawBufferPointer, section: String) -> AccessCredentials? {
-        var isInSection = false
-        var accessKeyID: String?
-        var secret: SecretBytes?
-        var token: String?
-        for line in text.split(whereSeparator: isLineEnd) {
-            let line = trimmed(withoutComment(line))
-            if line.first == UInt8(ascii: "[") {
-                let name = line.dropFirst().prefix { $0 != UInt8(ascii: "]") }
-                isInSection =
-                    String(decoding: name, as: UTF8.self).split(whereSeparator: \.isWhitespace).joined(separator: " ")
-                    == section
-                continue
+    init(_ text: SecretBytes, kind: SharedConfig.Kind = .credentials) {
+        var secrets: [String: SecretBytes] = [:]
+        var masked: [UInt8] = []
+        (TextEncoding.utf8(text) ?? TextEncoding.ascii(text)).withUnsafeBytes { bytes in
+            var copiedCount = 0
+            for line in bytes.split(whereSeparator: { "\r\n".utf8.contains($0) }) {
+                guard let separator = line.firstIndex(where: { "=:".utf8.contains($0) }),
+                    Self.secretNames.contains(String(decoding: line[..<separator], as: UTF8.self).trimmed.lowercased())
+                else { continue }
+                let value = Self.bareValue(line[separator...].dropFirst())
+                guard !value.isEmpty else { continue }
+                // The placeholder keeps an invisible character of the secret, so that the parser reports it.
+                var invisible = ""
+                Self.forEachScalar(in: value) { scalar, _ in if scalar.isInvisible { invisible = String(scalar) } }
+                let placeholder = "*\(invisible)\(secrets.count)"
+                secrets[placeholder] = SecretBytes(copying: UnsafeRawBufferPointer(rebasing: value))
+                masked += bytes[copiedCount...separator]
+                masked += placeholder.utf8
+                copiedCount = line.endIndex
             }
-            guard isInSection, let equalsIndex = line.firstIndex(of: UInt8(ascii: "=")) else { continue }
-            let value = trimmed(line[line.index(after: equalsIndex)...])
-            guard !value.isEmpty else { continue }
-            switch String(decoding: trimmed(line[..<equalsIndex]), as: UTF8.self).lowercased() {
-            case "aws_access_key_id": accessKeyID = String(decoding: value, as: UTF8.self)
-            case "aws_secret_access_key": secret = SecretBytes(copying: UnsafeRawBufferPointer(rebasing: value))
-            case "aws_session_token": token = String(decoding: value, as: UTF8.self)
-            case "aws_security_token": token = token ?? String(decoding: value, as: UTF8.self)
-            default: break
+            masked += bytes[copiedCount...]
+        }
+        config = SharedConfig(String(decoding: masked, as: UTF8.self), kind: kind)
+        secretsByPlaceholder = secrets
+    }
+
+    /// - Parameter path: The file's name in errors.
+    /// - Throws: ``ClientFailure`` unless the profile has both an access key ID and a secret access key.
+    func credentials(of profile: String, path: String) throws(ClientFailure) -> AccessCredentials {
+        let section = config.kind == .config ? SharedConfig.section(ofProfile: profile) : profile
+        let settings = SectionSettings(section, in: config)
+        func secret(_ name: String) -> SecretBytes? { settings?.values[name].flatMap { secretsByPlaceholder[$0] } }
+        let token = (secret("aws_session_token") ?? secret("aws_security_token"))?.withUnsafeBytes {
+            String(decoding: $0, as: UTF8.self)
+        }
+        if let id = settings?.values["aws_access_key_id"], !id.isEmpty, id.isVisibleASCII,
+            let secret = secret("aws_secret_access_key"), token?.isVisibleASCII ?? true
+        {
+            return AccessCredentials(accessKeyID: id, secret: secret, sessionToken: token)
+        }
+        let cause = (settings?.problems.first ?? unusualCharacter).map { ": line \($0.line + 1) \($0.reason)" } ?? ""
+        throw ClientFailure(
+            "'\(path)' has no aws_access_key_id and aws_secret_access_key for the profile '\(profile)'\(cause)")
+    }
+
+    /// The first line with a character that may hide a header or a name.
+    private var unusualCharacter: SectionSettings.Problem? {
+        for (index, line) in config.lines.enumerated() where ConfigSection.hasContent(line) {
+            let character = line.contains("\u{FFFD}") ? "a byte that is not UTF-8" : line.invisibleCharacter
+            if let character { return SectionSettings.Problem(line: index, reason: "has \(character); remove it") }
+        }
+        return nil
+    }
+
+    /// Returns a part of an access key without surrounding white space, and without a comment. `#` or `;` starts one
+    /// after white space, which no key contains.
+    static func bareValue<Bytes: Collection<UInt8>>(_ text: Bytes) -> Bytes.SubSequence {
+        var value: Range<Int>?
+        var followsSpace = false
+        var isInComment = false
+        forEachScalar(in: text) { scalar, offsets in
+            if followsSpace, scalar == "#" || scalar == ";" { isInComment = true }
+            followsSpace = scalar.properties.isWhitespace
+            if !isInComment, !followsSpace { value = (value ?? offsets).lowerBound..<offsets.upperBound }
+        }
+        return text.dropFirst(value?.lowerBound ?? 0).prefix(value?.count ?? 0)
+    }
+
+    /// Decodes UTF-8 without copying it. Invalid bytes count as U+FFFD.
+    private static func forEachScalar(in text: some Sequence<UInt8>, _ visit: (Unicode.Scalar, Range<Int>) -> Void) {
+        var parser = Unicode.UTF8.ForwardParser()
+        var bytes = text.makeIterator()
+        var offset = 0
+        while true {
+            let scalar: Unicode.Scalar
+            let count: Int
+            switch parser.parseScalar(from: &bytes) {
+            case .valid(let units): (scalar, count) = (Unicode.UTF8.decode(units), units.count)
+            case .error(let length): (scalar, count) = ("\u{FFFD}", length)
+            case .emptyInput: return
             }
+            visit(scalar, offset..<offset + count)
+            offset += count
         }
-        guard let accessKeyID, let secret, accessKeyID.isVisibleASCII, token?.isVisibleASCII ?? true else { return nil }
-        return AccessCredentials(accessKeyID: accessKeyID, secret: secret, sessionToken: token)
     }
-
-    /// Strips a comment. `#` or `;` starts one at the start of a line or after whitespace; access keys contain no
-    /// whitespace.
-    private static func withoutComment(_ line: Slice<UnsafeRawBufferPointer>) -> Slice<UnsafeRawBufferPointer> {
-        let commentStart = line.indices.first { index in
-            (line[index] == UInt8(ascii: "#") || line[index] == UInt8(ascii: ";"))
-                && (index == line.startIndex || isBlank(line[index - 1]))
-        }
-        return line[..<(commentStart ?? line.endIndex)]
-    }
-
-    private static func trimmed(_ text: Slice<UnsafeRawBufferPointer>) -> Slice<UnsafeRawBufferPointer> {
-        var text = text.drop(while: isBlank)
-        while let last = text.last, isBlank(last) { text.removeLast() }
-        return text
-    }
-
-    private static func isBlank(_ byte: UInt8) -> Bool { byte == UInt8(ascii: " ") || byte == UInt8(ascii: "\t") }
 }

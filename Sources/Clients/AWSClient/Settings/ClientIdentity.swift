@@ -40,19 +40,18 @@ package enum ClientIdentity: Equatable, Sendable {
             let token =
                 EnvironmentVariables.text("AWS_SESSION_TOKEN") ?? EnvironmentVariables.text("AWS_SECURITY_TOKEN")
             return AccessCredentials(accessKeyID: id, secret: secret, sessionToken: token)
-        case .profile(let profile, let path): return try Self.readKey(of: profile, section: profile, in: path)
-        case .configProfile(let profile, let path):
-            return try Self.readKey(of: profile, section: SharedConfig.section(ofProfile: profile), in: path)
+        case .profile(let profile, let path): return try Self.readKey(of: profile, in: path, kind: .credentials)
+        case .configProfile(let profile, let path): return try Self.readKey(of: profile, in: path, kind: .config)
         }
     }
 
-    private static func readKey(of profile: String, section: String, in path: String) throws(ClientFailure)
+    private static func readKey(of profile: String, in path: String, kind: SharedConfig.Kind) throws(ClientFailure)
         -> AccessCredentials
     {
-        do throws(KeyringError) {
-            if let key = CredentialsFile.credentials(of: section, in: try PrivateFile.read(path)) { return key }
-        } catch { throw ClientFailure("\(error)") }
-        throw ClientFailure(
-            "'\(path)' has no aws_access_key_id and aws_secret_access_key for the profile '\(profile)'")
+        let file: CredentialsFile
+        do throws(KeyringError) { file = CredentialsFile(try PrivateFile.read(path), kind: kind) } catch {
+            throw ClientFailure("\(error)")
+        }
+        return try file.credentials(of: profile, path: path)
     }
 }

@@ -9,6 +9,8 @@ package struct ClientSettings: Sendable {
     /// The first of the cluster's nodes.
     package let endpoint: APIEndpoint
     private var endpointsByService: [AWSService: [APIEndpoint]] = [:]
+    /// Why a service has no endpoint. That matters only to a command that calls it.
+    private var failuresByService: [AWSService: CommandFailure] = [:]
     private var warningsByService: [AWSService: String] = [:]
     private static let printedWarnings = Mutex<Set<String>>([])
     /// `ca-bundle`: PEM file of the CAs to trust. Defaults to the system's.
@@ -24,10 +26,12 @@ package struct ClientSettings: Sendable {
 
     /// - Throws: ``CommandFailure`` for a missing or unusable setting.
     package init(_ source: ClientSettingsSource) throws(CommandFailure) {
-        endpoint = try source.clusterEndpoints().nodes[0]
+        endpoint = try source.mainEndpoints().nodes[0]
         for service in AWSService.allCases {
-            endpointsByService[service] = try source.endpoints(for: service).nodes
-            warningsByService[service] = try source.otherServerWarning(for: service)
+            do throws(CommandFailure) {
+                endpointsByService[service] = try source.endpoints(for: service).nodes
+                warningsByService[service] = try source.otherServerWarning(for: service)
+            } catch { failuresByService[service] = error }
         }
         region = try source.require("region", "region", Self.parseRegion)
         caFile = try source.caFile()
@@ -51,7 +55,14 @@ package struct ClientSettings: Sendable {
         sessionName = Self.defaultSessionName
     }
 
-    /// The nodes at which to call a service, in the order to try them. Never empty.
+    package func hasEndpoint(of service: AWSService) -> Bool { failuresByService[service] == nil }
+
+    /// Lets a long-running program fail at its start, instead of at every call.
+    package func requireEndpoint(of service: AWSService) throws(CommandFailure) {
+        if let failure = failuresByService[service] { throw failure }
+    }
+
+    /// The nodes at which to call a service, in the order to try them, or ``endpoint`` if the service has none.
     ///
     /// - Parameter service: The signing name, such as `ssm`. Conclave's own service is where Secrets Manager is.
     package func endpoints(for service: String) -> [APIEndpoint] {
@@ -59,7 +70,13 @@ package struct ClientSettings: Sendable {
     }
 
     /// Like ``endpoints(for:)``, for a call that is about to be sent. Warns once if it may go to the wrong server.
-    func endpointsToCall(for service: String) -> [APIEndpoint] {
+    ///
+    /// - Throws: ``ClientFailure`` if the service has no endpoint.
+    func endpointsToCall(for service: String) throws(ClientFailure) -> [APIEndpoint] {
+        let awsService = AWSService(rawValue: service) ?? .secretsManager
+        if let failure = failuresByService[awsService] {
+            throw ClientFailure("\(failure); for this call, \(awsService.endpointVariable) is enough")
+        }
         if let warning = AWSService(rawValue: service).flatMap({ warningsByService[$0] }),
             Self.printedWarnings.withLock({ $0.insert(warning).inserted })
         {

@@ -35,6 +35,14 @@ extension ClientSettingsSource {
         throw missingSettingError("endpoint-url", "cluster to ask")
     }
 
+    /// The cluster's nodes or, if Secrets Manager has no endpoint, those of the first service that has one.
+    func mainEndpoints() throws(CommandFailure) -> ServiceEndpoints {
+        for service in AWSService.allCases {
+            if let endpoints = try? endpoints(for: service) { return endpoints }
+        }
+        return try clusterEndpoints()
+    }
+
     /// Whether the user has named a profile or an endpoint, even if it turns out to be unusable.
     package var hasClusterSettings: Bool {
         (rawSetting("profile") ?? rawSetting("endpoint-url") ?? variableSetting("AWS_ENDPOINT_URL")) != nil
@@ -45,10 +53,9 @@ extension ClientSettingsSource {
     /// Resolves a service's endpoints. The cluster stands in where botocore would call AWS, and for an endpoint that
     /// cannot be a cluster's, since that is meant for other programs.
     package func endpoints(for service: AWSService) throws(CommandFailure) -> ServiceEndpoints {
-        let cluster = try clusterEndpoints()
-        guard let own = try? configuredEndpoints(for: service),
-            !AWSHost.isAWS(own.nodes[0].address.host) || AWSHost.isAWS(cluster.nodes[0].address.host)
-        else { return cluster }
+        func isAWS(_ endpoints: ServiceEndpoints) -> Bool { AWSHost.isAWS(endpoints.nodes[0].address.host) }
+        guard let own = try? configuredEndpoints(for: service), !isAWS(own) || (try? isAWS(clusterEndpoints())) == true
+        else { return try clusterEndpoints() }
         return own
     }
 
@@ -56,7 +63,8 @@ extension ClientSettingsSource {
     /// is often meant for another server, such as an S3 store.
     func otherServerWarning(for service: AWSService) throws(CommandFailure) -> String? {
         let endpoint = try endpoints(for: service).nodes[0]
-        guard try !clusterEndpoints().nodes.contains(endpoint), let origin = try endpointSetting(for: service)?.origin,
+        guard let cluster = try? clusterEndpoints(), !cluster.nodes.contains(endpoint),
+            let origin = try endpointSetting(for: service)?.origin,
             origin == "AWS_ENDPOINT_URL" || origin == profile?["endpoint_url"]?.origin
         else { return nil }
         return

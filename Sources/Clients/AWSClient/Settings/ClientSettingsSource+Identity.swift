@@ -9,7 +9,7 @@ struct ResolvedIdentity {
 
 extension ClientSettingsSource {
     /// More roles than any real chain has. Each costs a call to STS.
-    private static let roleChainLengthMax = 16
+    static let roleChainLengthMax = 16
 
     /// Picks the identity by precedence: flags, then variables, then the configuration file. Among variables and within
     /// a profile, botocore's order applies.
@@ -42,9 +42,11 @@ extension ClientSettingsSource {
                 ?? rawSetting("shared-credentials-file", in: .file),
                 profile.hasKeyInCredentialsFile, profile.credentialsFileSettings["role_arn"] == nil
             {
+                try profile.checkSyntax(of: try credentialsFile())
                 return ResolvedIdentity(
                     identity: .profile(profile.name, file: try credentialsFile()), origin: file.origin)
             }
+            try profile.checkSyntax()
             if Self.assumesRole(profile) { return try roleIdentity(of: profile, visited: []) }
             if let own = try ownIdentity(of: profile, isSelected: true) { return own }
         }
@@ -107,6 +109,7 @@ extension ClientSettingsSource {
                 description:
                     "the profile \(sourceName.text.asOneLine) (\(sourceName.origin)) \(profiles.absenceDescription)")
         }
+        try sourceProfile.checkSyntax()
         let chain = visited + [profile.name]
         let hasKey = sourceProfile.hasKeyInCredentialsFile || sourceProfile["aws_access_key_id"] != nil
         guard !chain.contains(sourceProfile.name) || (sourceProfile.name == profile.name && hasKey) else {

@@ -13,7 +13,9 @@ extension ClientSettingsSource {
             )
         }
         // Settings that cannot be resolved get an error instead.
-        guard let resolved = try? resolveIdentity(), (try? clusterEndpoints()) != nil else { return warnings }
+        let resolved = try? resolveIdentity()
+        warnings += syntaxWarnings(includingFatal: resolved != nil)
+        guard let resolved, (try? mainEndpoints()) != nil else { return warnings }
         if rawSetting("profile") != nil, let profileFailure {
             warnings.append("\(profileFailure); the credentials come from \(resolved.origin)")
         }
@@ -38,6 +40,16 @@ extension ClientSettingsSource {
             warnings.append("\(setting.origin) is ignored, since it is not like https://HOST:PORT")
         }
         return warnings
+    }
+
+    /// Describes the first few syntax problems of the selected profile and of its source profiles.
+    private func syntaxWarnings(includingFatal: Bool) -> [String] {
+        guard let profile else { return [] }
+        let chain = sequence(first: profile) { $0["source_profile"].flatMap { profiles.profile(named: $0.text) } }
+        var seen: Set<String> = []
+        let warnings = chain.prefix(Self.roleChainLengthMax + 1).flatMap(\.problems)
+            .filter { includingFatal || !$0.problem.isFatal }.map { $0.problem.description(in: $0.file) }
+        return Array(warnings.filter { seen.insert($0).inserted }.prefix(5))
     }
 
     /// The variables that are in effect, and differ from what the profile defines.

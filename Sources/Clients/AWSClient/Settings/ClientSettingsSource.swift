@@ -102,6 +102,7 @@ package struct ClientSettingsSource {
     /// Builds the error for a missing AWS setting, or for the profile that should have supplied it.
     func missingSettingError(_ name: String, _ what: String) -> CommandFailure {
         let key = name.map { $0 == "-" ? "_" : String($0) }.joined()
+        do throws(CommandFailure) { try profile?.checkSyntax() } catch { return error }
         return profileFailure
             ?? missingSettingError(
                 what,

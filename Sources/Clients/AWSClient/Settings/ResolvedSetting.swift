@@ -18,11 +18,10 @@ extension ClientSettingsSource {
         if profile != nil { add("profile", profileName, from: rawSetting("profile")?.origin) }
         add("credentials", settings.identity.summary, from: try resolveIdentity().origin)
         if let role = roleSetting(for: settings.identity) { add("role-arn", role.text, from: role.origin) }
-        let cluster = try clusterEndpoints()
-        add("endpoint-url", cluster.nodes.map(\.url).joined(separator: ","), from: cluster.origin)
+        let cluster = try? clusterEndpoints()
+        if let cluster { add("endpoint-url", cluster.nodes.map(\.url).joined(separator: ","), from: cluster.origin) }
         for service in AWSService.allCases {
-            let own = try endpoints(for: service)
-            guard own.nodes != cluster.nodes else { continue }
+            guard let own = try? endpoints(for: service), own.nodes != cluster?.nodes else { continue }
             add("endpoint-url of \(service.rawValue)", own.nodes.map(\.url).joined(separator: ","), from: own.origin)
         }
         add("region", settings.region, from: rawSetting("region")?.origin)

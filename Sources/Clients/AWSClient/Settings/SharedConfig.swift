@@ -2,34 +2,28 @@ package import CommandLine
 internal import Glibc
 package import HTTPClient
 
-/// The AWS shared configuration file, parsed as Python's `configparser` does. Edits leave all other lines unchanged.
+/// One of AWS's two shared files, `~/.aws/config` or `~/.aws/credentials`. Edits leave all other lines unchanged.
 package struct SharedConfig: Sendable {
-    private struct Entry {
-        let name: String
-        let value: String
-        /// The entry's line range, including indented continuation lines.
-        var lines: Range<Int>
-    }
+    /// The files have the same syntax, but name their sections differently.
+    package enum Kind: Sendable { case config, credentials }
 
-    private struct Section {
-        let name: String
-        let line: Int
-        var entries: [Entry] = []
+    let kind: Kind
+    /// The file's lines, without line feeds but with the carriage returns before them.
+    private(set) var lines: [String] {
+        didSet { sections = ConfigSection.parse(lines, of: kind) }
     }
+    private(set) var sections: [ConfigSection]
 
-    /// The file's lines, without line feeds but with any carriage returns.
-    private var lines: [String] {
-        didSet { sections = Self.parse(lines) }
-    }
-    private var sections: [Section]
-
-    package init(_ text: String) {
+    package init(_ text: String, kind: Kind = .config) {
+        // A carriage return alone ends a line too. CRLF is a single character, and is kept.
+        let text = String(text.map { $0 == "\r" ? "\n" : $0 })
         var lines = text.utf8.split(separator: UInt8(ascii: "\n"), omittingEmptySubsequences: false).map {
             String(decoding: $0, as: UTF8.self)
         }
         if lines.last == "" { lines.removeLast() }
+        self.kind = kind
         self.lines = lines
-        sections = Self.parse(lines)
+        sections = ConfigSection.parse(lines, of: kind)
     }
 
     /// Reads a configuration file. As in AWS's tools, anything but a regular file counts as empty.
@@ -55,19 +49,12 @@ package struct SharedConfig: Sendable {
 
     /// Returns a section's values by lower-case name, or nil if the section does not exist.
     package func values(in section: String) -> [String: String]? {
-        findSection(section).map { Dictionary($0.entries.map { ($0.name, $0.value) }) { _, last in last } }
+        SectionSettings(section, in: self)?.values
     }
 
     /// Returns the indented `name = value` lines below a setting, or nil if the section does not exist.
     func nestedValues(of name: String, in section: String) -> [String: String]? {
-        guard let section = findSection(section) else { return nil }
-        guard let entry = section.entries.last(where: { $0.name == name }) else { return [:] }
-        var values: [String: String] = [:]
-        for line in lines[entry.lines.dropFirst()] where Self.hasContent(line) {
-            guard let separator = line.firstIndex(of: "=") else { continue }
-            values[line[..<separator].trimmed] = line[separator...].dropFirst().trimmed
-        }
-        return values
+        SectionSettings(section, in: self).map { $0.nestedValues[name] ?? [:] }
     }
 
     /// Whether any section has this setting.
@@ -85,7 +72,7 @@ package struct SharedConfig: Sendable {
         // of the new one.
         let referenceLine =
             existingEntry?.lines.lowerBound ?? existingSection.entries.last?.lines.lowerBound
-            ?? (end..<lines.count).first { Self.hasContent(lines[$0]) }
+            ?? (end..<lines.count).first { ConfigSection.hasContent(lines[$0]) }
         let indentation = referenceLine.map { String(lines[$0].prefix(while: \.isWhitespace)) } ?? ""
         lines.replaceSubrange(existingEntry?.lines ?? end..<end, with: ["\(indentation)\(name) = \(value)\(lineEnd)"])
     }
@@ -99,40 +86,8 @@ package struct SharedConfig: Sendable {
     private var lineEnd: String { lines.first?.utf8.last == UInt8(ascii: "\r") ? "\r" : "" }
 
     /// If two sections have the same name, the last one wins.
-    private func findSection(_ name: String) -> Section? { sections.last { $0.name == name } }
-
-    private static func parse(_ lines: [String]) -> [Section] {
-        var sections: [Section] = []
-        var entryIndentation: Int?
-        for (lineIndex, line) in lines.enumerated() where Self.hasContent(line) {
-            let text = line.trimmed
-            let depth = line.prefix(while: \.isWhitespace).count
-            if let entryIndentation, depth > entryIndentation,
-                var entry = sections[sections.count - 1].entries.popLast()
-            {
-                entry.lines = entry.lines.lowerBound..<lineIndex + 1
-                sections[sections.count - 1].entries.append(entry)
-            } else if text.hasPrefix("["), let end = text.lastIndex(of: "]") {
-                let sectionName = text[..<end].dropFirst().filter { $0 != "\"" && $0 != "'" }.split(
-                    whereSeparator: \.isWhitespace
-                ).joined(separator: " ")
-                sections.append(
-                    Section(name: sectionName == "profile default" ? "default" : sectionName, line: lineIndex))
-                entryIndentation = nil
-            } else if !sections.isEmpty, let separator = text.firstIndex(where: { $0 == "=" || $0 == ":" }) {
-                let entry = Entry(
-                    name: text[..<separator].trimmed.lowercased(), value: text[separator...].dropFirst().trimmed,
-                    lines: lineIndex..<lineIndex + 1)
-                sections[sections.count - 1].entries.append(entry)
-                entryIndentation = depth
-            }
-        }
-        return sections
-    }
-
-    /// Whether a line is neither empty nor a comment.
-    private static func hasContent(_ line: String) -> Bool {
-        line.first { !$0.isWhitespace }.map { $0 != "#" && $0 != ";" } ?? false
+    func findSection(_ name: String) -> ConfigSection? {
+        sections.last { $0.name == name } ?? sections.last { $0.lenientName == name }
     }
 }
 

@@ -10,13 +10,21 @@ struct SharedProfiles {
         let name: String
         fileprivate(set) var configFileSettings: [String: RawSetting] = [:]
         fileprivate(set) var credentialsFileSettings: [String: RawSetting] = [:]
-        /// Whether the credentials file has an access key for this profile, or a part of one.
-        fileprivate(set) var hasKeyInCredentialsFile = false
+        fileprivate(set) var problems: [(problem: SectionSettings.Problem, file: String)] = []
 
+        /// Whether the credentials file has an access key for this profile, or a part of one.
+        var hasKeyInCredentialsFile: Bool { credentialsFileSettings["aws_access_key_id"] != nil }
         var displayName: String { "the profile \(name.asOneLine)" }
         var quotedName: String { (try? SharedConfig.profileName(name)) ?? name.asOneLine.shellQuoted }
 
         subscript(_ key: String) -> RawSetting? { credentialsFileSettings[key] ?? configFileSettings[key] }
+
+        /// Throws if the syntax of either file, or of `onlyFile`, leaves the profile's identity in doubt.
+        func checkSyntax(of onlyFile: String? = nil) throws(CommandFailure) {
+            for (problem, file) in problems where problem.isFatal && file == onlyFile ?? file {
+                throw CommandFailure(description: problem.description(in: file))
+            }
+        }
     }
 
     let configFile: String?
@@ -25,7 +33,6 @@ struct SharedProfiles {
     private(set) var failure: CommandFailure?
     private(set) var config = SharedConfig("")
     private var credentialsConfig = SharedConfig("")
-    private var credentialsText: SecretBytes?
 
     /// Reads both files. A file that is missing or has no path counts as empty.
     init(configFile: String?, credentialsFile: String?) {
@@ -36,8 +43,7 @@ struct SharedProfiles {
         } catch { failure = error }
         do throws(CommandFailure) {
             if let credentialsFile, let text = try Self.readCredentials(credentialsFile) {
-                credentialsText = text
-                credentialsConfig = SharedConfig(CredentialsFile.textWithoutSecrets(text))
+                credentialsConfig = CredentialsFile(text).config
             }
         } catch { failure = error }
     }
@@ -57,14 +63,19 @@ struct SharedProfiles {
 
     /// Returns nil if neither file has the profile.
     func profile(named name: String) -> Profile? {
-        let configValues = config.values(in: SharedConfig.section(ofProfile: name))
-        let credentialsValues = credentialsConfig.values(in: name) ?? credentialsConfig.values(in: "profile \(name)")
-        let hasKey = credentialsText.flatMap { CredentialsFile.credentials(of: name, in: $0) } != nil
-        guard configValues != nil || credentialsValues != nil || hasKey else { return nil }
+        let inConfig = SectionSettings(SharedConfig.section(ofProfile: name), in: config)
+        let inCredentials = SectionSettings(name, in: credentialsConfig)
+        guard inConfig != nil || inCredentials != nil else { return nil }
         var profile = Profile(name: name)
-        profile.configFileSettings = Self.settings(configValues, of: profile.displayName, in: configFile)
-        profile.credentialsFileSettings = Self.settings(credentialsValues, of: profile.displayName, in: credentialsFile)
-        profile.hasKeyInCredentialsFile = hasKey || profile.credentialsFileSettings["aws_access_key_id"] != nil
+        profile.configFileSettings = Self.settings(inConfig?.values, of: profile.displayName, in: configFile)
+        profile.credentialsFileSettings = Self.settings(
+            inCredentials?.values, of: profile.displayName, in: credentialsFile)
+        let services = profile["services"].flatMap { SectionSettings("services \($0.text)", in: config) }
+        for case (let section?, let file?) in [
+            (inConfig, configFile), (services, configFile), (inCredentials, credentialsFile),
+        ] {
+            profile.problems += section.problems.map { ($0, file) }
+        }
         return profile
     }
 
