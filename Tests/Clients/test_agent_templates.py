@@ -103,6 +103,35 @@ def test_agent_writes_a_suspect_template_and_logs_each_warning_once(start, node:
     assert (log.count("line 1 of"), log.count("line 2 of")) == (1, 1) and "pl41n" not in log
 
 
+def test_bad_template_does_not_hold_back_other_files(start, conclave, node: Node, sm, make_secret, tmp_path):
+    name = make_secret("pl41n")
+    options = [f"--template={tmp_path}/{file}={tmp_path}/{file}.out" for file in ("a", "b", "missing")]
+
+    def write(**texts: str) -> None:
+        for file, text in texts.items():
+            (tmp_path / file).write_bytes(fill_template(text, name))
+
+    write(a="{{secret:NAME", b="b {{secret:NAME}}")
+    for words in (["--once", *options], ["--listen", "none", options[0]]):
+        assert b"not closed" in conclave("agent", *words, status=1).stderr
+    assert not (tmp_path / "b.out").exists()
+    agent = start(node.client_environment(), *options)
+    wait_for_text(tmp_path / "b.out", "b pl41n")
+    assert agent.log.read_text().count("cannot use a template") == 2 and not (tmp_path / "a.out").exists()
+
+    write(a="a {{secret:NAME}}", b="{{secret:NAME|html}}")
+    agent.signal(signal.SIGHUP)
+    wait_for_text(tmp_path / "a.out", "a pl41n")
+    sm.put_secret_value(SecretId=name, SecretString="pl41n-2")
+    wait_for_text(tmp_path / "b.out", "b pl41n-2")
+
+
+def test_empty_member_does_not_write_the_whole_secret(conclave, make_secret, tmp_path):
+    (tmp_path / "c").write_text(f"secrets:\n- name: {make_secret({'a': 'b'})}\n  member:\n  path: out\n")
+    assert b"has an empty member" in conclave("agent", "--once", "--config", "c", status=1).stderr
+    assert not (tmp_path / "out").exists()
+
+
 def test_agent_with_refresh_seconds_also_polls_while_watching(start, node: Node, sm, make_secret, tmp_path):
     """The cluster sends no notifications to a caller that has lost its permission, so only polling detects the loss."""
     name = make_secret("pl41n")

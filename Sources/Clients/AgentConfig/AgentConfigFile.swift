@@ -10,6 +10,8 @@ package struct AgentConfigFile: Sendable {
     package let path: String
     package private(set) var secrets: [SecretFileSpec] = []
     package private(set) var templates: [TemplateFileSpec] = []
+    /// Describes the settings that were left empty, as by an unset variable in a template of this file.
+    package private(set) var emptySettings: [String] = []
     /// Settings by name. Empty and null values count as unset.
     private var values: [String: String] = [:]
 
@@ -39,7 +41,7 @@ package struct AgentConfigFile: Sendable {
     }
 
     /// Reads the list whose key is the plural of `kind`.
-    private func entries(_ kind: String, in root: YAMLValue, knownNames: [String]) throws(CommandFailure)
+    private mutating func entries(_ kind: String, in root: YAMLValue, knownNames: [String]) throws(CommandFailure)
         -> [OutputFileEntry]
     {
         guard let list = root["\(kind)s"], !list.isNull else { return [] }
@@ -49,12 +51,15 @@ package struct AgentConfigFile: Sendable {
         return try items.enumerated().map { index, item throws(CommandFailure) in
             let origin = "\(kind) \(index + 1) in '\(path)'"
             return OutputFileEntry(
-                members: try scalarMembers(item, origin, knownNames: knownNames) ?? [:], origin: origin)
+                members: try scalarMembers(item, origin, knownNames: knownNames) ?? [:], origin: origin,
+                hasEmptyMember: item["member"]?.text == "")
         }
     }
 
     /// Returns a mapping's scalars, omitting empty and null ones. Returns nil if the node itself is null.
-    private func scalarMembers(_ node: YAMLValue, _ origin: String, knownNames: [String], listNames: [String] = [])
+    private mutating func scalarMembers(
+        _ node: YAMLValue, _ origin: String, knownNames: [String], listNames: [String] = []
+    )
         throws(CommandFailure) -> [String: String]?
     {
         if node.isNull { return nil }
@@ -71,6 +76,7 @@ package struct AgentConfigFile: Sendable {
                         "\(origin) has the unknown name '\(name)'; known are \((knownNames + listNames).joined(separator: ", "))"
                 )
             }
+            if value.text == "" { emptySettings.append("\(name) of \(origin)") }
             guard !value.isNull else { continue }
             if name == "endpoint-url", let items = value.items, items.allSatisfy({ $0.text != nil }) {
                 if !items.isEmpty { members[name] = items.compactMap { $0.text }.joined(separator: ",") }
@@ -89,12 +95,17 @@ package struct AgentConfigFile: Sendable {
 private struct OutputFileEntry {
     let members: [String: String]
     let origin: String
+    let hasEmptyMember: Bool
 
     func secret() throws(CommandFailure) -> SecretFileSpec {
         guard let name = rawSetting("name"), let path = rawSetting("path") else {
             throw CommandFailure(description: "\(origin) needs a name and a path")
         }
         var reference = try name.parse(ValueReference.parse)
+        guard !hasEmptyMember || reference.member != nil else {
+            throw CommandFailure(
+                description: "\(origin) has an empty member; name one, or remove 'member' to get the whole secret")
+        }
         for (key, field) in [("member", \ValueReference.member), ("version-stage", \ValueReference.source.stage)] {
             guard let text = members[key] else { continue }
             guard reference[keyPath: field] == nil else {

@@ -15,9 +15,12 @@ struct AgentConfiguration: Sendable {
 
     var settings: ClientSettings { client.settings }
 
-    init(_ source: ClientSettingsSource, files: FileFlags) throws(CommandFailure) {
+    init(_ source: ClientSettingsSource, files: FileFlags, previousFiles: [ManagedFile] = []) throws(CommandFailure) {
         client = try APIClient(source)
-        agentSettings = try AgentSettings(source, flags: files)
+        agentSettings = try AgentSettings(source, flags: files, previousFiles: previousFiles)
+        for reference in agentSettings.files.flatMap(\.references) {
+            try client.settings.requireEndpoint(of: reference.source.kind == .secret ? .secretsManager : .ssm)
+        }
         if agentSettings.listener != nil, case .external(.container) = client.settings.identity {
             throw CommandFailure(
                 description:
@@ -34,18 +37,18 @@ struct AgentConfiguration: Sendable {
     /// - Throws: The same errors as at startup, for unusable settings and paths.
     func reloaded(logger: Logger) throws -> AgentConfiguration {
         let path = (file?.path).flatMap { Self.canBeReadAgain($0) ? $0 : nil }
-        guard path != nil || agentSettings.files.contains(where: { $0.templatePath != nil }) else { return self }
+        guard path != nil || !agentSettings.templatePaths.isEmpty else { return self }
         let source = ClientSettingsSource(
             flags: flags, variable: EnvironmentVariables.text,
             file: try path.map { try AgentConfigFile(path: $0) } ?? file)
-        var newConfiguration = try AgentConfiguration(source, files: fileFlags)
+        var newConfiguration = try AgentConfiguration(source, files: fileFlags, previousFiles: agentSettings.files)
         let needsRestart =
             newConfiguration.agentSettings.listener != agentSettings.listener
             || newConfiguration.agentSettings.logLevel != agentSettings.logLevel
         newConfiguration.agentSettings.listener = agentSettings.listener
         newConfiguration.agentSettings.logLevel = agentSettings.logLevel
         try newConfiguration.checkPaths(logger: logger)
-        newConfiguration.logTemplateWarnings(to: logger, previous: self)
+        newConfiguration.logTemplateProblems(to: logger, previous: self)
         if needsRestart {
             logger.warning("a change of listen, token-file, token-owner or log-level takes effect at the next start")
         }
@@ -53,8 +56,13 @@ struct AgentConfiguration: Sendable {
         return newConfiguration
     }
 
-    /// Logs each warning once, and none that the configuration before a reload already had.
-    func logTemplateWarnings(to logger: Logger, previous: AgentConfiguration? = nil) {
+    /// Logs every unusable template, and each warning that the configuration before a reload did not have.
+    func logTemplateProblems(to logger: Logger, previous: AgentConfiguration? = nil) {
+        for (spec, failure) in agentSettings.unusableTemplates {
+            logger.error(
+                "cannot use a template; correct it and send SIGHUP",
+                metadata: ["template": "\(spec.template)", "path": "\(spec.path)", "reason": "\(failure)"])
+        }
         var logged = Set(previous?.agentSettings.files.flatMap(\.templateWarnings) ?? [])
         for warning in agentSettings.files.flatMap(\.templateWarnings) where logged.insert(warning).inserted {
             logger.warning("a template may give a wrong result", metadata: ["reason": "\(warning)"])
@@ -75,6 +83,9 @@ struct AgentConfiguration: Sendable {
             do throws(ClientFailure) { _ = try file.locate() } catch { if !error.isRetryable { throw error } }
             try conflicts.check(file)
         }
+        for setting in file?.emptySettings ?? [] {
+            logger.warning("an empty setting counts as unset", metadata: ["setting": "\(setting)"])
+        }
         if let file, file.isEmpty {
             logger.warning("the configuration file has no settings", metadata: ["file": "\(file.path)"])
         }
@@ -93,7 +104,7 @@ struct AgentConfiguration: Sendable {
         var files: [(path: String, use: String)] = [("/proc/self/exe", "the agent's program")]
         if let file { files.append((file.path, "the configuration file")) }
         if let path = agentSettings.reload.pidFile { files.append((path, "the pid file")) }
-        return files + agentSettings.files.compactMap(\.templatePath).map { ($0, "a template") } + settings.files
+        return files + agentSettings.templatePaths.map { ($0, "a template") } + settings.files
     }
 }
 

@@ -21,7 +21,11 @@ struct AgentProcess {
                 "environment variables that are no settings are ignored", metadata: ["variables": .array(unknownNames)])
         }
         try initialConfiguration.checkPaths(logger: logger)
-        initialConfiguration.logTemplateWarnings(to: logger)
+        // A single run writes all files or none.
+        if isSingleRun, let unusable = initialConfiguration.agentSettings.unusableTemplates.first {
+            throw unusable.failure
+        }
+        initialConfiguration.logTemplateProblems(to: logger)
         if isSingleRun { return try await SingleRun(configuration: initialConfiguration, logger: logger).run() }
         let process = ProcessEvents()
         let servedCredentials = ServedCredentials()

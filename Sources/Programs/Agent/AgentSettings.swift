@@ -19,6 +19,8 @@ struct AgentSettings: Sendable {
     /// The files to maintain, from `--secret` and `--template`, and from `secrets` and `templates` in the configuration
     /// file.
     var files: [ManagedFile]
+    /// The templates that cannot be read or parsed. ``files`` has their last usable versions, if any.
+    private(set) var unusableTemplates: [(spec: TemplateFileSpec, failure: CommandFailure)] = []
     /// `refresh-seconds`: how often the secrets are polled, even while the cluster pushes changes.
     var refreshSeconds: Int?
     /// `reload-pid-file`, `reload-signal`, `reload-command`: how the application is notified of new values.
@@ -28,8 +30,9 @@ struct AgentSettings: Sendable {
 
     /// Parses the settings, and reads the template files that they name.
     ///
-    /// - Throws: ``CommandFailure`` for an unusable setting or template.
-    init(_ source: ClientSettingsSource, flags: FileFlags) throws(CommandFailure) {
+    /// - Parameter previousFiles: The files before a reload.
+    /// - Throws: ``CommandFailure`` for an unusable setting, or if unusable templates leave no file to maintain.
+    init(_ source: ClientSettingsSource, flags: FileFlags, previousFiles: [ManagedFile] = []) throws(CommandFailure) {
         listener = try CredentialsListener(source)
         var secrets = source.file?.secrets ?? []
         var templates = source.file?.templates ?? []
@@ -40,7 +43,13 @@ struct AgentSettings: Sendable {
             templates.append(try RawSetting(text: text, origin: "--template").parse(TemplateFileSpec.parse))
         }
         files = secrets.map { ManagedFile($0) }
-        for template in templates { files.append(try ManagedFile(template)) }
+        for template in templates {
+            do throws(CommandFailure) { files.append(try ManagedFile(template)) } catch {
+                unusableTemplates.append((template, error))
+                files += previousFiles.filter { $0.file.path == template.path }
+            }
+        }
+        if files.isEmpty, let unusable = unusableTemplates.first { throw unusable.failure }
         var paths: Set<String> = []
         for managed in files where !paths.insert(managed.file.path).inserted {
             throw CommandFailure(
@@ -61,4 +70,6 @@ struct AgentSettings: Sendable {
                 description: "nothing to do: listen is 'none', and there is no secret to keep in a file")
         }
     }
+
+    var templatePaths: [String] { files.compactMap(\.templatePath) + unusableTemplates.map(\.spec.template) }
 }

@@ -134,6 +134,8 @@ struct AgentSettingsTests {
             ("secrets: [{name: x, path: /x, mode: 999}]", "'999' (mode of secret 1"),
             ("secrets: [{name: x, path: /x, stage: y}]", "unknown name 'stage'"), ("a: b: c", "is not valid YAML"),
             ("secrets: [{name: x#a, member: b, path: /x}]", "has a member in its name, too"),
+            ("secrets:\n- name: x\n  member:\n  path: /x", "has an empty member"),
+            ("secrets: [{name: x, member: '', path: /x}]", "has an empty member"),
             ("templates: x", "must be a list"),
             ("templates: [{path: /x}]", "template 1 in '/a.yaml' needs a template and a path"),
         ])
@@ -154,6 +156,21 @@ struct AgentSettingsTests {
         "common modes need no leading zero",
         arguments: ["400", "440", "444", "600", "640", "644", "660", "750", "0404"])
     func octalModes(text: String) throws { #expect(Int(try SecretFileSpec.parseMode(text)) == Int(text, radix: 8)) }
+
+    @Test("other empty settings are listed, and an explicit null is not")
+    func emptySettings() throws {
+        let text = "role-arn:\nsecrets: [{name: x, path: /x, member: null, version-stage: ''}]"
+        let file = try AgentConfigFile(text, path: "f")
+        #expect(file.emptySettings == ["role-arn of 'f'", "version-stage of secret 1 in 'f'"])
+    }
+
+    @Test("the endpoint of one service is enough, and serves no other", arguments: AWSService.allCases.dropFirst())
+    func singleEndpoint(service: AWSService) throws {
+        let variables = [service.endpointVariable: "https://c.example:8443", "AWS_ACCESS_KEY_ID": "A"]
+        let settings = try ClientSettings(try source(["region": "r"], variables))
+        let callable = AWSService.allCases.filter { (try? settings.endpointsToCall(for: $0.rawValue)) != nil }
+        #expect(callable == [service])
+    }
 
     @Test("a misspelled variable is reported")
     func misspelledVariables() {
