@@ -40,7 +40,7 @@ struct HarmlessText {
     private mutating func scan(from start: Int) -> Int {
         if bytes.has("-----BEGIN ", at: start) || bytes.has("-----END ", at: start) { return scanPEM(from: start) }
         if bytes.has("@tcp(", at: start) { markLocation(from: start + 5, markingFrom: start, hasCredential: true) }
-        if bytes.byte(at: start - 1).isAny(of: "\r\n\"'") { markCommentOrSection(from: start) }
+        if bytes.byte(at: start - 1).isAny(of: "\r\n\"'`") { markCommentOrSection(from: start) }
         let word = start..<endOfWord(from: start)
         guard !word.isEmpty else { return start + 1 }
         if bytes.part(word).looksGenerated {
@@ -55,7 +55,7 @@ struct HarmlessText {
             {
                 mark(start..<end)
             }
-        } else if bytes.byte(at: start - 1).isAny(of: " \t\r\n\"';&,?{=>") {
+        } else if bytes.byte(at: start - 1).isAny(of: " \t\r\n\"'`;&,?{=>") {
             scanSetting(named: word)
         }
         return word.upperBound
@@ -65,7 +65,7 @@ struct HarmlessText {
 
     private mutating func scanSetting(named word: Range<Int>) {
         let name = bytes.part(word)
-        let separator = bytes.skip(from: word.upperBound) { $0.isAny(of: "\"' ") }
+        let separator = bytes.skip(from: word.upperBound) { $0.isAny(of: "\"'` ") }
         guard bytes.byte(at: separator).isAny(of: "=:") else {
             let next = bytes.byte(at: word.upperBound)
             if next.isAny(of: " ") && Self.keywords.contains(name) || next.endsValue && Self.constants.contains(name) {
@@ -73,7 +73,7 @@ struct HarmlessText {
             }
             return
         }
-        let valueStart = bytes.skip(from: separator + 1) { $0.isAny(of: "\"' ") }
+        let valueStart = bytes.skip(from: separator + 1) { $0.isAny(of: "\"'` ") }
         // In `user:text`, the text is a password.
         let isLogin = bytes.has(":", at: word.upperBound) && !bytes.has(" ", at: separator + 1)
         let isUserID = Self.userID.contains(name) && bytes.has("ser ", at: word.lowerBound - 4)
@@ -111,7 +111,7 @@ struct HarmlessText {
         if bytes.has(":", at: name.upperBound - 1) { return true }
         // The `=` may be the padding of Base64, unless a harmless value or a nested document follows.
         let gap = bytes.part(name.upperBound..<index)
-        return gap.allSatisfy { $0.isAny(of: "\"' <{[") } && (isHarmless[index] || gap.has("{"))
+        return gap.allSatisfy { $0.isAny(of: "\"'` <{[") } && (isHarmless[index] || gap.has("{"))
     }
 
     /// - Parameter start: The start of a line, or of a quoted text of several lines.
@@ -231,8 +231,8 @@ struct HarmlessText {
 
 extension UInt8 {
     /// Whether this is whitespace, or punctuation that formats put around values.
-    var isSeparator: Bool { isAny(of: " \t\r\n\"',;&:=@/<>{}[]()?") }
+    var isSeparator: Bool { isAny(of: " \t\r\n\"'`,;&:=@/<>{}[]()?") }
 
     fileprivate var isWordCharacter: Bool { isLowercase || isUppercase || isDigit || isAny(of: "_-.") }
-    fileprivate var endsValue: Bool { isAny(of: " \t\r\n\"',;&<}") }
+    fileprivate var endsValue: Bool { isAny(of: " \t\r\n\"'`,;&<}") }
 }

@@ -110,7 +110,7 @@ struct ValueFingerprints {
 
     private mutating func addSettingValue(atStartOf text: UnsafeRawBufferPointer) {
         let start = text.skip(from: 0) { $0.isSeparator }
-        for terminators: StaticString in [";& \"'", "@,"] {
+        for terminators: StaticString in [";& \"'`", "@,"] {
             let end = text.skip(from: start) { !$0.isAny(of: terminators) }
             guard end - start >= HarmlessText.confidentialByteCountMin else { continue }
             let hash = Self.hash(text[start..<end])
