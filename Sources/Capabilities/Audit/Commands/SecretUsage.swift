@@ -39,9 +39,9 @@ package struct SecretUsage: AsyncParsableCommand {
         let days = try RawSetting(text: days, origin: "--days").parse(
             SettingParser.days(in: 1...GetSecretUsage.daysMax))
         var reader = try await TrailReader(try options.connect(), command: GetSecretUsage.command)
-        let secret = secret.map { NameSelection($0).patternText }
+        var pattern = secret.map { NameSelection($0).patternText }
         var query = GetSecretUsage(
-            secret: secret, days: days, principal: principal.first, principals: principal.furtherValues)
+            secret: pattern, days: days, principal: principal.first, principals: principal.furtherValues)
         var secrets = [GetSecretUsage.Secret]()
         var since = ""
         // Read totals, keyed by secret ARN and then by [version, reader].
@@ -61,6 +61,12 @@ package struct SecretUsage: AsyncParsableCommand {
             since = page.since
             query.nextToken = page.nextToken
         } while query.nextToken != nil
+        // A secret's name can end in a slash too, and takes precedence over the folder.
+        if let secret, secret != pattern, secrets.contains(where: { $0.name == secret }) {
+            RawSetting(text: secret, origin: "SECRET").warn("is a secret's name; for the folder, write '\(secret)*'")
+            secrets.removeAll { $0.name != secret }
+            pattern = secret
+        }
         let allSummaries = secrets.map {
             SecretUsageSummary($0, Array((readTotals[$0.arn] ?? [:]).values), since: since)
         }
@@ -68,7 +74,7 @@ package struct SecretUsage: AsyncParsableCommand {
             .sorted { $0.arn < $1.arn }
         if options.format == .json {
             FileHandles.print(JSONText.line(["secrets": summaries]))
-        } else if secret.map(TextPattern.hasWildcard) ?? true {
+        } else if pattern.map(TextPattern.hasWildcard) ?? true {
             FileHandles.print(
                 TextTable.text(["ACCOUNT", "SECRET", "READS", "READERS", "LAST READ", "BY"], summaries.map(\.cells)))
         } else {
