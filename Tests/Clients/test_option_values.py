@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 import subprocess
 
 import pytest
@@ -25,7 +26,15 @@ pytestmark = pytest.mark.about("backups", "audit", "everyday")
 REQUIRED = {
     **dict.fromkeys(["audit export", "audit search", "audit tail", "cluster token create", "region token create"], ""),
     **dict.fromkeys(["operator snapshot schedule", "operator undo"], ""),
-    "access grant": "--team t --read a --approvers s",
+    **dict.fromkeys(["operator check", "secret usage", "serve"], ""),
+    **dict.fromkeys(["secret delete", "secret rotate"], "a"),
+    **dict.fromkeys(["access grant", "access revoke"], "--team t --read a --approvers s"),
+    # The invalid signal ends the agent after it has read its interval.
+    "agent run": "--secret a={missing} --listen none --endpoint-url https://127.0.0.1:1 --region us-east-1"
+    " --reload-signal none",
+    "function create": "f --kind generated --secret a",
+    "function runner": "--work-dir {missing}",
+    "run": "--restart --secret a -- true",
     "access request": "a --reason r",
     "operator provider allow": "https://127.0.0.1:1",
     "operator snapshot restore": "{missing}",
@@ -33,15 +42,40 @@ REQUIRED = {
     "sign-in enable": "--issuer https://127.0.0.1:1 --client-id c --public-client --public-url https://127.0.0.1:1",
 }
 
+# By kind of option: spellings, each with what the command must say about it, or None if it is accepted silently.
+MINUTES = {"10min": None, "10M": "M means minutes"}
+SPELLINGS = {
+    "time": MINUTES
+    | {"today": None, "20260131T120000Z": None, "2026-02-30": "does not exist", "20260131T1200": "no time zone"},
+    "duration": {"30min": None, "1 hour": None, "30M": "M means minutes", "soon": "is not a length of time"},
+    "seconds": MINUTES | {"soon": "length of time"},
+    "days": {"2 weeks": None, "soon": "length of time"},
+    "schedule": {"2 weeks": None, "1M": "M means minutes", "soon": "is not a schedule"},
+}
+TIME_NAME = re.compile(r"\b(at|since|until|every|for|age|ttl|time|timeout|interval|duration|minutes|hours)$")
+TIME_HELP = re.compile(r"\b(\d+[smhdw]|\d{4}-\d\d-\d\d|[Hh]ow long|this time|[Ss]econds)\b")
 
-def options_of_kind(kind, entry, path=()):
-    """Yields each command and option whose value has that name in the help."""
+
+def walk_arguments(entry=None, path=()):
+    """Yields the command, the option ('' if positional) and the help of each argument with a value, hidden or not."""
+    entry = entry or json.loads(conclave("--experimental-dump-help").stdout)["command"]
     for argument in entry.get("arguments", []):
-        if argument["kind"] == "option" and argument["valueName"] == kind:
-            yield " ".join(path), "--" + argument["preferredName"]["name"]
+        if argument["kind"] != "flag":
+            option = "--" + argument["preferredName"]["name"] if argument["kind"] == "option" else ""
+            yield " ".join(path), option, argument
     for child in entry.get("subcommands", []):
-        if child.get("shouldDisplay", True):
-            yield from options_of_kind(kind, child, (*path, child["commandName"]))
+        yield from walk_arguments(child, (*path, child["commandName"]))
+
+
+def time_options():
+    """Yields each command, option and kind. Fails for an option that looks like a time, but has no known kind."""
+    for path, option, argument in walk_arguments():
+        kind = argument["valueName"].split("-")[-1]
+        if kind in SPELLINGS:
+            yield path, option, kind
+        elif option != "--short-schedules":  # A boolean.
+            is_time = TIME_NAME.search(option) or TIME_HELP.search(argument.get("abstract", ""))
+            assert not is_time, f"{path} {option}: name its value one of {list(SPELLINGS)}"
 
 
 def output(node, *arguments):
@@ -56,30 +90,44 @@ def create_items(node):
     put(node.client(service="ssm"), "/a/p", "good")
 
 
+def test_every_command_with_a_time_option_is_listed():
+    assert {path for path, _, _ in time_options()} == set(REQUIRED)
+
+
 @LONG
-@pytest.mark.parametrize(
-    ("kind", "valid", "invalid"),
-    [
-        (
-            "time",
-            ["today", "10min", "20260131T120000Z"],
-            {"2026-02-30": "does not exist", "20260131T1200": "no time zone"},
-        ),
-        ("duration", ["30min", "1 hour"], {"soon": "is not a length of time"}),
-    ],
-    ids=["time", "duration"],
-)
-def test_every_option_of_a_kind_takes_the_same_spellings(tmp_path, kind, valid, invalid):
+def test_every_option_of_a_kind_takes_the_same_spellings(tmp_path):
     missing = str(tmp_path / "missing")
-    options = list(options_of_kind(kind, json.loads(conclave("--experimental-dump-help").stdout)["command"]))
-    assert len(options) >= 8
-    for path, option in options:
-        if path == "access revoke":  # It accepts a grant's whole command line, and does not read the terms.
-            continue
-        words = [*path.split(), *REQUIRED[path].format(missing=missing).split(), option]
-        for text, reason in {**dict.fromkeys(valid), **invalid, "30M": "M means minutes"}.items():
-            said = conclave(*words, text, CONCLAVE_DATA_DIR=missing, HOME=missing).stderr
-            assert reason in said if reason else text not in said, (words, text, said)
+    environment = {
+        "CONCLAVE_DATA_DIR": missing,
+        "HOME": missing,
+        "AWS_ACCESS_KEY_ID": "a",
+        "AWS_SECRET_ACCESS_KEY": "b",
+    }
+    for path, option, kind in time_options():
+        for text, reason in SPELLINGS[kind].items():
+            words = [*path.split(), option, text, *REQUIRED[path].format(missing=missing).split()]
+            said = conclave(*words, **environment).stderr
+            # `access revoke` accepts a grant's whole command line, and does not read the terms.
+            assert reason in said if reason and path != "access revoke" else text not in said, (words, said)
+
+
+@LONG
+def test_every_command_takes_parameters_or_says_that_it_does_not(own_node):
+    take_parameters = {
+        *("secret get", "secret list", "secret watch", "run", "agent run", "access who-can", "operator undo"),
+        *("audit search", "audit tail", "audit export"),
+        *("region replaced list", "region standby add", "region standby remove"),
+    }
+    lines = ["secret diff ssm:/a/ b/", "secret copy a/ ssm:/b/", "secret export ssm:/a/", "secret list ssm:/ --deleted"]
+    for path, option, argument in walk_arguments():
+        is_selection = (option or argument["valueName"]) in ("secret", "--secret", "--read-secret", "--prefix")
+        if is_selection and path not in take_parameters:
+            file = "missing" if path.startswith("import") and path != "import vault" else ""
+            lines.append(f"{path} {REQUIRED.get(path, file) if option else ''} {option} ssm:/a")
+    for line in lines:
+        done = command(own_node, *line.split())
+        assert done.returncode != 0 and "only secrets" in done.stderr, (line, done.stderr)
+    assert "with --prefix too" in command(own_node, "secret", "list", "ssm:/a", "--prefix=b/").stderr
 
 
 @LONG
@@ -141,6 +189,8 @@ def test_repeated_audit_filters_add_up(backed_up):  # noqa: F811
     backed_up.client().get_secret_value(SecretId="a/x")
     usage = ["secret", "usage", "a/", "--days=1w", "--principal=root", "--principal=nobody"]
     wait_for(lambda: "a/x" in output(backed_up, *usage), 60, "the read")
+    backed_up.client().create_secret(Name="b/", SecretString="1")
+    assert ["b/x" in output(backed_up, "secret", "usage", text) for text in ("b/", "b/*")] == [False, True]
 
 
 def test_both_spellings_of_a_folder_select_the_same_names(own_node):

@@ -23,6 +23,12 @@ package struct NameSelection: Hashable, Sendable {
 
     package var isForParameters: Bool { text.hasPrefix(Self.parameterScheme) }
 
+    /// Refuses `ssm:` in a command that cannot handle parameters.
+    package func requireSecrets(advice: String = "use 'aws ssm'") throws(CommandFailure) {
+        guard isForParameters else { return }
+        throw CommandFailure(description: "this command takes only secrets; for a parameter, \(advice)")
+    }
+
     /// The text without `ssm:`.
     package var name: String { String(text.trimmingPrefix(Self.parameterScheme)) }
 

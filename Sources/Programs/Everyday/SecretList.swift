@@ -50,11 +50,17 @@ struct SecretList: AsyncParsableCommand {
 
     func validate() throws {
         guard !tree || options.format == .text else { throw ValidationError("give either --tree or --format json") }
+        guard !deleted || !(prefix + [text ?? ""]).contains(where: { NameSelection($0).isForParameters }) else {
+            throw ValidationError("--deleted lists only secrets, since a parameter is deleted at once")
+        }
+        guard prefix.isEmpty || !NameSelection(text ?? "").isForParameters else {
+            throw ValidationError("to list parameters beside another prefix, give ssm:/PATH with --prefix too")
+        }
     }
 
     private func makeSearches() throws -> [SecretSearch] {
         let part = NameSelection(text ?? "")
-        let isPath = part.isForParameters && prefix.isEmpty
+        let isPath = part.isForParameters
         return try (isPath ? [part.text] : prefix.isEmpty ? [""] : prefix).map {
             SecretSearch(
                 text: isPath ? "" : part.folderText,

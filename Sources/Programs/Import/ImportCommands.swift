@@ -184,6 +184,8 @@ package struct ImportCommands: AsyncParsableCommand {
         var prefix = ""
         @OptionGroup var target: TargetOptions
 
+        func validate() throws { try NameSelection(prefix).requireSecrets() }
+
         func run() async throws {
             guard
                 let address = fromAddress.map({ RawSetting(text: $0, origin: "--from-address") })
@@ -238,6 +240,8 @@ package struct ImportCommands: AsyncParsableCommand {
         var allowEncrypted = false
         @Flag(help: "Import a file that looks like another format or another tool's export, or that has references.")
         var force = false
+
+        func validate() throws { try NameSelection(prefix + (secret ?? "")).requireSecrets() }
     }
 
     struct FromEnvironment: AsyncParsableCommand {

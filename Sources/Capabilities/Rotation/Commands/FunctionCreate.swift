@@ -39,7 +39,7 @@ struct FunctionCreate: AsyncParsableCommand {
     var role: String?
     @Option(help: "NAME=VALUE for the function's environment. Can be repeated.")
     var env: [String] = []
-    @Option(help: "Seconds that a step may take.")
+    @Option(help: ArgumentHelp("How long a step may take.", valueName: "seconds"))
     var timeout = "\(NewFunction.defaultTimeoutSeconds)"
     @Option(help: "Memory of a program, in MiB.")
     var memorySize = NewFunction.defaultMemoryMiB
@@ -61,6 +61,7 @@ struct FunctionCreate: AsyncParsableCommand {
                 "--kind url needs --env URL=..., and --env SIGNING_SECRET=NAME with --read-secret NAME")
         }
         guard env.allSatisfy({ $0.contains("=") }) else { throw ValidationError("write --env as NAME=VALUE") }
+        for name in secret + readSecret { try NameSelection(name).requireSecrets(advice: "give your own --role") }
     }
 
     func run() async throws {
@@ -95,11 +96,7 @@ struct FunctionCreate: AsyncParsableCommand {
         var patterns = names
         for (index, name) in names.enumerated() {
             let selection = NameSelection(name)
-            if selection.isForParameters {
-                FileHandles.printToStandardError(
-                    "Warning: '\(name)' matches nothing, since the role covers only secrets; for parameters, give --role."
-                )
-            } else if selection.patternText != name {
+            if selection.patternText != name {
                 let answer = try await client.call("DescribeSecret") { $0.member("SecretId", name) }
                 if answer.code == "ResourceNotFoundException" {
                     patterns[index] = selection.patternText

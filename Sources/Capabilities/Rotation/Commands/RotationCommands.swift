@@ -17,6 +17,8 @@ struct RotationCommands: AsyncParsableCommand {
         var secret: String
         @OptionGroup var options: ClientOptions
 
+        func validate() throws { try NameSelection(secret).requireSecrets() }
+
         /// Calls `operation`, if given, and then prints the rotation's status.
         func printStatus(after operation: String? = nil) async throws {
             let client = try options.client()

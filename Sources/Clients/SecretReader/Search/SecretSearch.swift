@@ -82,6 +82,9 @@ extension APIClient {
             return results
         } catch {
             guard error.code == "UnknownOperationException" else { throw error }
+            guard !NameSelection(search.prefix).isForParameters else {
+                throw ClientFailure("this cluster can search only secrets; for parameters, use 'aws ssm'")
+            }
             return try await list(search, pagesMax: pagesMax)
         }
     }
