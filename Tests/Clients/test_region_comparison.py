@@ -102,7 +102,7 @@ def test_repair_that_loses_a_value_or_a_deny_waits_for_the_operator(regions: Reg
         ("secret", "access-may-widen"),
         ("parameter", "value-lost"),
     ]
-    assert compare(regions, "--dry-run", "--accept-data-loss")[0] == 1
+    assert compare(regions, "--dry-run", "--accept-data-loss") == (1, report)
     assert (secret_value(away, "app/db"), parameter_value(away)) == ("new", "new")
 
     assert compare(regions, "--accept-data-loss")[0] == 0

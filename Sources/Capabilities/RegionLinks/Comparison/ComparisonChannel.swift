@@ -102,14 +102,14 @@ package struct ComparisonChannel: DeliveryChannel {
         for purpose in ComparisonPurpose.allCases {
             let record = try store.comparisonRecord(of: region, for: purpose)
             guard record.isOpen || purpose == .verification && now >= nextVerificationAt,
-                try purpose != .verification || isDelivering()
+                try !purpose.isVerification || isDelivering()
             else { continue }
             guard try record.isOpen || isAfterRollback || store.backlog(of: region).count <= Self.queueLengthMax else {
                 nextVerificationAt = now + Self.retryDelay
                 continue
             }
             var random = localCluster.runtime.makeRandomGenerator()
-            let findsLosses = isAfterRollback && purpose == .verification
+            let findsLosses = isAfterRollback && purpose.isVerification
             var comparison = RegionComparison(
                 of: store, with: region, for: findsLosses ? .resume : purpose, using: &random)
             comparison.isAfterRollback = findsLosses
@@ -145,7 +145,7 @@ package struct ComparisonChannel: DeliveryChannel {
                 }
                 current.progressStoredAt = now
             }
-            if try purpose != .verification || isDelivering() { run = current }
+            if try !purpose.isVerification || isDelivering() { run = current }
         } catch {
             recordFailure(error)
         }
@@ -159,7 +159,9 @@ package struct ComparisonChannel: DeliveryChannel {
         if run.comparison.isAfterRollback {
             differences.insert(try store.rollbackNotice(for: region), at: 0)
             // The session's first ordinary verification then answers an open request.
-            if try await resolveRollback(differences, foundBy: run) { return task.recordSuccess() }
+            if purpose != .dryRun, try await resolveRollback(differences, foundBy: run) { return task.recordSuccess() }
+        } else if purpose == .dryRun {
+            differences = planRepair(of: differences, foundBy: run) + differences.filter(\.isOrphan)
         } else if purpose == .verification {
             differences = try await repair(differences, foundBy: run)
         }
@@ -196,20 +198,11 @@ package struct ComparisonChannel: DeliveryChannel {
     private mutating func repair(_ differences: [Difference], foundBy run: Run) async throws -> [Difference] {
         let numbers = run.comparison.resourceNumbers
         let orphans = differences.filter { $0.isOrphan }
-        var repairs: [UInt64] = []
-        var remaining: [Difference] = []
-        for var difference in differences where !difference.isOrphan {
-            let newNumber = numbers[difference.name].flatMap { lastDifferingNumbers.contains($0) ? nil : $0 }
-            if newNumber != nil, difference.effects.contains(.valueLost), let resource = difference.resource {
-                divergedReplicas.append(resource)
-            }
-            if let number = newNumber, Self.harmfulEffects.isDisjoint(with: difference.effects) {
-                repairs.append(number)
-            } else {
-                if difference.effects.isEmpty { difference.effects = [.settingReverted] }
-                remaining.append(difference)
-            }
-        }
+        let plan = planRepair(of: differences, foundBy: run)
+        var repairs = plan.filter(\.effects.isEmpty).compactMap { numbers[$0.name] }
+        var remaining = plan.filter { !$0.effects.isEmpty }
+        let diverged = remaining.filter { $0.effects.contains(.valueLost) && isNewlyDiffering($0, in: run) }
+        divergedReplicas += diverged.compactMap(\.resource)
         if run.record.acceptedPlan == (remaining + orphans).digest {
             repairs += remaining.compactMap { numbers[$0.name] }
             // Each session starts by sending the rows of accounts that differ.
@@ -219,6 +212,23 @@ package struct ComparisonChannel: DeliveryChannel {
         try await resend(repairs)
         lastDifferingNumbers = Set(numbers.values)
         return remaining + orphans
+    }
+
+    /// Returns the repairable differences. Exactly those that need the operator's consent have effects.
+    private func planRepair(of differences: [Difference], foundBy run: Run) -> [Difference] {
+        differences.filter { !$0.isOrphan }.map { difference in
+            var difference = difference
+            if isNewlyDiffering(difference, in: run), Self.harmfulEffects.isDisjoint(with: difference.effects) {
+                difference.effects = []
+            } else if difference.effects.isEmpty {
+                difference.effects = [.settingReverted]
+            }
+            return difference
+        }
+    }
+
+    private func isNewlyDiffering(_ difference: Difference, in run: Run) -> Bool {
+        run.comparison.resourceNumbers[difference.name].map { !lastDifferingNumbers.contains($0) } ?? false
     }
 
     private func resend(_ repairs: [UInt64]) async throws {

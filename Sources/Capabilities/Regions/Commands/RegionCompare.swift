@@ -14,8 +14,8 @@ struct RegionCompare: AsyncParsableCommand {
         commandName: "compare",
         abstract: "Check that another region has what this one has delivered, and repair it.",
         discussion: """
-            Run it in the primary. What loses nothing is sent again at once, as after the daily comparison, even with \
-            --dry-run. The rest is shown, and needs your consent. Exit status 1 if differences remain.
+            Run it in the primary. What loses nothing is repaired at once; the rest is shown, and needs your consent. \
+            --dry-run lists both, and repairs nothing. Exit status 1 if differences remain.
 
             Example:
               conclave region compare eu-west-1 --data-dir /var/lib/conclave
@@ -48,11 +48,14 @@ struct RegionCompare: AsyncParsableCommand {
             FileHandles.print(
                 node.format == .json ? JSONText.line(report) : "Region \(report.region) gets this region's state.\n")
         }
-        guard report.differences.allSatisfy({ report.isRepaired && !$0.isOrphan }) else { throw ExitCode(1) }
+        guard report.automaticRepairs.isEmpty, report.differences.allSatisfy({ report.isRepaired && !$0.isOrphan })
+        else { throw ExitCode(1) }
     }
 
     private func compare(accepting plan: String?) throws -> ComparisonReport {
-        let request = CompareRegionRequest.compare(region: region.trimmed, acceptedPlan: plan)
+        let request: CompareRegionRequest =
+            consent.confirmation.isDryRun
+            ? .preview(region: region.trimmed) : .compare(region: region.trimmed, acceptedPlan: plan)
         return try JSONText.value(ComparisonReport.self, from: try node.sendRequest(request))
     }
 }
@@ -63,14 +66,21 @@ struct ComparisonReport: Codable, Sendable {
     var differences: [Difference]
     var plan: String
     var isRepaired = false
+    /// In a dry run, the differences that a real run would repair without consent. They are not part of ``plan``.
+    var automaticRepairs: [Difference] = []
 
     var isRepairable: Bool { !differences.allSatisfy(\.isOrphan) }
 
     var text: String {
-        guard !differences.isEmpty else { return "Region \(region) equals this one, apart from queued changes.\n" }
+        guard !differences.isEmpty || !automaticRepairs.isEmpty else {
+            return "Region \(region) equals this one, apart from queued changes.\n"
+        }
+        var automatic = DifferenceList(limit: DifferenceList.textItemsMax)
+        for difference in automaticRepairs { automatic.append(difference) }
+        let lists = automatic.text(title: "Replicas whose repair needs no consent") + differences.text(itemsMax: .max)
         return
             "Region \(region) differs from this one.\(isRepairable ? " A repair overwrites it; values stay recoverable there." : "")\n"
-            + differences.text(itemsMax: .max)
+            + lists
             + (differences.contains(where: \.isOrphan)
                 ? "\nReplicas without a primary stay as they are; 'conclave status' shows their fix.\n" : "\n")
             + (isRepairable ? "This is plan \(plan).\n" : "")
@@ -79,6 +89,7 @@ struct ComparisonReport: Codable, Sendable {
 
 enum CompareRegionRequest: AdminRequest {
     case compare(region: String, acceptedPlan: String?)
+    case preview(region: String)
 
     static var jsonWrapperKey: String? { "comparison" }
 
@@ -89,6 +100,7 @@ enum CompareRegionRequest: AdminRequest {
         case .compare(let region, let plan):
             AuditFields(
                 plan == nil ? .read : .write, ReplicasAuditAction.compareRegion, ["region": region, "plan": plan])
+        case .preview(let region): AuditFields(.read, ReplicasAuditAction.compareRegion, ["region": region])
         }
     }
 
@@ -98,6 +110,8 @@ enum CompareRegionRequest: AdminRequest {
             switch self {
             case .compare(let region, let plan):
                 return AdminHandler.Response(json: try await handler.compare(with: region, acceptedPlan: plan))
+            case .preview(let region):
+                return AdminHandler.Response(json: try await handler.compare(with: region, isDryRun: true))
             }
         } catch let failure as RegionAdminFailure {
             return AdminHandler.Response(error: "\(failure)")
@@ -106,7 +120,9 @@ enum CompareRegionRequest: AdminRequest {
 }
 
 extension RegionHandler {
-    func compare(with region: String, acceptedPlan: String? = nil) async throws -> ComparisonReport {
+    func compare(with region: String, acceptedPlan: String? = nil, isDryRun: Bool = false) async throws
+        -> ComparisonReport
+    {
         func failure(_ reason: String) -> RegionAdminFailure {
             RegionAdminFailure(description: "cannot compare: \(reason)")
         }
@@ -117,9 +133,15 @@ extension RegionHandler {
         }
         guard !record.isPaused else { throw failure("region \(region) is paused; 'conclave status' shows what to do") }
         let plan = acceptedPlan.flatMap { Digest(hex: $0.utf8.span.bytes) }
-        switch try await localCluster.compare(with: region, for: .verification, acceptedPlan: plan) {
-        case .compared(let differences):
-            return ComparisonReport(region: region, differences: differences, plan: differences.digest.hex)
+        switch try await localCluster.compare(with: region, for: isDryRun ? .dryRun : .verification, acceptedPlan: plan)
+        {
+        case .compared(let all):
+            // After a rollback, the plan covers every difference.
+            let isAfterRollback = all.first?.effects == [.clusterRolledBack]
+            let differences = all.filter { isAfterRollback || !$0.effects.isEmpty }
+            return ComparisonReport(
+                region: region, differences: differences, plan: differences.digest.hex,
+                automaticRepairs: isAfterRollback ? [] : all.filter(\.effects.isEmpty))
         case .unsupported: throw failure("both regions must have finished their upgrade to release 0.11.0")
         case .unreachable: throw failure("region \(region) does not answer; 'conclave region list' shows why")
         }

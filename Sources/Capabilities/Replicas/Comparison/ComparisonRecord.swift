@@ -11,6 +11,10 @@ package enum ComparisonPurpose: UInt8, CaseIterable, Sendable {
     case rejoin = 2
     /// Checks that the other region has what this one has delivered.
     case verification = 3
+    /// A verification that repairs nothing and raises no finding. The other region is asked as for ``verification``.
+    case dryRun = 4
+
+    package var isVerification: Bool { self == .verification || self == .dryRun }
 }
 
 /// The requests to compare with one region for one purpose, and the last result. They are replicated, because any node

@@ -35,9 +35,9 @@ package struct RegionComparison: Sendable {
     ) {
         self.store = store
         self.peer = peer
-        self.purpose = purpose
+        self.purpose = purpose.isVerification ? .verification : purpose
         let key = (0..<InventoryRequest.digestKeyByteCount).map { _ -> UInt8 in random.next() }
-        request = InventoryRequest(purpose: purpose, section: .rootKeys, digestKey: key)
+        request = InventoryRequest(purpose: self.purpose, section: .rootKeys, digestKey: key)
     }
 
     // MARK: Pages
@@ -154,7 +154,7 @@ package struct RegionComparison: Sendable {
 
     private func difference(of item: Item, in txn: borrowing ReadTransaction) throws -> Difference? {
         switch purpose {
-        case .verification: try verify(item, in: txn)
+        case .verification, .dryRun: try verify(item, in: txn)
         case .resume: try planResume(of: item, in: txn)
         case .rejoin: planRejoin(of: item)
         }
@@ -232,7 +232,7 @@ package struct RegionComparison: Sendable {
         in txn: borrowing ReadTransaction
     ) throws {
         switch purpose {
-        case .verification:
+        case .verification, .dryRun:
             let key = PendingAccount.key(of: peer, account)
             if try store.tables.regions.raw.contains(key.span.bytes, in: txn) { return }
         case .resume:
@@ -280,7 +280,7 @@ package struct RegionComparison: Sendable {
     /// Whether the discarded side is known never to have had a key that it lacks, and that has no revocation.
     private func isNewKey(_ id: String, of account: AccountID, in txn: borrowing ReadTransaction) throws -> Bool {
         switch purpose {
-        case .verification: false
+        case .verification, .dryRun: false
         case .resume: try store.wasKeyCreatedDuringHold(id, of: account, in: txn)
         // A received version shows that the deletions from before `FeatureLevel.v0_11`, which have no record, arrived.
         case .rejoin:

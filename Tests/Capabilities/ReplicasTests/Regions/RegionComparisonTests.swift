@@ -113,8 +113,17 @@ struct RegionComparisonTests {
                 #expect(try await summary(secret, in: primary) != drifted)
             }
 
+            let preview = try await primary.admin.compare(with: standby.name, isDryRun: true)
+            #expect(preview.automaticRepairs.count == Drift.allCases.count { $0.effect == nil })
+            await drain(primary)
+            for (drift, secret) in secrets {
+                let drifted = try await summary(secret, in: standby)
+                #expect(try await summary(secret, in: primary) != drifted, "\(drift)")
+            }
+
             let otherPlan = [Difference]().digest.hex
             let report = try await primary.admin.compare(with: standby.name, acceptedPlan: otherPlan)
+            #expect(report.plan == preview.plan)
             await drain(primary)
             for (drift, secret) in secrets {
                 let difference = report.differences.first { $0.resource?.secret?.reference == secret }
