@@ -19,7 +19,7 @@ from botocore.credentials import Credentials
 from botocore.exceptions import ClientError
 
 from support.costs import model
-from support.identities import client_with_credentials
+from support.identities import client_with_credentials, document
 from support.keys import make_key, outcome, user
 from support.marks import LONG, long_cases
 from support.node import ACCOUNT, Node, new_name
@@ -150,6 +150,10 @@ def test_kms_lists_apply_their_filters(node: Node) -> None:
         assert kms.list_keys(ResourceOwners=owners)["Keys"]
     kms.create_grant(KeyId=key, GranteePrincipal=user(node).arn, Operations=["Decrypt"])
     assert kms.list_grants(KeyId=key, GranteeServicePrincipal="logs.amazonaws.com")["Grants"] == []
+    # Unlike boto3, some SDKs send empty values.
+    operation = model("kms").operation_model
+    assert "KeyArn" in send(node, operation("ListKeys"), {"ResourceOwners": []})
+    assert "GrantId" in send(node, operation("ListGrants"), {"KeyId": key, "GranteeServicePrincipal": ""})
 
 
 def test_dry_run_without_a_ciphertext_checks_the_permissions(node: Node) -> None:
@@ -175,11 +179,28 @@ def test_session_token_has_the_minimum_size(node: Node) -> None:
         assert client_with_credentials(node, answer["Credentials"], "sts").get_caller_identity()["Account"] == ACCOUNT
 
 
+def test_sign_in_duration_is_refused_only_where_it_would_be_a_limit(node: Node) -> None:
+    iam = node.client(service="iam")
+    for_programs = document("sts:AssumeRole", Principal={"AWS": ACCOUNT})
+    iam.create_role(RoleName=new_name("role"), AssumeRolePolicyDocument=for_programs, MaxSigninSessionDuration=3600)
+    for_people = document(
+        "sts:AssumeRoleWithWebIdentity",
+        Principal={"Federated": f"arn:aws:iam::{ACCOUNT}:oidc-provider/id.example"},
+        Condition={"Bool": {"conclave:SignIn": "true"}, "StringEquals": {"id.example:sub": "ann"}},
+    )
+    name = new_name("role")
+    for call, members in ((iam.create_role, {"AssumeRolePolicyDocument": for_people}), (iam.update_role, {})):
+        with pytest.raises(ClientError, match="Leave MaxSigninSessionDuration out"):
+            call(RoleName=name, MaxSigninSessionDuration=86_399, **members)
+        call(RoleName=name, MaxSigninSessionDuration=86_400, **members)
+    iam.delete_role(RoleName=name)
+
+
 @LONG
 def test_iam_refuses_a_member_by_name_unless_it_is_empty(node: Node) -> None:
     iam = node.client(service="iam")
-    with pytest.raises(ClientError, match="maxSigninSessionDuration.*does not offer"):
-        iam.update_role(RoleName=new_name("role"), MaxSigninSessionDuration=3600)
     simulation = {"PolicySourceArn": user(node).arn, "ActionNames": ["kms:Decrypt"]}
+    with pytest.raises(ClientError, match="policyExclusionList.*does not offer"):
+        iam.simulate_principal_policy(**simulation, PolicyExclusionList=[{"PolicyType": "inline"}])
     assert iam.simulate_principal_policy(**simulation, PolicyExclusionList=[])["EvaluationResults"]
     assert iam.list_service_specific_credentials(AllUsers=True)["ServiceSpecificCredentials"] == []

@@ -74,7 +74,6 @@ OMITTED = {
     "EndTime",
     "EventCategory",
     "ContextProvider",
-    "MaxSigninSessionDuration",
     "IdentityCenterInstanceArn",
     "ResourceOwner",
     "CallerArn",

@@ -1,9 +1,30 @@
 internal import API
 internal import Identities
+internal import Policies
 
 // Roles (iam-api.md section 7). Each operation's response omits different members of the role.
 
-private let signInDurationShape = UnsupportedShape("a sign-in duration for each role")
+/// `MaxSigninSessionDuration`, which is not stored, and is therefore accepted only where it would limit nothing.
+struct SignInDuration: Sendable {
+    /// The upper bound of the cluster's `--session-limit`.
+    private static let sessionSecondsMax = 86_400
+
+    private let seconds: Int?
+
+    init(reading members: inout IAMMembers) {
+        seconds = members.optional("MaxSigninSessionDuration", QueryInteger(range: 3_600...7_776_000))
+    }
+
+    func validate(forRole name: String, in iam: AccountIdentities) throws(IdentityFailure) {
+        guard let seconds, seconds < Self.sessionSecondsMax,
+            iam.roleAndTrustPolicy(ofRole: name)?.policy.signInPolicy != nil
+        else { return }
+        throw IdentityFailure(
+            .validationError,
+            "Conclave does not offer a sign-in duration for each role. "
+                + "Leave MaxSigninSessionDuration out, and set the cluster's --session-limit.")
+    }
+}
 
 enum CreateRole: IAMChange {
     static let name = "CreateRole"
@@ -16,6 +37,7 @@ enum CreateRole: IAMChange {
         let trustPolicy: String
         let description: String?
         let maxSessionDuration: Int
+        let signInDuration: SignInDuration
         let boundaryARN: String?
         let tags: [IAMTag]
 
@@ -29,7 +51,7 @@ enum CreateRole: IAMChange {
             boundaryARN = members.optional("PermissionsBoundary", IAMShapes.arn)
             name = members.required("RoleName", IAMShapes.newRoleName)
             tags = members.tags()
-            members.optional("MaxSigninSessionDuration", signInDurationShape)
+            signInDuration = SignInDuration(reading: &members)
         }
     }
 
@@ -44,6 +66,7 @@ enum CreateRole: IAMChange {
             request.name, path: request.path, trustPolicy: request.trustPolicy, description: request.description,
             maxSessionDuration: request.maxSessionDuration, boundary: request.boundaryARN, tags: request.tags,
             id: call.newID(.role), at: call.epochSeconds)
+        try request.signInDuration.validate(forRole: request.name, in: iam)
         return ElementOutput("Role") {
             $0.role(role)
             $0.boundaryAndTags(role.permissionsBoundary, role.tags)
@@ -96,11 +119,12 @@ enum UpdateRole: IAMChange {
         let name: String
         let description: String?
         let maxSessionDuration: Int?
+        let signInDuration: SignInDuration
 
         init(reading members: inout IAMMembers) {
             description = members.optional("Description", IAMShapes.description)
             maxSessionDuration = members.optional("MaxSessionDuration", IAMShapes.maxSessionDuration)
-            members.optional("MaxSigninSessionDuration", signInDurationShape)
+            signInDuration = SignInDuration(reading: &members)
             name = members.required("RoleName", IAMShapes.name)
         }
     }
@@ -114,6 +138,7 @@ enum UpdateRole: IAMChange {
     {
         _ = try iam.updateRole(
             request.name, description: request.description, maxSessionDuration: request.maxSessionDuration)
+        try request.signInDuration.validate(forRole: request.name, in: iam)
         return Output()
     }
 }

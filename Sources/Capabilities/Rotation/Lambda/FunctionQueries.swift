@@ -79,7 +79,7 @@ enum ListFunctions: RESTOperation {
         init(reading members: inout Members) {
             marker = members.query("Marker").first ?? ""
             maxItems = members.query("MaxItems").first
-            isForEdgeReplicas = !members.query("MasterRegion").isEmpty
+            isForEdgeReplicas = members.query("MasterRegion").contains { !$0.isEmpty }
         }
     }
 

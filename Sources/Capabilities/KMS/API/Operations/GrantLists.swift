@@ -18,7 +18,7 @@ extension KMS {
                 list = KeyListInput(reading: &members)
                 grantID = members.optional("GrantId", KMSShapes.grantID)
                 grantee = members.optional("GranteePrincipal", KMSShapes.principal)
-                isForService = members.optional("GranteeServicePrincipal", StringShape(1...128)) != nil
+                isForService = members.optional("GranteeServicePrincipal", StringShape(0...128))?.isEmpty == false
             }
         }
 

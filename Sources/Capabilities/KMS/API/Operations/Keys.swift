@@ -104,7 +104,7 @@ extension KMS {
     enum ListKeys: KMSQuery {
         struct Input: InputStructure {
             private static let ownersShape = StringListShape(
-                count: 1...2, element: StringShape(oneOf: ["SELF", "OTHER_ACCOUNTS_VIA_RAM"]))
+                count: 0...2, element: StringShape(oneOf: ["SELF", "OTHER_ACCOUNTS_VIA_RAM"]))
 
             let paging: KMSPaging
             /// If false, the list is empty, since no key is shared through AWS's Resource Access Manager.
@@ -112,7 +112,8 @@ extension KMS {
 
             init(reading members: inout Members) {
                 paging = KMSPaging(reading: &members)
-                includesOwnKeys = members.optional("ResourceOwners", Self.ownersShape)?.contains("SELF") ?? true
+                let owners = members.optional("ResourceOwners", Self.ownersShape) ?? []
+                includesOwnKeys = owners.isEmpty || owners.contains("SELF")
             }
         }
 
