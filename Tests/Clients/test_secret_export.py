@@ -121,9 +121,12 @@ def test_each_program_reads_its_dialect(cli, sm, tmp_path, dialect):
 
 
 @LONG
-def test_the_extension_chooses_the_format(cli, sm, tmp_path):
+def test_a_misleading_extension_gets_a_warning(cli, sm, tmp_path):
     folder = make_folder(sm, {"A": " é\\x"})
-    cli("export", folder, "--output", tmp_path / "app.properties")
+    assert b"--format properties" in cli.attempt("export", folder, "--output", tmp_path / "build.properties").stderr
+    assert (tmp_path / "build.properties").read_text() == "A=' é\\x'\n"
+    cli("export", folder, "--output", tmp_path / "kustomize.properties", "--dialect", "raw")
+    cli("export", folder, "--output", tmp_path / "app.properties", "--format", "properties")
     assert (tmp_path / "app.properties").read_text().lower() == "a=\\ \\u00e9\\\\x\n"
     assert b"has .env syntax" in cli.attempt("export", folder, "--output", tmp_path / "app.yaml").stderr
     assert "needs --format env" in cli.refusal("export", folder, "--format", "json", "--dialect", "raw", status=64)

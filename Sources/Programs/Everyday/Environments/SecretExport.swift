@@ -25,7 +25,7 @@ struct SecretExport: AsyncParsableCommand {
     private typealias Variable = ExportWriter.Variable
 
     /// File extensions whose readers would misread `.env` syntax.
-    private static let foreignExtensions = ["yaml", "yml", "xml", "ini", "csv", "tfvars"]
+    private static let foreignExtensions = ["yaml", "yml", "xml", "ini", "csv", "tfvars", "properties"]
 
     @Argument(help: "A folder, which ends with a slash, or a JSON secret.", completion: .secretName)
     var source: String
@@ -35,7 +35,7 @@ struct SecretExport: AsyncParsableCommand {
         completion: .file())
     var output: String?
 
-    @Option(help: "The kind of file. (default: by the extension of --output, else env)")
+    @Option(help: "The kind of file. (default: json if --output ends with .json, else env)")
     var format: ExportFile.Format?
 
     @Option(help: "Write a .env file for this tool.")
@@ -49,9 +49,8 @@ struct SecretExport: AsyncParsableCommand {
 
     @OptionGroup(title: "The cluster, and who calls it (default: the AWS_... variables)") var identity: IdentityOptions
 
-    private var resolvedFormat: ExportFile.Format {
-        format ?? ExportFile.Format.allCases.first { hasExtension($0.rawValue) } ?? .env
-    }
+    /// `.properties` does not select a format: scripts also `source` such files, and would run parts of unquoted values.
+    private var resolvedFormat: ExportFile.Format { format ?? (hasExtension("json") ? .json : .env) }
 
     private func hasExtension(_ name: String) -> Bool { output?.lowercased().hasSuffix("." + name) == true }
 
@@ -77,8 +76,9 @@ struct SecretExport: AsyncParsableCommand {
             Self.warn(warning)
         }
         if format == nil, dialect == nil, let name = Self.foreignExtensions.first(where: hasExtension) {
-            Self.warn(
-                "the file has .env syntax, although it ends with .\(name); give --format, or use 'conclave render'")
+            let advice =
+                name == "properties" ? "for Java, give --format properties" : "give --format, or use 'conclave render'"
+            Self.warn("the file has .env syntax, although it ends with .\(name); \(advice)")
         }
         guard let file else { return try Self.print(text) }
         try file.write(text)
