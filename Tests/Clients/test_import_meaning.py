@@ -73,7 +73,7 @@ def test_resaved_files_give_the_same_secret_and_warnings(node: Node, tmp_path: P
         ("yaml", "db:\n  password: &4wO8I", "line 2: YAML reads", {"db": '{"password":null}'}),
         ("yaml", "db:\n  password: '{{ vault_db_password }}'", "placeholder in 'db.password'", {}),
         ("yaml", "encryptionsalt: v1:a\nconfig:\n  pw:\n    secure: v1:b:c", "Pulumi", {}),
-        ("yaml", f"db:\n  password:\u00a0{MARKER}", "line 2: a no-break space", {}),
+        ("yaml", f"db:\n\u00a0 password: {MARKER}", "line 2: a no-break space", {}),
     ],
     ids=["profiles", "types", "anchor", "placeholder", "ciphertext", "no-break space"],
 )

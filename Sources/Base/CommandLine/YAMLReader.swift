@@ -37,6 +37,7 @@ package struct YAMLReader {
     private let holdsSecrets: Bool
     private var cursor: YAMLCursor
     private var tagBytes = 0
+    private var firstMisplacedSpaceLine: Int?
     private var anchors: [String: Subtree] = [:]
     private var expandedSize = Size()
 
@@ -47,13 +48,19 @@ package struct YAMLReader {
         cursor = YAMLCursor(input)
     }
 
-    /// - Parameter path: Names the file in errors.
+    /// - Parameter path: Names the file in errors and warnings.
     /// - Returns: The only document of `text`, or nil if it has none.
-    package static func read(_ text: String, path: String) throws(CommandFailure) -> YAMLValue? {
+    package static func read(
+        _ text: String, path: String, warn: (String) -> Void = { FileHandles.printToStandardError($0) }
+    ) throws(CommandFailure) -> YAMLValue? {
         guard !text.isEmpty else { return nil }
         do throws(ParseError) {
             return try withReader(of: SecretBytes(utf8: text), holdsSecrets: false) { reader throws(ParseError) in
-                try reader.readSingleDocument()
+                let root = try reader.readSingleDocument()
+                if let line = reader.firstMisplacedSpaceLine {
+                    warn("Warning: line \(line) of '\(path)' has \(noBreakSpaceAdvice).")
+                }
+                return root
             }
         } catch {
             throw CommandFailure(
@@ -172,12 +179,17 @@ package struct YAMLReader {
             default: .quoted
             }
         cursor.advance(toLine: event.start_mark.line, column: event.start_mark.column)
-        if style == .plain, cursor.isAtMisplacedSpace { throw ParseError(line: line, text: Self.noBreakSpaceAdvice) }
+        let hasMisplacedSpace = style == .plain && cursor.isAtMisplacedSpace
+        if hasMisplacedSpace {
+            // An indented scalar may be prose, in which a no-break space beside a colon is intended.
+            guard event.start_mark.column > 0 else { throw ParseError(line: line, text: Self.noBreakSpaceAdvice) }
+            firstMisplacedSpaceLine = firstMisplacedSpaceLine ?? line
+        }
         cursor.advance(toLine: event.end_mark.line, column: event.end_mark.column)
         let value = YAMLValue.Scalar(
             bytes: SecretBytes(copying: UnsafeRawBufferPointer(bytes)), style: style,
             tag: try readTag(scalar.tag, line: line), line: line, hasAnchor: scalar.anchor != nil,
-            trailer: style == .plain ? cursor.trailer : nil)
+            trailer: style == .plain ? cursor.trailer : nil, hasMisplacedSpace: hasMisplacedSpace)
         return Subtree(value: .scalar(value), line: line, size: size)
     }
 

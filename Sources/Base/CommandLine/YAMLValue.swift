@@ -11,6 +11,8 @@ package enum YAMLValue: Sendable {
         package let line: Int
         package let hasAnchor: Bool
         package let trailer: Trailer?
+        /// Whether it has a no-break space where a space would be syntax.
+        package let hasMisplacedSpace: Bool
 
         /// Whether it is written without quotes, `|` or `>`.
         package var isPlain: Bool { style == .plain }

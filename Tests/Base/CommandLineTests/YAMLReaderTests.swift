@@ -40,11 +40,18 @@ struct YAMLReaderTests {
         #expect(refusal(text).hasPrefix("'f' is not valid YAML: \(expected)"))
     }
 
-    @Test(arguments: ["a:_b", "a_: b", "a:\n__b: c", "a:\n  b:_c", "a:\n  -_b", "a: [b,_c]", "a:_b\nc: d", "a: 'b'_"])
+    @Test(arguments: ["a:_b", "a_: b", "a:\n__b: c", "a:_b\nc: d", "a: 'b'_"])
     func `a no-break space in place of a space is named`(text: String) {
         for space in YAMLValue.noBreakSpaces {
             #expect(refusal(text.map { $0 == "_" ? space : String($0) }.joined()).contains("no-break space"))
         }
+    }
+
+    @Test(arguments: ["a:\n  b:\u{A0}c", "a:\n  -\u{A0}b", "a:\n- Note:\u{A0}b", "a:\n  [b,\u{A0}c]"])
+    func `a no-break space that may be text gets a warning`(text: String) throws {
+        var warning = ""
+        _ = try YAMLReader.read(text, path: "f") { warning = $0 }
+        #expect(warning.contains("line 2 of 'f' has a no-break space"))
     }
 
     @Test func `deep nesting is refused, also through aliases`() throws {

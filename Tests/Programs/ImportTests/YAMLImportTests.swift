@@ -69,7 +69,8 @@ struct YAMLImportTests {
             let file = ReadFile(.yaml, String(changed))
             #expect((file.error + file.warnings).contains("no-break space"), "\(changed.debugDescription)")
         }
-        #expect(ReadFile(.yaml, "db:\n  password:\u{A0}x").error.contains("line 2: a no-break space"))
+        #expect(ReadFile(.yaml, "db:\n  password:\u{A0}x").warnings.contains("line 2: a no-break space"))
+        #expect(ReadFile(.yaml, "a:\n- Note:\u{A0}x").values == ["a": "[\"Note:\u{A0}x\"]"])
     }
 
     @Test(arguments: [("a:\n\tb: c", "not tabs"), ("```yaml\na: b\n```", "Markdown"), ("a: [b\nc: d", "from line 1")])

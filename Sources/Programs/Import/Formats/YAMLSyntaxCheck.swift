@@ -44,6 +44,10 @@ struct YAMLSyntaxCheck {
         case .mapping(let pairs):
             for (key, value) in pairs {
                 if fields == nil { checkList(value, key: key) }
+                if fields == nil, case .scalar(let key) = key, key.hasMisplacedSpace {
+                    warnings.add(
+                        "a no-break space is stored as part of a key; replace it with a space", at: "line \(key.line)")
+                }
                 visit(value, below: fields?.contains(key.text ?? "") == true ? nil : fields)
             }
         }
@@ -61,7 +65,7 @@ struct YAMLSyntaxCheck {
         case .endOfFlowEntry where isEmpty: warn("text in { } as a key without a value", line: scalar.line)
         default: break
         }
-        if scalar.bytes.withUnsafeBytes({ Self.hasNoBreakSpaceAsSeparator($0[...]) }) {
+        if scalar.hasMisplacedSpace || scalar.bytes.withUnsafeBytes({ Self.hasNoBreakSpaceAsSeparator($0[...]) }) {
             warnings.add(
                 "a no-break space is stored as part of the value; replace it with a space, or put the value in quotes",
                 at: "line \(scalar.line)")
