@@ -61,6 +61,10 @@ package enum ExportFile {
         do throws(InvalidValue) {
             try fileGuard.checkFormat(of: text)
             try fileGuard.checkReferences(in: items)
+            if format == .json, let members = try? JSONSecrets.readObject(text) {
+                _ = try PlaceholderFilter(policy: .refuse, fileGuard: fileGuard, warnings: ImportWarnings()).filter(
+                    members)
+            }
         } catch { flags.append("--force") }
         guard !flags.isEmpty else { return nil }
         return "the file looks like ciphertext, references or another tool's export, so 'conclave import' needs "

@@ -29,6 +29,11 @@ struct FileReader {
         for entry in EnvironmentReader.read(text, dialect: dialect, allowsEncrypted: fileGuard.allowsEncrypted) {
             if case .success(let value) = entry.value, let name = entry.name {
                 guard try placeholders.keeps(value, named: keyPrefix + name) else { continue }
+                if let line = entry.reassignmentLine {
+                    warnings.add(
+                        "repeated with different values; the last one is stored",
+                        at: "\(name) (lines \(entry.line) and \(line))")
+                }
             }
             entries.append(entry)
         }

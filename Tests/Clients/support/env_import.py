@@ -69,7 +69,8 @@ def import_env_files(node: Node, files: list[Path], dialect: str | None = None) 
             **environment,
         )
         warnings = done.stderr.splitlines()
-        assert done.stdout and all(dialect is None and "kept as text" in line for line in warnings), done.stderr
+        causes = ("repeated with different values" if dialect else "kept as text", "seems to have a placeholder")
+        assert done.stdout and all(any(cause in line for cause in causes) for line in warnings), done.stderr
         result = ImportResult(done.returncode, {}, {}, done.stdout.replace(prefix, ""), warnings)
         for secret in json.loads(done.stdout)["secrets"]:
             name = secret["name"].removeprefix(prefix)

@@ -1,3 +1,4 @@
+import AWSClient
 import ArgumentParser
 import Crypto
 import Testing
@@ -27,7 +28,7 @@ struct FileReaderTests {
     @Test(
         arguments: ImportFile.Format.allCases,
         [
-            "{{ vault_db_password }}", "{{ .Values.dbPassword | quote }}", "${{ secrets.DB }}", "{{secret:db#p}}",
+            "{{ vault_db_password }}", "${{ secrets.DB }}", "{{secret:db#p}}",
             "{{ssm:/a}}", "<path:secret/data/db#password>", "vault:secret/data/db#password", ">>vault:a/b#c",
             "ref+gcpsecrets://a/b", "secretref+k8s://a", "keeper://a",
         ])
@@ -47,6 +48,7 @@ struct FileReaderTests {
         [
             "Hello {{ name }}", "{{message}}", "pw={{secret:db#p}}", "a:<path:b#c>@d", "a:ref+sops://b+@d", "((db.pw))",
             "#{Db.Password}#", "__TOKEN__", "@db.password@", "<your password>", "<%= pw %>", "%env(PW)%",
+            "{{ .Values.dbPassword | quote }}", "{{ .password }}", "{{password_reset_link}}", "{{ secretary }}",
         ])
     func `a possible placeholder is stored with a warning`(format: ImportFile.Format, value: String) {
         let read = ReadFile(format, file(format, value))
@@ -81,6 +83,20 @@ struct FileReaderTests {
         #expect(
             ReadFile(.yaml, "config: [{secure: AAAB\(String(repeating: "x", count: 40))}]").error.contains("Pulumi"))
         #expect(ReadFile(.yaml, "cookie: {secure: always}").values.count == 1)
+        #expect(ReadFile(.yaml, "encryptedkey: a\ncookie: {secure: true}").values.count == 2)
+    }
+
+    @Test(arguments: EnvironmentDialect.allCases.filter { $0 != .sops })
+    func `a repeated variable is named with its lines`(dialect: EnvironmentDialect) throws {
+        let reader = FileReader(fileGuard: FileGuard(path: "-", format: .env))
+        let items = try reader.environment(SecretBytes(utf8: "A=1\nB=2\nA=3\nB=2\n"), dialect: dialect).items
+        #expect(items.map { $0.fileValue?.bytes.unwipedString } == ["3", "2"])
+        #expect(reader.warnings.lines.joined().hasPrefix("Warning: A (lines 1 and 3): repeated"))
+    }
+
+    @Test func `an export predicts the refusal of a nested placeholder`() {
+        let text = SecretBytes(utf8: #"{"db": {"password": "{{ vault_p }}"}}"#)
+        #expect(ExportFile.importWarning(for: text, format: .json, dialect: nil)?.contains("--force") == true)
     }
 
     @Test(arguments: [("#---", "Spring"), ("!--- ", "Spring"), ("#-----", "repeated")])

@@ -14,6 +14,8 @@ struct EnvironmentReader {
         let line: Int
         var value: Result<SecretBytes, InvalidValue>
         var hasUnexpandedVariable = false
+        /// The last line that gives the variable another value.
+        var reassignmentLine: Int?
 
         /// A warning for an accepted value that may not be what was meant. It does not name the referenced variable,
         /// because that name is part of the value.
@@ -221,8 +223,9 @@ struct EnvironmentReader {
                 merged.append(entry)
                 continue
             }
-            merged[index].value =
-                lastValueWins || Self.areSame(merged[index].value, entry.value) ? entry.value : .failure(duplicateError)
+            let isSame = Self.areSame(merged[index].value, entry.value)
+            if !isSame { merged[index].reassignmentLine = entry.line }
+            merged[index].value = lastValueWins || isSame ? entry.value : .failure(duplicateError)
             if entry.hasUnexpandedVariable { merged[index].hasUnexpandedVariable = true }
         }
         return merged

@@ -31,7 +31,7 @@ struct ForeignExport {
 
     /// Pulumi writes an encrypted value as a mapping whose only key is `secure`.
     ///
-    /// - Parameter isStack: Whether the file names Pulumi's key. Otherwise the text must have the shape of ciphertext.
+    /// - Parameter isStack: Whether the file names Pulumi's key. Otherwise the text must be as long as ciphertext.
     private static func hasPulumiCiphertext(_ value: JSONValue, isStack: Bool) -> Bool {
         switch value {
         case .array(let elements):
@@ -41,7 +41,7 @@ struct ForeignExport {
                 return members.contains { hasPulumiCiphertext($0.value, isStack: isStack) }
             }
             let hasMarker = text.withUnsafeBytes { $0[...].begins(with: "v1:") || $0[...].begins(with: "AAAB") }
-            return isStack || (hasMarker && text.count >= 40)
+            return hasMarker && (isStack || text.count >= 40)
         default:
             return false
         }

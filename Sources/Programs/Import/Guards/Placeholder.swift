@@ -79,15 +79,13 @@ enum Placeholder: Equatable {
         return false
     }
 
-    /// Whether the whole value is one `{{ }}` that fetches a credential, in Ansible, Helm, GitHub Actions or Conclave.
+    /// Whether the whole value is one `{{ }}` that fetches a credential, in Ansible, GitHub Actions or Conclave.
+    /// A variable such as `{{ .password }}` does not count, since it may be a template that an application fills in.
     private static func isExpressionForCredential(_ value: TextSlice) -> Bool {
-        guard let expression = value.text(between: "{{", and: "}}") ?? value.text(between: "${{", and: "}}"),
-            !expression.begins(with: "\\")
+        guard let expression = value.text(between: "{{", and: "}}") ?? value.text(between: "${{", and: "}}")
         else { return false }
-        return ["password", "secret", "vault", "ssm:", "lookup("].contains { word in
-            // Setting this bit makes a letter lower case, and leaves ':' and '(' as they are.
-            expression.indices.contains { expression[$0...].starts(with: word.utf8) { $0 | 0x20 == $1 } }
-        }
+        let start = expression.drop { $0 == UInt8(ascii: " ") }
+        return ["vault_", "lookup(", "secrets.", "secret:", "ssm:"].contains { start.begins(with: $0) }
     }
 
     /// Whether the value has a `{{ }}` that begins with a name.
