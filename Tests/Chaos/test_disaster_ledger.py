@@ -63,6 +63,17 @@ def test_standby_may_lag_and_skip_but_not_step_back(history):
     assert results == [[], [], [], [Check.VALUE_REVERTED]]
 
 
+@pytest.mark.parametrize(("between", "expected"), [(None, []), ("v3", [Check.DELETION_REVERTED])])
+def test_new_item_of_the_same_name_reverts_no_deletion(history, between, expected):
+    for value in (None, "v2"):
+        history.record("a", {SECRET: value}, 1)
+    assert serve(history, "b", {SECRET: "v2"}) == []
+    for value in (between, "v4"):
+        history.record("b", {SECRET: value}, 2)
+    history.record("a", {SECRET: None}, 3)
+    assert serve(history, "a", {SECRET: "v4"}) == expected
+
+
 def test_what_only_a_destroyed_region_held_may_be_lost(history):
     history.record("a", {SECRET: "v2", KEY: DENIED}, 2)
     history.destroy("a")

@@ -152,6 +152,9 @@ class History:
         ):
             # A client's deletion in the promoted region reaches a former primary before it rejoins.
             return
+        if lost is None and any(c.value is None for c in with_ancestors(matching) - with_ancestors(before)):
+            # Both sides have deleted the item, and the other has created a new one of that name.
+            return
         is_named = any(fact in other.named for other in recoveries)
         if check := self._broken_by_step_back(fact, lost, value, recovery, is_named=is_named):
             yield Violation(check, fact.item, f"{serves}, in place of {lost}", causes)
