@@ -79,7 +79,7 @@ extension StateStore {
     package func nameConflictFinding(_ row: ReplicationRow, in txn: borrowing ReadTransaction) throws -> Finding? {
         let regions = row.replication.replicas.filter { $0.isRuleReplica && $0.status == .failed(.nameTaken) }.map(
             \.region)
-        guard let region = regions.first else { return nil }
+        guard !regions.isEmpty else { return nil }
         let arn = row.resource.arn(in: scope)
         let isSecret = row.resource.kind == .secret
         var advice =
@@ -89,12 +89,17 @@ extension StateStore {
             var resolver = StandbyKeyResolver(store: self)
             let standbyKey = try resolver.key(of: record, in: txn)
             let keyOption = standbyKey.name.map { ",KmsKeyId=\(standbyKey.refusal == nil ? $0 : "KEY")" } ?? ""
-            let overwriteCommand = AWSCommand.text(
-                "secretsmanager", "replicate-secret-to-regions", "--secret-id", arn, "--add-replica-regions",
-                "Region=\(region)\(keyOption)", "--force-overwrite-replica-secret")
-            let returnCommand = AWSCommand.text(
-                "secretsmanager", "remove-regions-from-replication", "--secret-id", arn, "--remove-replica-regions",
-                region)
+            // Only the other secret's primary can be overwritten, and any of these regions may have it.
+            let overwriteCommand = regions.map { region in
+                AWSCommand.text(
+                    "secretsmanager", "replicate-secret-to-regions", "--secret-id", arn, "--add-replica-regions",
+                    "Region=\(region)\(keyOption)", "--force-overwrite-replica-secret")
+            }.joined(separator: " && ")
+            let returnCommand = regions.map { region in
+                AWSCommand.text(
+                    "secretsmanager", "remove-regions-from-replication", "--secret-id", arn,
+                    "--remove-replica-regions", region)
+            }.joined(separator: " && ")
             advice =
                 "Compare the two secrets. To keep this one, overwrite the other, which stays recoverable for 30 days: "
                 + "\(overwriteCommand) ; once the replica is InSync, return it to the rule: \(returnCommand)"
