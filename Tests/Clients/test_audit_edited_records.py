@@ -105,7 +105,8 @@ def test_secret_usage_reports_the_real_reader(trail):
 def test_search_matches_the_real_name_not_the_forged_one(trail, command):
     for name, expected in ((TRUE_NAME, [trail.edited]), (FORGED_NAME, [])):
         done = run_admin(trail.holder, "audit", command, "--principal", name, *READ_FILTER)
-        assert (done.returncode, done.stderr, request_ids(done)) == (0, "", expected)
+        assert (done.returncode, request_ids(done)) == (0, expected)
+        assert [line.split(".")[0] for line in done.stderr.splitlines()] == ([] if expected else ["No record matches"])
 
 
 def test_a_remote_export_has_every_record_once(trail):
