@@ -166,6 +166,7 @@ def test_differing_approvers_of_a_request_are_refused(node):
     "flags, status, text",
     [
         ("--dry-run", 0, "could be restored for 30 days"),
+        ("--force --dry-run", 0, "right to delete was not checked"),
         ("--force --accept-data-loss --dry-run --format json", 0, '"recovery_days":0'),
         ("--force", 1, "nothing was changed; add --accept-data-loss"),
         ("--force --yes", 64, "does not replace --accept-data-loss"),

@@ -289,6 +289,14 @@ def test_deleted_secret_can_be_restored_unless_forced(cli, sm, secret, value):
     assert "ResourceNotFoundException" in cli.refusal("restore", name)
 
 
+def test_delete_has_hints_for_a_member_and_a_folder(cli, sm, name, value):
+    assert "secret edit NAME" in cli.refusal("delete", f"{name}#port", status=64)
+    for flags in ([], ["--dry-run"]):
+        assert "not a folder" in cli.refusal("delete", name + "/", *flags)
+    sm.create_secret(Name=name + "/", SecretString=value)
+    assert cli.json("delete", name + "/")["name"] == name + "/"
+
+
 def test_documented_commands_work(own_node, tmp_path):
     (tmp_path / "db.json").write_text('{"password": "s3cret"}')
     settings = {name: text for name, text in own_node.client_environment().items() if name.startswith("AWS_")}

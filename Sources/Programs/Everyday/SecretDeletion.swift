@@ -49,7 +49,8 @@ struct SecretDelete: AsyncParsableCommand {
             try await resolveARN(of: &secret)
             let plan = Plan(secret: secret.id, recoveryDays: force ? 0 : Int(days ?? 30))
             if confirmation.isDryRun {
-                options.printResult(plan, plan.text + "\nDry run: nothing was changed.\n")
+                let note = "Dry run: nothing was changed, and your right to delete was not checked."
+                options.printResult(plan, "\(plan.text)\n\(note)\n")
             } else if !confirmation.isConfirmed {
                 FileHandles.printToStandardError(plan.text)
             }

@@ -24,6 +24,7 @@ struct SingleSecretClient {
         guard reference == ValueReference(id: id) else {
             throw ValidationError(
                 "this command takes the name or ARN of a whole secret; to change one member, use 'conclave secret set NAME#member'"
+                    + ", and to remove one, 'conclave secret edit NAME'"
             )
         }
         self.id = id
@@ -99,8 +100,12 @@ struct SingleSecretClient {
         guard failure.code == Self.notFoundCode || failure.code == Self.accessDeniedCode else {
             return CommandFailure(description: failure.description)
         }
-        let suggestion = await client.suggestion(for: id)
-        return CommandFailure(description: failure.description + (suggestion.map { "\n\($0)" } ?? ""))
+        var lines = [failure.description]
+        if id.hasSuffix("/") {
+            lines.append("This command takes one secret, not a folder; see 'conclave secret list --prefix \(id)'.")
+        }
+        if let suggestion = await client.suggestion(for: id) { lines.append(suggestion) }
+        return CommandFailure(description: lines.joined(separator: "\n"))
     }
 }
 
