@@ -31,6 +31,31 @@ package struct CommandIntent: Encodable, Sendable {
 
     package static let all = [
         Self(
+            "read or store values", keywords: "kv put download",
+            [
+                "secret get": "Print one secret or member.",
+                "secret set": "Store one secret or member.",
+                "secret export": "Write a folder or a JSON secret to a file.",
+            ]),
+        Self(
+            "read parameters", keywords: "parameter parameters ssm",
+            [
+                "secret list": "List them with --prefix ssm:/PATH/.",
+                "secret get": "Print ssm:NAME. To write or delete a parameter, use 'aws ssm'.",
+            ]),
+        Self(
+            "remove a value", keywords: "unset",
+            [
+                "secret edit": "For one member of a JSON secret.",
+                "secret delete": "For a whole secret.",
+            ]),
+        Self(
+            "promote staging to production", keywords: "promote",
+            [
+                "secret diff": "First see what differs between the two folders or secrets.",
+                "secret copy": "Then copy what is missing; with --overwrite, also what differs.",
+            ]),
+        Self(
             "rename a secret", keywords: "rename move mv",
             [
                 "secret copy": "First copy it. Older versions, tags, policy and rotation are not copied.",

@@ -77,6 +77,14 @@ struct CommandConventionTests {
         }
     }
 
+    @Test(arguments: [
+        ("promote", "diff"), ("promote", "copy"), ("kv get a", "get"), ("secret put a", "set"), ("download", "export"),
+        ("unset", "edit"), ("parameter", "list"), ("ssm", "get"),
+    ])
+    func commandOfAnotherToolLeadsToASecretCommand(typed: String, meant: String) {
+        #expect(suggestion(typed)?.contains("  conclave secret \(meant)\n") == true)
+    }
+
     @Test func keywordCountsOnlyInPlaceOfACommand() {
         #expect(suggestion("secret rename a b")?.contains("conclave secret copy") == true)
         #expect(suggestion("secret get backup extra") == nil)
