@@ -12,7 +12,7 @@ import pytest
 from support.importer import import_file
 from support.marks import LONG
 from support.node import MARKER, Node, executable
-from support.operator import refusal
+from support.operator import conclave, refusal
 
 pytestmark = pytest.mark.about("import")
 
@@ -109,3 +109,11 @@ def test_small_file_takes_little_memory_and_time(node: Node, cause: str) -> None
         timeout=60,
     )
     assert cause in refusal(done)
+
+
+@pytest.mark.parametrize("kind", FILES)
+def test_a_prefix_without_a_slash_gets_a_warning(node: Node, tmp_path: Path, kind: str) -> None:
+    (tmp_path / "file").write_text(FILES[kind][0])
+    options = ["--prefix", "prod", "--skip-placeholders", "--dry-run"]
+    done = conclave("import", kind, tmp_path / "file", *options, **node.client_environment())
+    assert done.stderr.count("give --prefix prod/.") == 1, done.stderr

@@ -20,6 +20,14 @@ package struct ImportCommands: AsyncParsableCommand {
 
     package init() {}
 
+    /// Warns of a prefix that looks like a folder without its slash.
+    static func warnOfMissingSlash(in prefix: String) {
+        guard let last = prefix.last, last.isLetter || last.isNumber else { return }
+        FileHandles.printToStandardError(
+            "Warning: the prefix is joined to each name as it is, like \(prefix.asOneLine)NAME. "
+                + "For a folder, give --prefix \(prefix.asOneLine)/.")
+    }
+
     /// The options for the destination cluster and for how to write to it.
     struct TargetOptions: ParsableArguments {
         @Flag(help: "Show what would happen, and write nothing.")
@@ -269,12 +277,6 @@ package struct ImportCommands: AsyncParsableCommand {
                 try reader.environment(text, dialect: dialect)
             }
             for warning in entries.compactMap(\.warning) { FileHandles.printToStandardError("Warning: " + warning) }
-            if file.secret == nil, let last = file.prefix.last, last.isLetter || last.isNumber {
-                let prefix = file.prefix.asOneLine
-                FileHandles.printToStandardError(
-                    "Warning: the prefix is joined to each name as it is, like \(prefix)NAME. "
-                        + "For a folder, give --prefix \(prefix)/.")
-            }
             let secretName = file.secret.map { file.prefix + $0 }
             let advice = RunAdvice(entries, secret: secretName, prefix: file.prefix, arguments: CommandLine.arguments)
             try await target.importAll(FileImportSource(items), runAdvice: advice)

@@ -124,6 +124,25 @@ struct FileReaderTests {
         #expect((read.refusals["line 1"] ?? read.warnings).contains("no-break space"))
     }
 
+    @Test(arguments: [(#"C:\temp\new"#, "backslash"), (#"C:\data"#, "backslash"), ("b ", "ends with a space")])
+    func `a likely mistake in the value of a property is named`(value: String, cause: String) {
+        let warnings = ReadFile(.properties, file(.properties, value)).warnings
+        #expect(warnings.hasPrefix("Warning: A: ") && warnings.contains(cause))
+    }
+
+    @Test(arguments: [#"C\:\\temp"#, #"\u00e4\ "#, #"-----BEGIN A-----\nYQ\n-----END A-----\n"#])
+    func `a deliberate escape in a property gets no warning`(value: String) {
+        let read = ReadFile(.properties, file(.properties, value))
+        #expect(read.values.count == 2 && read.warnings == "")
+    }
+
+    @Test func `only a single line of a Kubernetes Secret is named for its line break`() {
+        let data = "{line: YQo=, lines: YQpiCg==, binary: /wo=, bare: YQ==}"
+        let read = ReadFile(.kubernetes, "kind: Secret\nmetadata: {name: n}\ndata: \(data)\n")
+        #expect(read.values["n/line"] == "a\n")
+        #expect(read.warnings.hasPrefix("Warning: n/line: the value ends with a line break"))
+    }
+
     @Test func `one secret takes neither binary data nor several Kubernetes Secrets`() {
         let binary = "kind: Secret\nmetadata: {name: m}\ndata: {a: /w==}\n"
         #expect(ReadFile(.kubernetes, binary, secret: "s").refusals["s#a"]?.contains("is binary") == true)

@@ -126,8 +126,20 @@ struct KubernetesSecrets {
         guard nameBytes <= Self.nameBytesMax else {
             throw InvalidValue("has more than \(Self.nameBytesMax) bytes of names; import it in parts")
         }
-        return encoded.map { ImportItem(name: folder + $0.name, value: value($0.value, isEncoded: true)) }
+        let items =
+            encoded.map { ImportItem(name: folder + $0.name, value: value($0.value, isEncoded: true)) }
             + plain.map { ImportItem(name: folder + $0.name, value: value($0.value, isEncoded: false)) }
+        for item in items where item.fileValue.map(Self.isOneLineWithLineBreak) == true {
+            warnings?.add(
+                "the value ends with a line break, which is stored too; "
+                    + "to leave it out, use printf %s instead of echo, or |- instead of | in stringData", at: item.name)
+        }
+        return items
+    }
+
+    /// A text of several lines, such as a PEM file, normally ends with a line break.
+    private static func isOneLineWithLineBreak(_ value: FetchedSecretValue) -> Bool {
+        value.isText && value.bytes.withUnsafeBytes { $0.firstIndex(of: UInt8(ascii: "\n")) == $0.count - 1 }
     }
 
     private func value(_ json: JSONValue, isEncoded: Bool) -> Result<FetchedSecretValue, InvalidValue> {

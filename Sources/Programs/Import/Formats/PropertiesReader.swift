@@ -78,7 +78,7 @@ struct PropertiesReader {
                     #"has a PEM text in line \#(number) of which Java reads only the start; end its lines with \n\"#)
             }
             let mayBeFragment = (rawValue.isEmpty && !hasSeparator) || UnquotedLines.isEndOfBase64(line, after: nil)
-            let beginsWithNoBreakSpace = rawValue.begins(with: "\u{A0}")
+            let valueWarnings = Self.valueWarnings(for: rawValue)
             let name = String(decoding: try unescape(rawKey, line: number), as: UTF8.self)
             let value = try unescape(rawValue, line: number)
             if let reason = keyError(
@@ -87,9 +87,7 @@ struct PropertiesReader {
                 items.append(ImportItem(name: "line \(number)", value: .failure(InvalidValue(reason))))
                 continue
             }
-            if beginsWithNoBreakSpace {
-                warnings?.add("the value begins with a no-break space, which is stored too", at: name)
-            }
+            for warning in valueWarnings { warnings?.add(warning, at: name) }
             let error = allowsEncrypted ? nil : EncryptedText.encryptionError(forValue: value)
             let fetched = FetchedSecretValue(isText: true, bytes: SecretBytes(copying: value))
             let item = ImportItem(name: prefix + name, value: error.map { .failure($0) } ?? .success(fetched))
@@ -103,6 +101,28 @@ struct PropertiesReader {
             }
         }
         return items
+    }
+
+    /// Names what the author of a value probably did not mean.
+    ///
+    /// - Parameter raw: The value before it is unescaped.
+    private static func valueWarnings(for raw: TextSlice) -> [String] {
+        var text = TextCursor(raw)
+        var hasEscapedLetter = false
+        var endsWithBlank = false
+        while let character = text.next() {
+            endsWithBlank = character.isSpaceOrTab
+            guard character == "\\", let escaped = text.next(), escaped != "u" else { continue }
+            if Character(escaped).isLetter || Character(escaped).isNumber { hasEscapedLetter = true }
+        }
+        var causes: [String] = []
+        if raw.begins(with: "\u{A0}") { causes.append("the value begins with a no-break space, which is stored too") }
+        if endsWithBlank { causes.append("the value ends with a space or a tab, which is stored too") }
+        // A PEM text needs its `\n`.
+        if hasEscapedLetter, raw.position(of: "-----BEGIN ") == nil {
+            causes.append(#"a backslash is read as an escape, like \t for a tab; to store a backslash, write \\"#)
+        }
+        return causes
     }
 
     private func keyError(_ key: String, hasSeparator: Bool, mayBeFragment: Bool) -> String? {
