@@ -203,6 +203,7 @@ def test_both_spellings_of_a_folder_select_the_same_names(own_node):
         ("secret diff {} b/", ""),
         ("run --prefix {} -- printenv X", "good"),
         ("run --prefix ssm:/{} -- printenv P", "good"),
+        ("run --prefix ssm:{} -- printenv P", "good"),
     ):
         plain, starred = (output(own_node, *words.format(folder).split()) for folder in ("a/", "a/*"))
         assert plain == starred and expected in plain and "c/x" not in plain, words

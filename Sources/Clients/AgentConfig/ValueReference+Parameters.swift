@@ -46,9 +46,10 @@ extension ValueReference {
         return reference
     }
 
-    /// - Returns: The path, ending with a slash.
+    /// - Returns: The path, beginning and ending with a slash. Both are optional in `text`.
     package static func parseParameterPath(_ text: String) throws(InvalidValue) -> String {
-        let path = text.hasSuffix("/") ? text : text + "/"
+        let start = text.hasPrefix("/") ? text : "/" + text
+        let path = start.hasSuffix("/") ? start : start + "/"
         guard path == "/" || isHierarchy(path.dropLast()) else {
             throw InvalidValue("is not a path of parameters, like ssm:/prod/app/")
         }

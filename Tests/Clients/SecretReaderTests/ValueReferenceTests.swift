@@ -62,6 +62,11 @@ struct ValueReferenceTests {
         #expect(#expect(throws: InvalidValue.self) { try ValueReference.parse(text) }?.reason.contains(cause) == true)
     }
 
+    @Test(arguments: ["/a/b/", "/a/b", "a/b/", "a/b"])
+    func outerSlashesOfAPathAreOptional(text: String) throws {
+        #expect(try ValueReference.parseParameterPath(text) == "/a/b/")
+    }
+
     @Test(arguments: ["a", "/a", "/a/b-c", "arn", "arn:aws:ssm:eu-central-1:123456789012:parameter/a/b"])
     func parameters(id: String) throws {
         for (ending, secret) in [

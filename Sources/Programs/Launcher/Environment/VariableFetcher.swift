@@ -141,7 +141,10 @@ struct VariableFetcher: Sendable {
         } catch {
             throw error.withContext("cannot read the parameters below '\(path)'")
         }
-        guard !references.isEmpty else { throw ClientFailure("found no parameter below '\(path)'; check the path") }
+        guard !references.isEmpty else {
+            throw ClientFailure(
+                "found no parameter below '\(path)': it is not a path of parameters, or you may read none of them")
+        }
         return references
     }
 
