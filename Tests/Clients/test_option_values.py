@@ -167,6 +167,7 @@ def test_undo_and_restore_understand_selections(backed_up):  # noqa: F811
     assert set(undo(node, since, "--dry-run", "--prefix=ssm:/a/", "--prefix=b/*")) == {"b/x", "/a/p"}
     caller = node.client(service="sts").get_caller_identity()["Arn"]
     assert len(undo(node, since, "--dry-run", "--principal", caller, "--principal", caller + "x")) == 3
+    assert conclave(*undo_arguments(node, since, "--dry-run")).stdout.endswith("Dry run: nothing was changed.\n")
     said = conclave(*undo_arguments(node, since, "--dry-run", "--prefix=A/", "--prefix=b/", "--prefix=c/")).stderr
     assert "no name starts with 'A/'" in said and said.count("no name starts") == 1
     for prefix, reason in ("a/,b/", "repeat --prefix"), ("*", "is empty"), ("ssm:", "is empty"):

@@ -82,6 +82,7 @@ struct UndoCommand<Main: Program>: AsyncParsableCommand {
         var report = try makeReport(planner)
         try warnOfUnmatchedOptions(planner.history)
         if node.format == .text { FileHandles.print(report.planText) }
+        if node.format == .text, confirmation.isDryRun { FileHandles.print("Dry run: nothing was changed.\n") }
         guard !confirmation.isDryRun, report.writeCount > 0 else {
             if !confirmation.isDryRun, UndoCheckpoint.read(in: directory)?.since == selection.since {
                 try UndoCheckpoint.remove(in: directory)
