@@ -49,6 +49,12 @@ struct ExportWriterTests {
         #expect(refusal(variable("a-b"), variable("a/b"), names: .upper).contains("'a-b' and 'a/b' map to A_B"))
     }
 
+    @Test func refusalSuggestsTheFormatOfAPropertiesFile() {
+        let writer = ExportWriter(format: .env, hasPropertiesExtension: true)
+        let failure = #expect(throws: CommandFailure.self) { try writer.text(of: [variable("db.url")]) }
+        #expect(failure?.description.contains("with --format properties or --names upper") == true)
+    }
+
     @Test func guardsApplyToTheConvertedName() {
         #expect(refusal(variable("random"), names: .upper).contains("special variable of bash"))
         #expect(ExportWriter(format: .env, names: .upper).warnings(for: variable("uid")).count == 1)

@@ -20,6 +20,8 @@ struct ExportWriter {
     var dialect: EnvironmentDialect?
     /// Nil leaves the names as they are.
     var names: VariableName.Style?
+    /// Whether the file's name ends with `.properties`.
+    var hasPropertiesExtension = false
 
     /// - Parameter folder: Stands in messages for a secret that is named like its folder, and so has an empty name.
     func text(of variables: [Variable], folder: String = "") throws(CommandFailure) -> SecretBytes {
@@ -32,7 +34,9 @@ struct ExportWriter {
             }
         }
         guard problems.isEmpty else {
-            let options = alternatives(for: variables).joined(separator: " or ")
+            let fitsProperties = format == .env && hasPropertiesExtension && variables.allSatisfy(\.value.isText)
+            let preferred = fitsProperties && dialect == nil ? ["--format properties"] : []
+            let options = (preferred + alternatives(for: variables)).joined(separator: " or ")
             throw Self.refusal("this .\(format.rawValue) file cannot hold these, but one with \(options) can", problems)
         }
         return format == .json ? ExportFile.jsonObject(entries) : SecretBytes(joining: entries)

@@ -69,7 +69,8 @@ struct SecretExport: AsyncParsableCommand {
         let location = try SecretLocation(source, origin: "SOURCE", client: client)
         let variables = location.isFolder ? try await readFolder(location) : try await readMembers(location)
         guard !variables.isEmpty else { throw CommandFailure(description: "\(location.label) has nothing to export") }
-        let writer = ExportWriter(format: resolvedFormat, dialect: dialect, names: names)
+        let writer = ExportWriter(
+            format: resolvedFormat, dialect: dialect, names: names, hasPropertiesExtension: hasExtension("properties"))
         let text = try writer.text(of: variables, folder: location.isFolder ? location.id : "")
         variables.flatMap(writer.warnings).forEach(Self.warn)
         if let warning = ExportFile.importWarning(for: text, format: writer.format, dialect: dialect) {
