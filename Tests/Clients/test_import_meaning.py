@@ -114,6 +114,6 @@ def test_small_file_takes_little_memory_and_time(node: Node, cause: str) -> None
 @pytest.mark.parametrize("kind", FILES)
 def test_a_prefix_without_a_slash_gets_a_warning(node: Node, tmp_path: Path, kind: str) -> None:
     (tmp_path / "file").write_text(FILES[kind][0])
-    options = ["--prefix", "prod", "--skip-placeholders", "--dry-run"]
+    options = ["--prefix", "prod", "--secret", "db", "--skip-placeholders", "--dry-run"]
     done = conclave("import", kind, tmp_path / "file", *options, **node.client_environment())
     assert done.stderr.count("give --prefix prod/.") == 1, done.stderr

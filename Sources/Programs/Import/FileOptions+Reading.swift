@@ -16,7 +16,7 @@ extension ImportCommands.FileOptions {
             if !force { try fileGuard.checkFormat(of: text) }
             let content = try parse(reader, text)
             for line in reader.warnings.lines { FileHandles.printToStandardError(line) }
-            if secret == nil { ImportCommands.warnOfMissingSlash(in: prefix) }
+            ImportCommands.warnOfMissingSlash(in: prefix)
             return content
         } catch { throw ImportFile.refusal(error.reason, path) }
     }

@@ -209,6 +209,7 @@ package struct ImportCommands: AsyncParsableCommand {
                 at: try address.parse(VaultAddress.parse),
                 tls: try VaultClient.tls(caPath: fromCaBundle, variable: EnvironmentVariables.text),
                 token: try Self.token(), namespace: fromNamespace ?? EnvironmentVariables.text("VAULT_NAMESPACE"))
+            ImportCommands.warnOfMissingSlash(in: prefix)
             try await target.importAll(
                 VaultSource(
                     vault, mount: Self.normalizedPath(mount), folder: Self.normalizedPath(folder), prefix: prefix,
