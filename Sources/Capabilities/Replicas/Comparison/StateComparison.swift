@@ -52,7 +52,8 @@ package struct StateComparison {
             guard keptContent != discardedContent else { continue }
             let matchingRules = rules.filter { key.starts(with: $0.keyPrefix) }
             var isUnderstood = !matchingRules.isEmpty
-            for summarize in matchingRules.compactMap(\.summarize) {
+            for rule in matchingRules {
+                guard let summarize = rule.summarize else { continue }
                 do {
                     let keptSummary = try summarize(key, keptContent, kept, keptTxn)
                     let discardedSummary = try summarize(key, discardedContent, discarded, discardedTxn)
