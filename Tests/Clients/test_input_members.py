@@ -55,6 +55,8 @@ UNCHECKED = {
     "lambda": [
         # Refused, whatever their value.
         "AddPermission: EventSourceToken FunctionUrlAuthType InvokedViaFunctionUrl",
+        # Releases accept it, and a function has only one version.
+        "CreateFunction UpdateFunctionCode: PublishTo",
         # Alternatives to ZipFile, without which a function that needs code is refused.
         "CreateFunction: Code.ImageUri Code.S3Bucket Code.S3Key Code.S3ObjectStorageMode Code.S3ObjectVersion",
         "UpdateFunctionCode: ImageUri S3Bucket S3Key S3ObjectStorageMode S3ObjectVersion",

@@ -3,7 +3,6 @@ internal import Policies
 
 private let architecturesShape = StringListShape(count: 1...1, element: StringShape(oneOf: ["x86_64", "arm64"]))
 private let publishUnsupported = APIError.invalidValue("Functions have one version here, $LATEST. Leave Publish out.")
-private let publishToShape = UnsupportedShape("published versions")
 
 /// Supplies the condition key `iam:PassedToService`, with which policies restrict the services that a role may be
 /// passed to.
@@ -34,7 +33,6 @@ enum CreateFunction: FunctionOperation {
             architecture = members.optional("Architectures", architecturesShape)?.first
             tags = members.optional("Tags", TagFunction.tagsShape) ?? [:]
             publishes = members.flag("Publish")
-            members.optional("PublishTo", publishToShape)
         }
     }
 
@@ -104,7 +102,6 @@ enum UpdateFunctionCode: FunctionOperation {
             revision = members.optional("RevisionId", StringShape())
             publishes = members.flag("Publish")
             isDryRun = members.flag("DryRun")
-            members.optional("PublishTo", publishToShape)
         }
     }
 
