@@ -138,8 +138,9 @@ extension SnapshotCommands {
                 openHint + RotationCapability.pauseNotice(dataDirectory: "'\(directory.path)'") + "\n"
                 + Self.pausedRegionsNotice(on: regions)
                 + (restored.scheduleCommand.map {
-                    "Nothing is backed up until it is resumed, so after a real loss resume it before clients write. "
-                        + "That also does what '\($0)' did.\n"
+                    // Scripts take the command from the second line.
+                    "After a real loss, resume it before clients write, which also resumes backups. Otherwise:\n"
+                        + "Nothing is backed up until you run: \($0) --data-dir '\(directory.path)'\n"
                 } ?? "")
             FileHandles.print(
                 (restored.undone?.text ?? "")
