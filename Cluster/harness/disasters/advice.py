@@ -161,15 +161,21 @@ class Operator:
             world.detached.add(item)
             self._record_detachment(site)
         elif finding.code == "standby-name-conflict" and _lasts(site, finding):
-            other = world.in_region(next(name for name in REGIONS if name != site.region and name in finding.text))
-            # The printed fix keeps this region's secret. Of two parameters, the operator keeps the primary's.
-            kept, dropped = (other, site) if item in PARAMETERS and other is world.primary else (site, other)
-            named = frozenset(Fact(item, aspect) for aspect in (VALUE, ACCESS))
-            world.history.recoveries.append(Recovery("overwrite", kept.name, dropped.name, time.time(), named))
-            if item in PARAMETERS:
-                deletion = Step("delete", item, {"in": ROLES[world.production.index(dropped)]})
-                with suppress(NotApplicable):
-                    world.say(f"  {finding.code} in {site}: {deletion} {self._workload.delete(deletion)}")
+            others = [world.in_region(name) for name in REGIONS if name != site.region and name in finding.text]
+            # A secret's fix covers all regions. A parameter's conflicts are resolved one at a time.
+            for other in others[:1] if item in PARAMETERS else others:
+                self._resolve_conflict(site, other, item)
+
+    def _resolve_conflict(self, site: Site, other: Site, item: str) -> None:
+        """The printed fix keeps this region's secret. Of two parameters, the operator keeps the primary's."""
+        world = self._world
+        kept, dropped = (other, site) if item in PARAMETERS and other is world.primary else (site, other)
+        named = frozenset(Fact(item, aspect) for aspect in (VALUE, ACCESS))
+        world.history.recoveries.append(Recovery("overwrite", kept.name, dropped.name, time.time(), named))
+        if item in PARAMETERS:
+            deletion = Step("delete", item, {"in": ROLES[world.production.index(dropped)]})
+            with suppress(NotApplicable):
+                world.say(f"  standby-name-conflict in {site}: {deletion} {self._workload.delete(deletion)}")
 
     def _record_detachment(self, site: Site) -> None:
         """Other replicas follow one that becomes independent."""
