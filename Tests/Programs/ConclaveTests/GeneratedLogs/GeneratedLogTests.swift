@@ -40,7 +40,9 @@ struct GeneratedLogTests {
         var earlier = try StoreFixture(schema: GeneratedLog.schema)
         for checkpoint in try log(seed).checkpoints {
             let later = try checkpoint.install()
-            try StateComparison(kept: earlier.store, discarded: later.store).forEachChange { _, kept, discarded in
+            try StateComparison(kept: earlier.store, discarded: later.store).forEachChange { table, kept, discarded in
+                // Generated users have only the members that `apply` reads.
+                guard table != "identities" else { return }
                 if let summary = kept ?? discarded, summary.type == "row" { unknownRows.insert(summary.name) }
             }
             earlier = later
