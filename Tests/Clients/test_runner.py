@@ -335,18 +335,11 @@ def test_invocation_claimed_in_a_lost_response_is_delivered_by_the_next_node(
 )
 def test_invalid_options_are_rejected(account: Account, options: list, words: str) -> None:
     folder = account.node.directory / "runner"
-    assert words in refusal(
-        conclave(
-            "function",
-            "runner",
-            "--endpoint-url",
-            account.node.endpoint,
-            "--region",
-            account.node.region,
-            "--work-dir",
-            folder / "work",
-            "--shared-credentials-file",
-            folder / "credentials",
-            *options,
-        )
-    )
+    usual = {
+        "--endpoint-url": account.node.endpoint,
+        "--region": account.node.region,
+        "--work-dir": folder / "work",
+        "--shared-credentials-file": folder / "credentials",
+    }
+    others = [word for pair in usual.items() if pair[0] not in options for word in pair]
+    assert words in refusal(conclave("function", "runner", *others, *options))
