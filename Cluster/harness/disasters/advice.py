@@ -92,7 +92,11 @@ class Operator:
         return "" if has_come else "no such finding"
 
     def read_findings(self, sites: Collection[Site]) -> list[tuple[Site, Finding]]:
-        return [(site, finding) for site in sites if site.live_nodes for finding in site.findings()]
+        rows = [(site, finding) for site in sites if site.live_nodes for finding in site.findings()]
+        if all(site.has_succession for site in self._world.production):
+            return rows
+        # This finding's fix is the upgrade, which a run with the last release never makes.
+        return [row for row in rows if row[1].code != "standby-key-policy-unenforced"]
 
     def fix(self, findings: list[tuple[Site, Finding]], interrupt: int = 0) -> None:
         world = self._world
