@@ -59,7 +59,9 @@ int linux_become(char *const arguments[], char *const environment[]) {
     return execute(arguments, environment);
 }
 
-int linux_launch(char *const arguments[], char *const environment[], pid_t *process) {
+static bool redirect(int source, int target) { return source == target || dup2(source, target) == target; }
+
+int linux_launch(char *const arguments[], char *const environment[], int output, int error_output, pid_t *process) {
     // A successful exec closes this pipe; otherwise the child writes its errno value to it.
     int report[2];
     if (pipe2(report, O_CLOEXEC) != 0) return errno;
@@ -71,7 +73,8 @@ int linux_launch(char *const arguments[], char *const environment[], pid_t *proc
     int error = child < 0 ? errno : 0;
     if (child == 0) {
         prctl(PR_SET_PDEATHSIG, SIGKILL);
-        error = getppid() == parent ? execute(arguments, environment) : ESRCH;
+        if (!redirect(output, STDOUT_FILENO) || !redirect(error_output, STDERR_FILENO)) error = errno;
+        else error = getppid() == parent ? execute(arguments, environment) : ESRCH;
         (void)!write(report[1], &error, sizeof error);
         _exit(127);
     }

@@ -21,8 +21,9 @@ bool linux_was_ignored(int number);
 int linux_become(char *const arguments[], char *const environment[]);
 
 /// Like `linux_become`, but runs the program in a child process, which the kernel kills when the calling thread exits.
+/// `output` and `error_output` become its standard output and standard error.
 /// Returns an errno value, or 0 on success.
-int linux_launch(char *const arguments[], char *const environment[], pid_t *process);
+int linux_launch(char *const arguments[], char *const environment[], int output, int error_output, pid_t *process);
 
 /// Makes this process a subreaper: orphaned descendants become its children.
 void linux_adopt_orphans(void);

@@ -67,7 +67,7 @@ struct UserProgram: Sendable {
     /// Starts the program as a child, which is killed when the calling thread exits.
     func start(with variables: SecretVariables) throws(Failure) -> pid_t {
         var process: pid_t = 0
-        let code = withExecArguments(variables) { linux_launch($0, $1, &process) }
+        let code = withExecArguments(variables) { linux_launch($0, $1, STDOUT_FILENO, STDERR_FILENO, &process) }
         guard code == 0 else { throw Failure(name: commandLine[0], code: code) }
         return process
     }
