@@ -10,7 +10,9 @@ package struct SettingsFile {
         try self.init(try TextFile.read(path), path: path, names: names, listNames: listNames)
     }
 
-    init(_ text: String, path: String, names: [String], listNames: some Collection<String>) throws(CommandFailure) {
+    package init(_ text: String, path: String, names: [String], listNames: some Collection<String>)
+        throws(CommandFailure)
+    {
         self.path = path
         guard let root = try YAMLReader.read(text, path: path), !root.isNull else { return }
         guard let mapping = root.pairs else {
