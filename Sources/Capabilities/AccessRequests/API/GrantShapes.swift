@@ -50,6 +50,7 @@ package struct GrantOutput: OutputStructure {
     package let name: String
     package let right: String
     package var pattern: String?
+    package var grantID: String?
     package var role: String?
     package var policyName: String?
     /// For the right `policy`: what each Allow statement of the policy allows, in words.
@@ -81,6 +82,7 @@ package struct GrantOutput: OutputStructure {
         json.member("Name", name)
         json.member("Right", right)
         json.member("Pattern", ifPresent: pattern)
+        json.member("GrantId", ifPresent: grantID)
         json.member("Role", ifPresent: role)
         json.member("PolicyName", ifPresent: policyName)
         if !allows.isEmpty { json.array("Allows", allows) { $0.string($1) } }

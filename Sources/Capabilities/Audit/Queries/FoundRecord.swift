@@ -1,6 +1,7 @@
 internal import AuditRecords
 internal import AuditTrail
 internal import CommandLine
+internal import JSON
 
 /// A search result: the table columns of an audit record, and the full record in CloudTrail's format.
 package struct FoundRecord: Codable, Sendable {
@@ -48,8 +49,18 @@ package struct FoundRecord: Codable, Sendable {
     var cells: [String] {
         [
             time, place ?? "-", who, address ?? "-", action, outcome ?? "-",
-            ((secrets.isEmpty ? resources : secrets) + details).joined(separator: " "),
+            ((secrets.isEmpty ? resources : secrets) + accessScope + details).joined(separator: " "),
         ]
+    }
+
+    /// The grantee, right and pattern of a call about a grant or an access request, which has no resource.
+    private var accessScope: [String] {
+        guard service == "conclave", resources.isEmpty,
+            let parameters = (try? JSONReader.read(cloudTrailEvent.utf8.span.bytes))?["requestParameters"]
+        else { return [] }
+        return ["team", "person", "right", "pattern"].compactMap { name in
+            parameters[name]?.text.map { "\(name)=\($0)" }
+        }
     }
 }
 

@@ -1,6 +1,7 @@
 internal import API
 internal import Access
 internal import AccessRequests
+internal import AuditRecords
 internal import Crypto
 internal import Encodings
 internal import IAM
@@ -17,7 +18,7 @@ extension Service {
         operations: [PutAccessGrant.self, DeleteAccessGrant.self, ListAccessGrants.self], writeMode: .serialized,
         recordedParameters: RecordedParameters(
             "Team Person Right Pattern DurationSeconds RequireMfa Approvers MaxDurationSeconds RotateAfter "
-                + "ApproverTeams ApproverPeople ShowNames"),
+                + "ApproverTeams ApproverPeople ShowNames ReplacesGrantId KeepExpiry"),
         secretMembers: [], requiredComponents: [])
 }
 
@@ -68,7 +69,11 @@ extension GrantChange {
     }
 
     static func additionalPermissions(_ input: Input, _ call: Call) -> [RequiredPermission] {
-        iamActions.flatMap { action in
+        permissions(for: iamActions, call)
+    }
+
+    fileprivate static func permissions(for actions: [String], _ call: Call) -> [RequiredPermission] {
+        actions.flatMap { action in
             [RequiredPermission(action, on: .identity(arn: "*", displayName: "*")), .init(action, on: call.grantRole)]
         }
     }
@@ -93,6 +98,8 @@ enum PutAccessGrant: GrantChange {
         let durationSeconds: Int64?
         let requiresSecondFactor: Bool
         let approval: ApprovalInput
+        let replacedID: String?
+        let keepsExpiry: Bool
 
         init(reading members: inout Members) {
             grant = GrantInput(reading: &members)
@@ -100,29 +107,49 @@ enum PutAccessGrant: GrantChange {
                 "DurationSeconds", IntegerShape(range: 1...PutAccessGrant.durationSecondsMax))
             requiresSecondFactor = members.flag("RequireMfa")
             approval = ApprovalInput(reading: &members)
+            replacedID = members.optional("ReplacesGrantId", StringShape(1...64))
+            keepsExpiry = members.flag("KeepExpiry")
         }
+    }
+
+    /// Replacing a grant also needs the permissions to revoke it.
+    static func additionalPermissions(_ input: Input, _ call: Call) -> [RequiredPermission] {
+        guard input.replacedID != nil else { return permissions(for: iamActions, call) }
+        return permissions(for: iamActions + DeleteAccessGrant.iamActions, call)
+            + [RequiredPermission("conclave:\(DeleteAccessGrant.name)", on: .any)]
     }
 
     static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<ClosureOutput> {
         try call.whenCurrent().flatMap { call throws(APIError) in
             let grant = try makeGrant(input, call)
             try requireUpgrade(for: grant, call)
-            if try call.services.identities.currentAccount(call.account)?.identities.grantRole == nil {
+            let replacement = try GrantReplacement(
+                grantID: input.replacedID, keepsExpiry: input.keepsExpiry, hasDuration: input.durationSeconds != nil)
+            let identities = try call.services.identities.currentAccount(call.account)?.identities
+            if identities?.grantRole == nil {
                 try call.services.authorizer.check(call.grantRole, call).require(Action("iam:CreateRole"))
             }
-            return try call.readOffloaded { try warnings(about: grant, call, $0) }.flatMap {
+            let old = input.replacedID.flatMap { identities?.grant(id: $0) }
+            if let old { call.state.audit?.add { $0.add(.detail, "replaces=\(old.label)") } }
+            let expected = old.flatMap { replacement?.inheritingExpiry(grant, from: $0) } ?? grant
+            return try call.readOffloaded { try warnings(about: expected, replacing: old, call, $0) }.flatMap {
                 warnings throws(APIError) in
-                try put(grant, warnings: warnings, call)
+                try put(grant, replacement, warnings: warnings, call)
             }
         }
     }
 
-    private static func put(_ grant: AccessGrant, warnings: [String], _ call: Call) throws(APIError) -> Reply<
-        ClosureOutput
-    > {
+    private static func put(_ grant: AccessGrant, _ replacement: GrantReplacement?, warnings: [String], _ call: Call)
+        throws(APIError) -> Reply<ClosureOutput>
+    {
         let roleID = UniqueID.make(.role, random: SecureRandom.bytes(UniqueID.randomByteCount))
         return try call.changeIdentities { identities throws(IdentityFailure) in
-            let (stored, previous) = try identities.putGrant(grant, roleID: roleID, at: call.epochSeconds)
+            let (stored, previous) =
+                if let replacement {
+                    try replacement.apply(grant, to: &identities, roleID: roleID, at: call.epochSeconds)
+                } else {
+                    try identities.putGrant(grant, roleID: roleID, at: call.epochSeconds)
+                }
             return ClosureOutput { json in
                 json.member("Changed", stored.id != previous?.id)
                 json.object("Grant", GrantOutput(stored).write)
@@ -132,8 +159,10 @@ enum PutAccessGrant: GrantChange {
         }
     }
 
-    private static func warnings(about grant: AccessGrant, _ call: Call, _ store: StateStore) throws -> [String] {
-        var check = try GrantWarnings(call, store)
+    private static func warnings(
+        about grant: AccessGrant, replacing old: AccessGrant?, _ call: Call, _ store: StateStore
+    ) throws -> [String] {
+        var check = try GrantWarnings(call, store, ignoring: old)
         let warnings = check?.warnings(aboutNew: grant) ?? []
         guard grant.expiresAt != nil || grant.approval != nil else { return warnings }
         return grant.right.temporaryAccessWarnings(byApproval: grant.approval != nil, at: try store.level()) + warnings

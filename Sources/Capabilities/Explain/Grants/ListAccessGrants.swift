@@ -32,10 +32,13 @@ enum ListAccessGrants: Operation {
             let remaining = rows.map { (key: $0.sortKey, row: $0) }.filter { cursor.lexicographicallyPrecedes($0.key) }
                 .sorted { $0.key.lexicographicallyPrecedes($1.key) }
             var check = try GrantWarnings(call, store)
+            // A node of release 0.10.0 ignores ReplacesGrantId, and would keep both grants.
+            let showsIDs = try store.level() >= .v0_11
             let page = remaining.prefix(pageSize).map { entry in
                 var row = entry.row
                 row.hasOtherIssuer = row.issuer != nil && issuer != nil && row.issuer != issuer
                 if let grant = row.grant {
+                    if showsIDs { row.grantID = grant.id }
                     row.warnings = check?.warnings(about: grant) ?? []
                 } else if row.right == "sign-in", !row.hasOtherIssuer {
                     row.warnings = check?.warning(aboutSignInOf: row.kind, named: row.name).map { [$0] } ?? []
