@@ -244,7 +244,9 @@ struct LocalCluster {
         do {
             let endpoints = try endpoints()
             try DurableFile.makeDirectory(runner.folder)
-            let user = RunnerUser(endpoint: endpoints[0], caFile: caFile, region: region)
+            let user = RunnerUser(name: "conclave-runner", region: region) { [caFile] in
+                try await HTTPSConnection.open(endpoints[0], caFile: caFile)
+            }
             let otherCredentialsFiles = regionFolders.map {
                 LocalRunner(in: $0, exitsWithParent: false).credentialsFile
             }

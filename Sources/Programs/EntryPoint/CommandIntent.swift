@@ -123,6 +123,12 @@ package struct CommandIntent: Encodable, Sendable {
                 "operator check": "Test a node's settings before you start it.",
             ]),
         Self(
+            "set up a cluster", keywords: "install bootstrap",
+            [
+                "setup": "On machines with the package: create, join, or become a runner.",
+                "operator init": "Without the package or systemd: create the first node's data.",
+            ]),
+        Self(
             "add a node", keywords: "join scale",
             [
                 "cluster add": "Print the steps, with this cluster's addresses.",

@@ -13,7 +13,7 @@ internal import Operator
 internal import Rotation
 internal import Runner
 
-/// The program: `conclave serve` runs a node, `conclave operator ...` sets one up.
+/// The program: `conclave serve` runs a node, `conclave setup` sets one up.
 @main
 struct Conclave: AsyncParsableCommand, Sendable {
     static let configuration = CommandConfiguration(
@@ -28,6 +28,7 @@ struct Conclave: AsyncParsableCommand, Sendable {
                 ImportCommands.self, LoginCommand.self, LogoutCommand.self, WhoamiCommand.self, OperatorGroup.self,
                 SecretGroup.self,
                 RenderCommand.self, RunCommand.self, CompletionCommand<Self>.self, DumpReferenceCommand.self,
+                SetupCommand.self,
             ] + capabilities.flatMap { $0.commands }
         ))
 

@@ -8,7 +8,7 @@ enum HelpGroups {
         "Application": ["dev", "render", "agent"],
         "Access and audit": ["access", "sign-in", "audit"],
         "Rotation": ["rotation", "function"],
-        "Server": ["status", "notify", "serve", "cluster", "region", "operator", "kubernetes"],
+        "Server": ["setup", "status", "notify", "serve", "cluster", "region", "operator", "kubernetes"],
         "Help": ["connection", "completion", "dump-reference"],
     ]
 

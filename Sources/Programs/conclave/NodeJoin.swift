@@ -22,16 +22,23 @@ struct NodeJoin {
     private static let attemptsMax = 30
     private static let retryInterval = Swift.Duration.seconds(2)
 
+    struct Failure: Error, CustomStringConvertible {
+        let cause: JoinError
+        var description: String { "cannot join: \(cause)" }
+    }
+
     let settings: ServeSettings
     let directory: DataDirectory
     let logger: Logger
     let processEvents: ProcessEvents
+    /// Replaces the credential that the settings name.
+    var token: JoinToken?
 
     /// - Returns: False if the node was asked to stop before it was admitted.
     func run() async throws -> Bool {
         guard try await waitForCAFile() else { return false }
         // Validate the operator's input before creating anything.
-        _ = try Self.loadCredential(settings)
+        if token == nil { _ = try Self.loadCredential(settings) }
         let joiningNode = try describeNode()
         // Never undo the directory setup: a failed attempt leaves its key for the next one.
         _ = try NodeDirectorySetup(in: directory, sealKeyFile: settings.sealKeyFile)
@@ -59,7 +66,7 @@ struct NodeJoin {
         while true {
             guard try await waitForCAFile() else { return nil }
             // Re-read on every attempt: a pod's token is valid for only minutes, and Kubernetes refreshes the file.
-            let credential = try Self.loadCredential(settings)
+            let credential = try token.map(JoinPass.token) ?? Self.loadCredential(settings)
             let client = JoinClient(
                 pass: credential, key: key, node: node, group: MultiThreadedEventLoopGroup.singleton, logger: logger)
             do throws(JoinError) {
@@ -68,7 +75,7 @@ struct NodeJoin {
                 // A pod retries without limit, since exiting would only make Kubernetes restart it with growing
                 // backoff.
                 guard error.mayPass, attempt < Self.attemptsMax || credential.isOfPod else {
-                    throw CommandFailure(description: "cannot join: \(error)")
+                    throw Failure(cause: error)
                 }
                 logger.notice("cannot join yet; retrying", metadata: ["reason": "\(error)"])
                 attempt += 1

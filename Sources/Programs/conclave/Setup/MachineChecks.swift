@@ -1,0 +1,143 @@
+internal import CommandLine
+internal import Crypto
+internal import Encodings
+internal import Glibc
+internal import NIOCore
+internal import NIOPosix
+internal import Operator
+internal import SecretReader
+internal import TLS
+internal import Telemetry
+
+/// Checks a machine before setup changes it. Each check throws for what cannot work, and warns of what might not.
+enum MachineChecks {
+    /// Room for the audit trails of three nodes, and for the state.
+    private static let advisedFreeGiB = 4
+
+    static func warn(_ text: String) { FileHandles.printToStandardError("Warning: \(text).") }
+
+    static func checkClock() {
+        let answer = try? SystemdService.run(["timedatectl", "show", "--property=NTPSynchronized", "--value"])
+        if answer?.unwipedString.trimmed != "yes" {
+            warn("timedatectl does not report a synchronized clock; run a time service, such as chrony")
+        }
+    }
+
+    static func checkDisk(_ settings: ServeSettings) throws {
+        let path = settings.dataDirectory
+        var status = statvfs()
+        guard
+            statvfs(path, &status) == 0
+                || statvfs(String(path[...(path.lastIndex(of: "/") ?? path.startIndex)]), &status) == 0
+        else { throw CommandFailure(attempt: "inspect '\(path)'") }
+        let free = Int(clamping: status.f_bavail * status.f_frsize)
+        guard free > settings.reserveFreeByteCount else {
+            throw CommandFailure(
+                description: "'\(path)' has only \(free >> 20) MiB free, so the cluster would refuse writes; make room")
+        }
+        if free >> 30 < advisedFreeGiB {
+            warn("'\(path)' has only \(free >> 20) MiB free; plan for \(advisedFreeGiB) GiB")
+        }
+    }
+
+    /// Binds all listeners together, which also finds two that have the same port.
+    static func checkPorts(_ settings: ServeSettings) async throws {
+        var listeners = [
+            ("listen", settings.host, settings.port), ("peer-listen", settings.peerHost, settings.peerPort),
+        ]
+        if let ops = settings.opsAddress { listeners.append(("ops-listen", ops.host, ops.port)) }
+        var channels: [any Channel] = []
+        defer { for channel in channels { channel.close(promise: nil) } }
+        for (name, host, port) in listeners {
+            do { channels.append(try await listen(host, port)) } catch {
+                let reason = (error as? IOError).map { String(cString: strerror($0.errnoCode)) } ?? "unknown name"
+                throw CommandFailure(
+                    description:
+                        "cannot listen on port \(port) of \(host) (\(reason)); free it, or give another --\(name)")
+            }
+            if (1..<1_024).contains(port), port < firstUnprivilegedPort {
+                throw CommandFailure(description: "the service may not bind port \(port); give --\(name) a higher one")
+            }
+        }
+    }
+
+    static func checkOwnName(_ host: String) async throws {
+        guard resolves(host) else {
+            throw CommandFailure(
+                description: "the name '\(host)' does not resolve; add it to DNS, or give --host an address")
+        }
+        guard let channel = try? await listen(host, 0) else {
+            return warn("'\(host)' is not an address of this machine, which is right only behind NAT")
+        }
+        try await channel.close()
+    }
+
+    static func checkAnyIsReachable(_ peers: [NodeAddress]) async throws {
+        for peer in peers {
+            let client = ClientBootstrap(group: MultiThreadedEventLoopGroup.singleton).connectTimeout(.seconds(5))
+            if let channel = try? await client.connect(host: peer.host, port: Int(peer.port)).get() {
+                return channel.close(promise: nil)
+            }
+        }
+        throw CommandFailure(
+            description:
+                "no node answers at \(peers.map(\.description).joined(separator: ", ")); check DNS and firewalls")
+    }
+
+    /// Checks that clients who trust `ca`, or else the system's CAs, accept the operator's own certificate.
+    static func checkCertificate(_ files: (certificate: String, key: String), ca: String?, names: [String]) throws {
+        let pem = try TextFile.readPEM(files.certificate)
+        let key = TextEncoding.ascii(try ValueInput.read(file: files.key))
+        do { try Credential(certificatePEM: pem, privateKeyPEM: key).checkHandshake() } catch {
+            throw CommandFailure(
+                description: "'\(files.certificate)' and '\(files.key)' cannot be used for TLS: \(error.reason)")
+        }
+        let chain = try Certificate.bundle(pem: pem)
+        let trusted = (try? Certificate.bundle(pem: ca ?? TextFile.readPEM(PackageFiles.systemCAs))) ?? []
+        func isValid(for name: PeerName?) -> Bool {
+            (try? chain.first?.verify(
+                against: trusted, intermediates: chain, for: .serverAuthentication, name: name, now: WallClock.seconds))
+                != nil
+        }
+        guard isValid(for: nil) else {
+            let problem = "'\(files.certificate)' has expired, lacks its chain, or is from an unknown CA"
+            // Clients accept longer chains than this check does, so the operator's explicit choice stands.
+            if ca != nil { return warn(problem) }
+            throw CommandFailure(description: "\(problem); name its CA with --ca-bundle")
+        }
+        for name in names where !isValid(for: .host(name)) {
+            warn("'\(files.certificate)' lacks the name '\(name)', so clients cannot call the node by it")
+        }
+    }
+
+    /// Refuses to create keys that nobody would see. A closed standard output has been reopened as /dev/null.
+    static func checkOutputIsKept() throws {
+        if DataDirectory.isSameFile("/proc/self/fd/1", "/dev/null") {
+            throw CommandFailure(
+                description:
+                    "the output is closed or discarded, so the root key and shares would be lost; send it to a terminal or a file"
+            )
+        }
+    }
+
+    static func resolves(_ host: String, family: CInt = AF_UNSPEC) -> Bool {
+        var hints = addrinfo()
+        hints.ai_family = family
+        var addresses: UnsafeMutablePointer<addrinfo>?
+        guard getaddrinfo(host, nil, &hints, &addresses) == 0 else { return false }
+        freeaddrinfo(addresses)
+        return true
+    }
+
+    private static var firstUnprivilegedPort: Int {
+        let capabilities = try? SystemdService.run(["systemctl", "show", "--property=AmbientCapabilities", "conclave"])
+        if capabilities?.unwipedString.contains("cap_net_bind_service") == true { return 1 }
+        let text = try? TextFile.read("/proc/sys/net/ipv4/ip_unprivileged_port_start")
+        return text.flatMap { Int($0.trimmed) } ?? 1_024
+    }
+
+    private static func listen(_ host: String, _ port: Int) async throws -> any Channel {
+        try await ServerBootstrap(group: MultiThreadedEventLoopGroup.singleton)
+            .serverChannelOption(.socketOption(.so_reuseaddr), value: 1).bind(host: host, port: port).get()
+    }
+}

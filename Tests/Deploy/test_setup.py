@@ -1,0 +1,277 @@
+"""`conclave setup` on machines with the packages and systemd. The machines of a test share one loopback network."""
+
+from __future__ import annotations
+
+import base64
+import json
+import os
+import pty
+import re
+import select
+import shlex
+import subprocess
+from pathlib import Path
+
+import pytest
+
+from installation import output_of
+from machine import ENVIRONMENT, Machine, run
+from support.waiting import wait_for
+
+pytestmark = pytest.mark.about("kernel")
+
+CONFIG = "etc/conclave/conclave.yaml"
+
+
+def addresses(number: int) -> str:
+    host = f"127.0.0.{number}"
+    return f"--host {host} --listen {host}:8443 --peer-listen {host}:8444"
+
+
+CREATE = f"--create --region eu-test-1 {addresses(1)}"
+
+
+@pytest.fixture(scope="module")
+def debian(debian: Path, files: Path, package: Path, tmp_path_factory: pytest.TempPathFactory) -> Path:
+    """Installs both packages once, for all machines of this file."""
+    root = tmp_path_factory.mktemp("installed") / "root"
+    run("cp", "--archive", "--reflink=auto", debian, root)
+    for file in (package, *files.glob("conclave-runner_*.deb")):
+        Machine(root).install(file)
+    return root
+
+
+@pytest.fixture
+def first(make_machine) -> Machine:
+    machine = make_machine()
+    machine.boot()
+    return machine
+
+
+@pytest.fixture
+def another(make_machine, first):
+    def boot() -> Machine:
+        machine = make_machine()
+        machine.boot(beside=first)
+        return machine
+
+    return boot
+
+
+def shell(machine: Machine, line: str, **options) -> subprocess.CompletedProcess:
+    return machine.run("sh", "-ec", line, **options)
+
+
+def set_up(machine: Machine, flags: str, token: str = "") -> dict:
+    return json.loads(shell(machine, f"conclave setup --format json {flags}", typed=token).stdout.splitlines()[-1])
+
+
+def refusal(machine: Machine, flags: str, token: str = "") -> str:
+    done = shell(machine, f"conclave setup {flags}", typed=token, check=False)
+    assert done.returncode == 1, done.stdout
+    return done.stdout
+
+
+def operate(machine: Machine, command: str, typed: str = ""):
+    line = f"sudo -u conclave conclave {command} --format json --data-dir /var/lib/conclave"
+    return json.loads(shell(machine, line, typed=typed).stdout)
+
+
+def active_root_keys(machine: Machine) -> list[str]:
+    (account,) = operate(machine, "operator account list")["accounts"]
+    return [key["access_key_id"] for key in account["root_keys"] if key["active"]]
+
+
+def as_client(machine: Machine, result: dict, command: str, **options) -> str:
+    variables = (
+        "AWS_ACCESS_KEY_ID={access_key_id} AWS_SECRET_ACCESS_KEY={secret_access_key} AWS_REGION={region} "
+        "AWS_ENDPOINT_URL={endpoint_url} AWS_CA_BUNDLE={ca_file}"
+    ).format(**result)
+    return shell(machine, f"runuser -u nobody -- env {variables} conclave {command}", **options).stdout
+
+
+def assert_keys_work(machine: Machine, result: dict) -> None:
+    assert result["account"] in as_client(machine, result, "whoami")
+    assert active_root_keys(machine) == [result["access_key_id"]]
+    assert operate(machine, "operator seal check --shares", "\n".join(result["shares"][2:]))["entered"] == [3, 4, 5]
+    assert len([seal for seal in operate(machine, "operator seal list") if seal["kind"] == "shares"]) == 1
+
+
+def assert_rotates(machine: Machine, result: dict) -> None:
+    as_client(machine, result, "secret set token", typed="first")
+    as_client(machine, result, "function create new --kind generated --secret token")
+    as_client(machine, result, "secret rotate token --function new --every 30d")
+    wait_for(lambda: as_client(machine, result, "secret get token") != "first", 60, "the rotation")
+
+
+def change_times(machine: Machine, folders: str = "/etc /srv") -> str:
+    return shell(machine, f"find {folders} -printf '%p %C@\\n'").stdout
+
+
+def converse(machine: Machine, answers: dict[str, str]) -> str:
+    """Runs `conclave setup` on a terminal, answers each question, and returns what the terminal has shown."""
+    terminal, device = pty.openpty()
+    command = ["nsenter", f"--target={machine._init}", "--all", "--wdns=/", "conclave", "setup"]
+    shown = ""
+    with subprocess.Popen(command, stdin=device, stdout=device, stderr=device, env=ENVIRONMENT) as process:
+        os.close(device)
+        try:
+            while select.select([terminal], [], [], 120)[0]:
+                shown += os.read(terminal, 65536).decode()
+                for question in [question for question in answers if question in shown]:
+                    os.write(terminal, answers.pop(question).encode() + b"\n")
+        except OSError:  # The command has closed the terminal.
+            pass
+        finally:
+            os.close(terminal)
+    assert process.returncode == 0 and not answers, shown
+    return shown
+
+
+def test_tokens_lead_to_three_nodes_and_a_runner_and_replace_a_wiped_node(first, another):
+    second, third = another(), another()
+    shared = "--tls-names secrets.example.org --proxy-protocol-from 192.0.2.0/24"
+    created = set_up(first, f"{CREATE} {shared}")
+    assert "not for a runner" in refusal(second, "--runner", created["token"])
+    joined = set_up(second, f"--join {addresses(2)}", created["token"])
+    assert "used up" in refusal(third, f"--join {addresses(9)}", created["token"])
+    last = set_up(third, f"--join {addresses(3)}", joined["token"])
+    assert [node["voter"] for node in operate(third, "cluster members")["nodes"]] == [True] * 3
+    assert 'proxy-protocol-from: "192.0.2.0/24"' in (third.root / CONFIG).read_text()
+
+    _, details, _, secret = last["token"].split(".")
+    key_id = json.loads(base64.urlsafe_b64decode(details + "=="))["runner"]["access_key"]
+    user = as_client(first, created | {"access_key_id": key_id, "secret_access_key": secret}, "whoami")
+    user = re.search(r"conclave-runner-\w+", user)[0]
+    explain = f"access explain --principal {user} --action conclave:ReceiveInvocations --resource '*'"
+    assert "enrollment" in as_client(first, created, explain, check=False)
+    set_up(second, "--runner", last["token"])
+    # This is the state after an interruption just before the last step.
+    shell(second, f"cd /etc/conclave-runner; mv credentials credentials.{user}")
+    set_up(second, "--runner", last["token"])
+    assert "used up" in refusal(first, "--runner", last["token"])
+    assert_rotates(third, created)
+    assert_keys_work(third, created)
+
+    for machine, flags in ((first, f"{CREATE} {shared}"), (second, f"--join {addresses(2)}"), (second, "--runner")):
+        before = change_times(machine)
+        assert not set_up(machine, flags).keys() & {"token", "shares", "secret_access_key"}
+        assert change_times(machine) == before
+        assert not shell(machine, "find /var/lib/conclave ! -user conclave").stdout
+        secrets = "\n".join([created["secret_access_key"], created["token"].split(".")[-1], secret, *created["shares"]])
+        assert not shell(machine, "grep -rlFf - /etc /var/log /var/lib/conclave", typed=secrets, check=False).stdout
+    assert "is a node already" in refusal(first, f"{CREATE} --tls-names other.example.org")
+    assert "a cluster of its own" in refusal(first, "--join")
+
+    shell(first, "systemctl stop conclave; rm -r /var/lib/conclave")
+    assert "has lost its data" in refusal(first, CREATE)
+    said = shell(first, f"conclave setup --join {addresses(1)}", typed=set_up(third, "--next node")["token"]).stdout
+    shell(first, re.search(r"sudo .* cluster replace .*", said)[0])
+    assert [node["id"] for node in operate(first, "cluster members")["nodes"]] == [2, 3, 4]
+
+
+def test_refusals_and_dry_runs_change_nothing(make_machine):
+    machine = make_machine()
+    assert "needs a running systemd" in refusal(machine, CREATE)
+    machine.boot()
+    assert "with sudo" in shell(machine, f"sudo -u conclave conclave setup {CREATE}", check=False).stdout
+    shell(machine, f"echo 'tls-names: [mine.example.org]' >>/{CONFIG}; mkdir /srv/empty; ln -s empty /srv/link")
+    folders = "/etc /srv /var/lib/conclave"
+    before = change_times(machine, folders)
+    for flags, reason in {
+        "--region r --host 127.0.0.1": "give --create",
+        "--create --region r": "give --host",
+        "--create --region r --host missing.invalid": "does not resolve",
+        f"--join {addresses(1)}": "no token was given",
+        f"{CREATE} >&-": "would be lost",
+        f"{CREATE} >/dev/null": "would be lost",
+        f"{CREATE} --ops-listen 127.0.0.1:8443": "already in use",
+        f"{CREATE} --ops-listen 127.0.0.1:80": "may not bind",
+        f"{CREATE} --share-count 2": "--share-threshold",
+        f"{CREATE} --tls-names other.example.org": "keeps your lines",
+        f"{CREATE} --proxy-protocol-from balancer": "--proxy-protocol-from",
+        f"{CREATE} --snapshot-directory /srv/missing": "mount",
+        f"{CREATE} --snapshot-directory /srv/link/": "cannot write",
+        f"{CREATE} --snapshot-directory /etc": "cannot write",
+        f"{CREATE} --snapshot-directory /tmp": "hides",
+    }.items():
+        assert reason in refusal(machine, flags), flags
+    steps = set_up(machine, f"{CREATE} --snapshot-directory /srv/empty --dry-run")["steps"]
+    assert any("Create a cluster" in step for step in steps)
+    assert change_times(machine, folders) == before
+
+    shell(machine, f"mv /{CONFIG} /srv/managed; ln -s /srv/managed /{CONFIG}")
+    assert "is a link" in refusal(machine, CREATE)
+    shell(machine, f"echo 'reserve-free-bytes: {1 << 50}' >>/{CONFIG}")
+    assert "make room" in refusal(machine, CREATE)
+    shell(machine, "mkdir /var/lib/conclave/state; touch /var/lib/conclave/state/data.mdb")
+    assert "but not its keyring" in refusal(machine, CREATE)
+
+
+def test_run_that_is_killed_at_each_step_continues(first):
+    flags = f"{CREATE} --snapshot-directory '/srv/100% safe'"
+    (first.root / "srv/100% safe").mkdir()
+    for step in set_up(first, f"{flags} --dry-run")["steps"]:
+        setup = shlex.quote(f"echo $$; exec conclave setup {flags} 2>&1 >/dev/full")
+        summary = shlex.quote(step.splitlines()[0])
+        shell(first, f"sh -c {setup} | (read pid; grep -qF {summary} && kill -9 $pid || true)")
+    assert "cannot show the result" in refusal(first, f"{flags} >/dev/full")
+    assert_keys_work(first, set_up(first, flags))
+    operate(first, "operator snapshot schedule --every 6h --keep 2")
+    wait_for(lambda: list((first.root / "srv").rglob("*.snapshot")), 60, "a backup")
+
+
+def test_half_created_cluster_is_created_again(first):
+    shell(first, "ln -s /srv/absent /var/lib/conclave/tls")
+    assert "run setup again" in refusal(first, CREATE)
+    shell(first, "rm /var/lib/conclave/tls")
+    # A power cut before the last rename of `operator init` leaves this.
+    operate(first, "operator init --region old --seal-key-file /etc/conclave/seal.key")
+    shell(first, "cd /var/lib/conclave; mv keyring keyring.draft")
+    assert_keys_work(first, set_up(first, CREATE))
+
+
+def test_questions_hide_the_token_and_a_sealed_node_is_reported(first, another):
+    shown = converse(first, {"Type 'create'": "create", "DNS name": "127.0.0.1", "Region": "", "for backups": ""})
+    exports = "\n".join(re.findall(r"export [^\r]*", shown))
+    assert ":root" in shell(first, f"{exports}\nconclave whoami").stdout
+    token = set_up(first, "--next runner")["token"]
+    runner = another()
+    assert token[-20:] not in converse(runner, {"Type 'create'": "runner", "Paste the token": token})
+    assert output_of(runner, "systemctl", "is-enabled", "conclave-runner") == "enabled"
+    operate(first, "operator close")
+    assert "operator open" in refusal(first, "--next node")
+
+
+def test_tokens_do_not_trust_another_cluster_at_the_same_address(first, another):
+    node_token, runner_token = set_up(first, CREATE)["token"], set_up(first, "--next runner")["token"]
+    shell(first, "systemctl stop conclave; rm -r /var/lib/conclave /etc/conclave/setup.json")
+    assert_keys_work(first, set_up(first, CREATE))
+    second = another()
+    assert "the token was not sent" in refusal(second, f"--join {addresses(2)}", node_token)
+    assert "no node of the token's cluster" in refusal(second, "--runner", runner_token)
+
+
+def test_own_certificate_and_s3_key_are_copied_for_the_service(first, another):
+    new = "openssl req -x509 -nodes -newkey ec -pkeyopt ec_paramgen_curve:P-256"
+    shell(
+        first,
+        f"""cd /root
+        {new} -subj /CN=ca -keyout ca.key -out ca.pem
+        {new} -subj /CN=node -keyout tls.key -out tls.pem -CA ca.pem -CAkey ca.key \
+            -addext basicConstraints=CA:FALSE -addext subjectAltName=DNS:secrets.example.org,IP:127.0.0.1
+        printf '[default]\\naws_access_key_id = a\\naws_secret_access_key = b\\n' >s3""",
+    )
+    flags = (
+        f"{CREATE} --tls-certificate-file root/tls.pem --tls-key-file root/tls.key --snapshot-url s3://backups/a "
+        "--s3-endpoint-url https://127.0.0.1:9000 --s3-credentials-file root/s3"
+    )
+    assert "--ca-bundle" in refusal(first, flags)
+    created = set_up(first, f"{flags} --ca-bundle root/ca.pem")
+    assert set_up(first, f"{flags} --ca-bundle root/ca.pem --dry-run") == {"steps": []}
+    for name in ("tls.key", "s3-credentials"):
+        assert output_of(first, "stat", "--format=%U:%G %a", f"/etc/conclave/{name}") == "root:conclave 640"
+    second = another()
+    assert "--tls-certificate-file" in refusal(second, f"--join {addresses(2)}", created["token"])
+    set_up(second, "--runner", set_up(first, "--next runner")["token"])
+    assert_rotates(first, created)
