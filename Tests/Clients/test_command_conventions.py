@@ -140,7 +140,7 @@ def test_yes_never_replaces_accept_data_loss(program):
             # The parser reports the unknown option after validating the others, so no command runs.
             done = conclave(*words, "--yes", "--no-such-option")
             assert done.returncode == 64
-            if "--yes does not replace --accept-data-loss" not in done.stderr:
+            if "does not take --yes" not in done.stderr:
                 accepting.add(path)
     assert accepting == {"operator undo", "operator resume"}
 
@@ -169,7 +169,7 @@ def test_differing_approvers_of_a_request_are_refused(node):
         ("--force --dry-run", 0, "right to delete was not checked"),
         ("--force --accept-data-loss --dry-run --format json", 0, '"recovery_days":0'),
         ("--force", 1, "nothing was changed; add --accept-data-loss"),
-        ("--force --yes", 64, "does not replace --accept-data-loss"),
+        ("--force --yes", 64, "use --accept-data-loss instead"),
     ],
 )
 def test_nothing_is_deleted_in_a_dry_run_or_without_consent(node, sm, secret, name, value, flags, status, text):

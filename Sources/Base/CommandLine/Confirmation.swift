@@ -45,7 +45,7 @@ package struct Confirmation<Level: ConsentLevel>: ParsableArguments {
     package func validate() throws {
         guard !yes || hasConsentFlag else {
             throw ValidationError(
-                "--yes does not replace --accept-data-loss, and this command needs no other consent; leave it out")
+                "this command does not take --yes; to confirm a loss of data, use --accept-data-loss instead")
         }
     }
 

@@ -27,7 +27,8 @@ package struct DurationText: Sendable {
             else { return nil }
             if name == "M" {
                 mayMeanMonths = allowedUnits.count == Self.units.count
-                warning = "has no months: M means minutes; write \(number)m for minutes, or \(number * 30)d for months"
+                warning =
+                    "is not read as months, because M means minutes; write \(number)m for minutes, or \(number * 30)d for months"
             }
             seconds += number * Self.units[index].seconds
             allowedUnits = Self.units[(index + 1)...]
