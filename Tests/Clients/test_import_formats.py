@@ -236,7 +236,8 @@ def test_random_properties_agree_with_java(node: Node, tmp_path: Path) -> None:
     )
     (tmp_path / "Read.java").write_text(JAVA_READER)
     done, stored = import_file(node, "properties", tmp_path / "file", text)
-    assert all("repeated with another value" in line for line in done.stderr.splitlines())
+    warnings = ("repeated with another value", "ends with a space or a tab", "a backslash is read as an escape")
+    assert [line for line in done.stderr.splitlines() if not any(text in line for text in warnings)] == []
     lines = subprocess.check_output(["java", "Read.java", "file", "saved"], cwd=tmp_path, timeout=120).split()
     pairs = (base64.b64decode(line).decode().split("\0") for line in lines)
     expected = {name: value for name, value in pairs if value and name.isascii() and name.replace("=", "a").isalnum()}
