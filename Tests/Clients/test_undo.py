@@ -153,6 +153,29 @@ def test_undo_of_a_principal_keeps_the_changes_of_others(backed_up: Node) -> Non
 
 
 @LONG
+@pytest.mark.parametrize("source", [[], ["--versions-only"]], ids=["backup", "versions"])
+def test_a_name_selects_one_caller_and_is_refused_if_shared(backed_up: Node, source: list[str]) -> None:  # noqa: F811
+    iam = backed_up.client(service="iam")
+    trust = document("sts:AssumeRole", Principal={"AWS": backed_up.account})
+    role = iam.create_role(RoleName="deploy", AssumeRolePolicyDocument=trust)["Role"]["Arn"]
+    iam.put_role_policy(RoleName="deploy", PolicyName="all", PolicyDocument=document("*", Resource="*"))
+    user = user_clients(backed_up, "*")
+    arn = user("sts").get_caller_identity()["Arn"]
+    name = arn.rpartition("/")[2]
+    session = user("sts").assume_role(RoleArn=role, RoleSessionName=name)["Credentials"]
+    for secret in ("a", "b"):
+        backed_up.client().create_secret(Name=secret, SecretString="good")
+    since = moment()
+    user().put_secret_value(SecretId="a", SecretString="bad")
+    client_with_credentials(backed_up, session).put_secret_value(SecretId="b", SecretString="bad")
+
+    done = conclave(*undo_arguments(backed_up, since, *source, "--yes", "--principal", name))
+    assert done.returncode == 1 and "matches 2 callers" in done.stderr and arn in done.stderr
+    undo(backed_up, since, *source, "--principal", "Deploy")
+    assert [secret_value(backed_up, secret) for secret in ("a", "b")] == ["bad", "good"]
+
+
+@LONG
 def test_a_role_matches_its_sessions(backed_up: Node) -> None:  # noqa: F811
     iam = backed_up.client(service="iam")
     trust = document("sts:AssumeRole", Principal={"AWS": backed_up.account})

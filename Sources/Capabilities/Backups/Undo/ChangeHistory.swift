@@ -1,4 +1,5 @@
 internal import CommandLine
+internal import Operator
 internal import ParameterStore
 internal import Replicas
 internal import Secrets
@@ -64,14 +65,9 @@ struct UndoSelection: Sendable {
         principals.isEmpty || principals.contains { Self.matches(author: author, principal: $0) }
     }
 
-    /// A role's ARN matches all sessions of the role.
+    /// A role matches all its sessions.
     static func matches(author: String?, principal: String) -> Bool {
-        guard principal != author else { return true }
-        let fields = principal.split(separator: ":", maxSplits: 5, omittingEmptySubsequences: false)
-        guard let author, fields.count == 6, fields[2] == "iam", fields[5].hasPrefix("role/"),
-            let role = fields[5].split(separator: "/").last
-        else { return false }
-        return author.hasPrefix("arn:\(fields[1]):sts::\(fields[4]):assumed-role/\(role)/")
+        author.map { !PrincipalName(principal).identities(of: $0).isEmpty } ?? false
     }
 }
 

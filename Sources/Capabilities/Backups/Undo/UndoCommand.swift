@@ -31,7 +31,7 @@ struct UndoCommand<Main: Program>: AsyncParsableCommand {
     var since: String
     @Option(help: "Only names that begin with this text; with ssm:, only parameters. Can be repeated.")
     var prefix: [String] = []
-    @Option(help: "Only the changes of this ARN: a user, a role, a session or an account's root. Can be repeated.")
+    @Option(help: "Only the changes of this user, role, session or root, by name or ARN. Can be repeated.")
     var principal: [String] = []
     @OptionGroup var confirmation: Confirmation<PlainConsent>
     @Flag(help: "Use only the version history, for when the backup cannot be read.")
@@ -43,11 +43,11 @@ struct UndoCommand<Main: Program>: AsyncParsableCommand {
 
     func validate() throws {
         do throws(CommandFailure) { _ = try parsePrefixes() } catch { throw ValidationError(error.description) }
-        guard principal.allSatisfy({ $0.hasPrefix("arn:") }) else {
-            throw ValidationError("--principal takes an ARN, as 'conclave audit search --format json' shows it")
+        guard !principal.contains("") else {
+            throw ValidationError("--principal is empty; leave it out to undo the changes of all callers")
         }
         guard !principal.contains(where: { $0.contains("*") }) else {
-            throw ValidationError("--principal takes no pattern; give one ARN, or a role's ARN for all its sessions")
+            throw ValidationError("--principal takes no pattern; give one name or ARN, or a role for all its sessions")
         }
     }
 
@@ -78,6 +78,7 @@ struct UndoCommand<Main: Program>: AsyncParsableCommand {
             principals: principal)
         let planner = try UndoPlanner(
             try await readHistory(requested, of: cluster), at: WallClock.now, keyChoice: kmsKey)
+        try requireUnambiguousPrincipals(planner.history)
         let selection = planner.selection
         var report = try makeReport(planner)
         try warnOfUnmatchedOptions(planner.history)
@@ -186,6 +187,20 @@ struct UndoCommand<Main: Program>: AsyncParsableCommand {
         return report
     }
 
+    /// Says whom each short name stands for, and fails if that is more than one of the authors.
+    private func requireUnambiguousPrincipals(_ history: any ChangeHistory) throws {
+        for name in principal where PrincipalName(name) != .arn(name) {
+            let arns = Set(try history.authors().flatMap(PrincipalName(name).identities)).sorted()
+            guard arns.count <= 1 else {
+                throw CommandFailure(
+                    description:
+                        "--principal \(name) matches \(arns.count) callers; give the ARN of each that you mean: "
+                        + arns.prefix(10).joined(separator: ", "))
+            }
+            if let arn = arns.first { FileHandles.printToStandardError("--principal \(name) is \(arn).") }
+        }
+    }
+
     /// Names each prefix that selects no item, changed or not, and each of several principals without a change.
     private func warnOfUnmatchedOptions(_ history: any ChangeHistory) throws {
         var unmatched = history.selection.prefixes
@@ -197,8 +212,8 @@ struct UndoCommand<Main: Program>: AsyncParsableCommand {
         for prefix in unmatched { warn(prefix.noMatchWarning) }
         guard principal.count > 1 else { return }
         let authors = try history.authors()
-        for arn in principal where !authors.contains(where: { UndoSelection.matches(author: $0, principal: arn) }) {
-            warn("no change is known to be by \(arn)")
+        for name in principal where !authors.contains(where: { UndoSelection.matches(author: $0, principal: name) }) {
+            warn("no change is known to be by \(name)")
         }
     }
 
