@@ -54,11 +54,17 @@ private let examineClientHello: SSL_client_hello_cb_fn = { ssl, alert, argument 
 ///
 /// Refusing here, inside the handshake, lets libssl send the alert bad_certificate.
 let verifyPeer: @convention(c) (CInt, OpaquePointer?) -> CInt = { isRightSoFar, store in
-    guard isRightSoFar == 1, X509_STORE_CTX_get_error_depth(store) == 0 else { return isRightSoFar }
+    if isRightSoFar == 1, X509_STORE_CTX_get_error_depth(store) > 0 { return 1 }
     guard let ssl = X509_STORE_CTX_get_ex_data(store, SSL_get_ex_data_X509_STORE_CTX_idx()),
-        let session = SSL_get_ex_data(OpaquePointer(ssl), 0), let pointer = X509_STORE_CTX_get_current_cert(store), X509_up_ref(pointer) == 1
+        let owner = SSL_get_ex_data(OpaquePointer(ssl), 0), let pointer = X509_STORE_CTX_get0_cert(store), X509_up_ref(pointer) == 1
     else { return 0 }
-    guard Unmanaged<TLSSession>.fromOpaque(session).takeUnretainedValue().accepts(Certificate(owning: pointer)) else {
+    let session = Unmanaged<TLSSession>.fromOpaque(owner).takeUnretainedValue()
+    let leaf = Certificate(owning: pointer)
+    guard isRightSoFar == 1 else {
+        session.rejectedIssuer = leaf.issuerName
+        return 0
+    }
+    guard session.accepts(leaf) else {
         X509_STORE_CTX_set_error(store, X509_V_ERR_HOSTNAME_MISMATCH)
         return 0
     }

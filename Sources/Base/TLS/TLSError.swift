@@ -30,6 +30,8 @@ package struct TLSError: Error, Hashable, Sendable, CustomStringConvertible {
     package var reason: String
     /// The alert that the other side sent, where that is what ended the connection (RFC 8446 section 6.2).
     package var alertReceived: UInt8?
+    /// The issuer of the certificate that we refused, as `Certificate.issuerName` gives it.
+    package var rejectedIssuer: String?
 
     /// An error of the handler's own making; what libssl reports goes through `last`.
     package init(code: Code, reason: String = "", alertReceived: UInt8? = nil) {

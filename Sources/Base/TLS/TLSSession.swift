@@ -38,6 +38,8 @@ package final class TLSSession {
     private var heldBytesMax = 0
     /// The URI that the other side's certificate must hold.
     private var expectedURI: String?
+    /// The issuer of the other side's certificate, once its verification has failed; libssl keeps no such certificate.
+    var rejectedIssuer: String?
 
     /// Most records that this side encrypts under one key. AES-GCM bears 2^24.5 (RFC 8446 section 5.5), and libssl does not count
     /// (https://github.com/openssl/openssl/issues/23566). Changed by tests.
@@ -111,6 +113,7 @@ package final class TLSSession {
         var error = TLSError.last(.handshakeFailed)
         guard error.alertReceived == nil, verifyResult != X509_V_OK else { return error }
         error.code = .peerCertificateRejected(verifyResult: verifyResult)
+        error.rejectedIssuer = rejectedIssuer
         error.reason = String(cString: X509_verify_cert_error_string(verifyResult))
         return error
     }

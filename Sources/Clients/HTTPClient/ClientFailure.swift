@@ -96,7 +96,7 @@ package struct ClientFailure: Error, CustomStringConvertible {
                 switch result {
                 case 9, 10: "check its dates, and the clock of this machine"
                 case 62, 64: "call the server by a name that is in its certificate"
-                default: advice
+                default: ClientTLS.advice(advice, forIssuer: error.rejectedIssuer)
                 }
             return "its certificate is not trusted (\(error.reason)); \(remedy)"
         case let error as NIOConnectionError:

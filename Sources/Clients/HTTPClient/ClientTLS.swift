@@ -22,6 +22,20 @@ package struct ClientTLS: Sendable {
         self.unknownCAAdvice = unknownCAAdvice
     }
 
+    /// Replaces ``clusterAdvice`` if no cluster's CA has issued the server's certificate. Other advice stays.
+    static func advice(_ advice: String, forIssuer issuer: String?) -> String {
+        guard advice == clusterAdvice, let issuer, !isClusterCA(issuer)
+        else { return advice }
+        return "its issuer is '\(issuer)', not a cluster's own CA: use a CA bundle with that issuer, "
+            + "or no bundle if the system trusts it"
+    }
+
+    /// `ClusterAuthority` names a CA "Conclave" and the first digits of the cluster's ID.
+    private static func isClusterCA(_ issuer: String) -> Bool {
+        let words = issuer.split(separator: " ")
+        return words.count > 1 && words[0] == "/CN=Conclave" && words[1].count == 8 && words[1].allSatisfy(\.isHexDigit)
+    }
+
     package func context() throws(ClientFailure) -> TLSContext {
         do {
             let caCertificates = try caPath.map { try Self.certificates(at: $0) }

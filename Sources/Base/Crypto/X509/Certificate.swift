@@ -86,6 +86,13 @@ package final class Certificate: @unchecked Sendable {
     /// Whether the certificate may sign others (basicConstraints CA:TRUE).
     package var isAuthority: Bool { X509_check_ca(pointer) == 1 }
 
+    /// The issuer, like `/O=Example/CN=Example CA`. Safe to print: it is short, and bytes outside printable ASCII are escaped.
+    package var issuerName: String {
+        withUnsafeTemporaryAllocation(of: CChar.self, capacity: 256) { text in
+            X509_NAME_oneline(X509_get_issuer_name(pointer), text.baseAddress, CInt(text.count)).map { String(cString: $0) } ?? ""
+        }
+    }
+
     /// The DNS, IP and URI names, in order. Other kinds are left out.
     package var names: [SubjectAlternativeName] {
         guard let raw = X509_get_ext_d2i(pointer, NID_subject_alt_name, nil, nil) else { return [] }
