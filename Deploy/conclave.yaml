@@ -52,6 +52,9 @@ data-dir: /var/lib/conclave
 # What clients dial. Without it: where the node listens.
 #api-advertise: node-1.example.org:8443
 
+# Load balancers that pass on the client's address by the PROXY protocol. Every connection from them must use it.
+#proxy-protocol-from: [10.0.0.5, 10.0.1.0/28]
+
 # Where the node listens for the other nodes.
 #peer-listen: 127.0.0.1:8444
 

@@ -190,6 +190,8 @@ def test_certificate_rules_and_dashboard_are_complete() -> None:
     names = {
         "conclave.conclave.svc",
         "conclave-nodes.conclave.svc",
+        "conclave-0.conclave-nodes",
+        "conclave-2.conclave-nodes",
         "localhost",
         "a.example.org",
         "b.example.org",

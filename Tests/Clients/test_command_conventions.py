@@ -50,7 +50,7 @@ PLAIN = set(
     nulls only-node output own-endpoint owner person plan processes-max profile python reason region reload-command
     repair-from requests-per-second-max resource role role-session-name s3-addressing-style s3-server-side-encryption
     scope seal seal-secret short-schedules team template threshold tls-names to token-owner user watchers-max
-    with""".split()
+    proxy-protocol-from with""".split()
 )
 # Where an additive option names one thing: a destination, the root of a source, or the subject of a question.
 SINGLE = re.compile(

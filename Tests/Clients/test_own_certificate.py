@@ -11,6 +11,7 @@ import ssl
 import pytest
 
 from support.certificates import Authority, openssl
+from support.findings import WATCHED, wait_for_finding, wait_for_no_finding
 from support.marks import LONG
 from support.node import Node
 from support.operator import conclave, refusal
@@ -202,3 +203,32 @@ def test_unusable_certificate_is_refused_before_any_data_is_created(authority, t
     assert all(str(part) in error for part in expected), error
     assert "cannot be used for TLS" in error or harm is world_readable_key
     assert not (tmp_path / "data").exists()
+
+
+@pytest.mark.parametrize(
+    "host, is_covered",
+    [("NODE.example.org", True), ("[fd00:0::1]", True), ("a.node.example.org", False), ("127.0.0.1", False)],
+)
+def test_check_warns_if_the_certificate_lacks_the_advertised_name(node, authority, host, is_covered):
+    files = authority.issue("wildcard", hosts="DNS:*.example.org,IP:fd00::1")
+    done = conclave("operator", "check", "--data-dir", node.data, "--api-advertise", f"{host}:1", *options(*files))
+    assert done.returncode == 0 and ("lacks its advertised name" in done.stderr) != is_covered, done.stderr
+
+
+@LONG
+def test_missing_name_is_a_finding_that_follows_each_reload(make_node, authority):
+    code = "api-certificate-name-missing"
+    node = start_with_certificate(make_node(options=WATCHED), *authority.issue("public", hosts="DNS:a.example.org"))
+    assert "127.0.0.1" in wait_for_finding(node, code, "node 1")["text"]
+    for hosts, wait in (("IP:127.0.0.1", wait_for_no_finding), ("DNS:a.example.org", wait_for_finding)):
+        authority.issue("public", hosts=hosts)
+        node.process.send_signal(signal.SIGHUP)
+        wait(node, code)
+
+
+def test_client_recommends_the_clusters_ca_only_if_that_is_the_issuer(node, make_node, authority, pair):
+    own = start_with_certificate(make_node(), *pair)
+    error = conclave("secret", "list", **own.client_environment()).stderr
+    assert "its issuer is '/CN=Test'" in error and "ca.pem" not in error
+    wrong_bundle = {**node.client_environment(), "AWS_CA_BUNDLE": str(authority.file)}
+    assert "tls/ca.pem" in conclave("secret", "list", **wrong_bundle).stderr

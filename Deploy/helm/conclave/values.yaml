@@ -38,12 +38,13 @@ seal:
 tls:
   # More DNS names for the certificate, besides those of the Services, the Ingress and the Gateway.
   names: []
-  # With a name, cert-manager issues the certificate. The issuer must sign the names of Services, and provide ca.crt.
+  # With a name, cert-manager issues the certificate. The issuer must sign the names of Services and pods, and provide ca.crt.
   certManager:
     name: ""
     kind: Issuer
     group: cert-manager.io
   # Or a Secret of yours with tls.crt, tls.key and ca.crt. Default: the cluster's own CA issues the certificate.
+  # Yours should also name each pod, like conclave-0.conclave-nodes.
   existingSecret: ""
 
 trust:

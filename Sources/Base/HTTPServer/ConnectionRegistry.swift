@@ -95,6 +95,15 @@ final class ConnectionRegistry: Sendable {
         return number
     }
 
+    /// Counts a new connection against the client that a load balancer has named, instead of the balancer.
+    func setAddress(_ address: String?, of number: Number) {
+        state.withLock { state in
+            state.connections[number]?.address = address
+            guard let share = state.provisional.remove(number) else { return }
+            state.provisional.insert(number, for: CallerShare(account: share.account, caller: address ?? ""))
+        }
+    }
+
     func advance(_ number: Number, to stage: Stage) {
         state.withLock { state in
             guard let share = state.provisional.remove(number) else { return }

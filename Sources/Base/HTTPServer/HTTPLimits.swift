@@ -29,6 +29,8 @@ package enum HTTPLimits {
     static let chunkFramingBytesMax = bodyBytesMax / 16
     /// Longest `Host`, in bytes: a domain name (RFC 1035: 255) and a port.
     static let hostBytesMax = 255 + 6
+    /// Longest header of the PROXY protocol's version 2, with its extensions, in bytes.
+    package static let proxyHeaderBytesMax = 4_096
 }
 
 /// Why a request is refused before anybody looks at what it asks for. One answer, then the connection is closed.

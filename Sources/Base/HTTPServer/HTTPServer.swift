@@ -29,6 +29,8 @@ package final class HTTPServer: Sendable {
         package var uploadBytesMax = 3 * HTTPLimits.uploadBytesMax
         /// The limit on unsent responses to clients without credentials, in bytes.
         package var anonymousOutputBytesMax = 32 << 20
+        /// Whether an IP address is that of a load balancer, whose connections must start with a PROXY header. Nil if there is none.
+        package var isTrustedProxy: (@Sendable (String) -> Bool)?
         package var connection = HTTPConnectionConfiguration()
 
         package init() {}
@@ -102,7 +104,9 @@ package final class HTTPServer: Sendable {
                     guard let (timers, pacer, arrivals) = sharedByLoop.first(where: { $0.eventLoop === channel.eventLoop })?.value else {
                         preconditionFailure("a connection runs on one of the server's event loops")
                     }
-                    try connect(channel, registry: registry, tls: tls, timers: timers, stalls: arrivals.stalls) { client, connection, handshakeCompleted in
+                    try connect(
+                        channel, registry: registry, tls: tls, timers: timers, stalls: arrivals.stalls, isTrustedProxy: configuration.isTrustedProxy
+                    ) { client, connection, handshakeCompleted in
                         HTTPConnectionHandler(
                             configuration: configuration.connection, responder: responder, budget: budget, uploadBudget: uploadBudget,
                             isSecured: tls != nil, client: client, timers: timers, pacer: pacer, arrivals: arrivals, connection: connection,
@@ -133,20 +137,31 @@ package final class HTTPServer: Sendable {
     /// - Parameter makeHandler: Given the client, and what to call at the end of the TLS handshake.
     private static func connect(
         _ channel: any Channel, registry: ConnectionRegistry, tls: TLSContextBox?, timers: ConnectionTimers, stalls: StallDetector,
+        isTrustedProxy: (@Sendable (String) -> Bool)?,
         makeHandler: (DisconnectNotifier, ClientConnection, @escaping () -> Void) -> HTTPConnectionHandler
     ) throws {
-        guard let number = registry.add(channel, address: channel.remoteAddress?.addressText) else { throw HTTPServerStopping() }
+        let peer = channel.remoteAddress?.addressText
+        guard let number = registry.add(channel, address: peer) else { throw HTTPServerStopping() }
         channel.closeFuture.whenComplete { _ in registry.remove(number) }
         let pipeline = channel.pipeline.syncOperations
         let connection = ClientConnection(stalls: stalls, registration: (registry, number))
         let client = DisconnectNotifier { if registry.noteLongPoll(number) { connection.isOverLimit = false } }
         let handler = makeHandler(client, connection) { registry.advance(number, to: .established) }
+        let isProxied = peer.flatMap { isTrustedProxy?($0) } ?? false
+        if isProxied {
+            try pipeline.addHandler(
+                ProxyHeaderHandler { address in
+                    handler.remoteAddress = address
+                    registry.setAddress(address.addressText, of: number)
+                })
+        }
         if let tls {
             let tlsHandler = try TLSHandler(session: tls.current.makeServerSession(), timers: timers)
             tlsHandler.willReplyToHandshake = {
                 registry.advance(number, to: .handshaking)
                 handler.willReplyToHandshake()
             }
+            if !isProxied { tlsHandler.didRejectHandshake = ProxyHeaderHandler.reportUntrustedHeader }
             try pipeline.addHandler(tlsHandler)
         }
         try pipeline.addHandler(handler)

@@ -48,6 +48,8 @@ package final class TLSHandler: ChannelDuplexHandler {
     package let session: TLSSession
     /// Called before handshake messages are sent that the other side must answer.
     package var willReplyToHandshake: (() -> Void)?
+    /// Called with the input that made the handshake fail, and the other side's address.
+    package var didRejectHandshake: ((ByteBuffer, SocketAddress?) -> Void)?
     private let handshakeTimeout: TimeAmount
     private let timers: ConnectionTimers
     private var handshakeDeadline: ConnectionTimers.Timer?
@@ -169,7 +171,10 @@ package final class TLSHandler: ChannelDuplexHandler {
     package func channelRead(context: ChannelHandlerContext, data: NIOAny) {
         guard state != .closed, !isInputClosed else { return }
         session.feed(unwrapInboundIn(data))
-        if state == .handshaking, !continueHandshake(context) { return }
+        if state == .handshaking, !continueHandshake(context) {
+            if state == .closed { didRejectHandshake?(unwrapInboundIn(data), context.channel.remoteAddress) }
+            return
+        }
         deliver(context)
     }
 

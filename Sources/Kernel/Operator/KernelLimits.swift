@@ -28,7 +28,8 @@ enum KernelLimits {
                 .bytes(HTTPServer.Configuration().uploadBytesMax, "All uploads that are still arriving at a node"),
                 .bytes(MemoryBudget.byteCountDefault, "All running calls and unsent responses of a node"),
                 .count(HTTPServer.Configuration().handshakesMax, "Unfinished TLS handshakes at a node"),
-                .duration(TLSHandler.handshakeTimeoutDefault, "Time for a TLS handshake"),
+                .bytes(HTTPLimits.proxyHeaderBytesMax, "Header of the PROXY protocol"),
+                .duration(TLSHandler.handshakeTimeoutDefault, "Time for a TLS handshake, with any PROXY header"),
                 .duration(HTTPConnectionConfiguration().headTimeout, "Time to send the headers"),
                 .duration(HTTPConnectionConfiguration().bodyTimeout, "Time to send the body"),
                 .duration(

@@ -55,6 +55,7 @@ package struct NodeCertificate {
 /// The certificate that is currently served to clients, for monitoring and logging. Thread-safe.
 package final class ServedCertificate: Sendable {
     private let current = Mutex<Certificate?>(nil)
+    private let uncoveredHost = Mutex<String?>(nil)
 
     package init() {}
 
@@ -73,13 +74,19 @@ package final class ServedCertificate: Sendable {
         }
     }
 
+    /// The advertised host, if the certificate does not cover it.
+    var missingHost: String? { uncoveredHost.withLock { $0 } }
+
     func isIssued(by caCertificate: Certificate) -> Bool {
         current.withLock { $0 }?.isIssued(by: caCertificate) ?? false
     }
 
-    package func update(_ credential: Credential) throws {
+    /// - Parameter advertisedHost: The name that an operator's own certificate must cover.
+    package func update(_ credential: Credential, advertisedHost: String?) throws {
         let certificate = try Certificate(pem: credential.certificatePEM)
         current.withLock { $0 = certificate }
+        let missingHost = advertisedHost.flatMap { certificate.covers(host: $0) ? nil : $0 }
+        uncoveredHost.withLock { $0 = missingHost }
     }
 }
 

@@ -87,7 +87,7 @@ struct APICertificate: Sendable {
             let names = try CertificateNames.read(node.directory, additionalNames: settings.apiHosts)
             credential = try NodeCertificate.issue(names: names, record: record, store: node.store, now: seconds)
         }
-        try served.update(credential)
+        try served.update(credential, advertisedHost: settings.certificateFiles == nil ? nil : settings.advertisedHost)
         return try TLSContext.api(credential: credential)
     }
 }

@@ -58,7 +58,12 @@ struct CheckCommand: AsyncParsableCommand {
     /// Reads and validates everything that a node reads at startup before it changes anything.
     private func checkStartupFiles(_ settings: ServeSettings) async throws {
         if let files = settings.certificateFiles {
-            _ = try NodeCertificate.load(certificateFile: files.certificate, keyFile: files.key)
+            let credential = try NodeCertificate.load(certificateFile: files.certificate, keyFile: files.key)
+            let certificate = ServedCertificate()
+            try certificate.update(credential, advertisedHost: settings.advertisedHost)
+            if let finding = certificate.nameFinding(subject: "this node") {
+                FileHandles.printToStandardError("Warning: \(finding.text) \(finding.advice)")
+            }
         }
         guard settings.port == 0 || (settings.host, settings.port) != (settings.peerHost, settings.peerPort) else {
             throw CommandFailure(

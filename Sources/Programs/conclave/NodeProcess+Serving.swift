@@ -9,6 +9,7 @@ internal import NIOCore
 internal import NIOPosix
 internal import Node
 internal import Operator
+internal import Policies
 internal import Processes
 internal import State
 internal import TLS
@@ -158,6 +159,11 @@ extension NodeProcess {
         configuration.eventLoopCount = settings.eventLoopCount
         configuration.connectionsMax = budget.clientConnectionsMax
         configuration.longPollConnections = budget.dedicatedWatcherCount
+        if !settings.trustedProxies.isEmpty {
+            configuration.isTrustedProxy = { [proxies = settings.trustedProxies] text in
+                Network(text).map { address in proxies.contains { $0.contains(address) } } ?? false
+            }
+        }
         return configuration
     }
 

@@ -35,6 +35,21 @@ import Testing
         #expect(bystander.channel.isActive == (flood != other))
     }
 
+    @Test(arguments: stages)
+    func `a flood through a load balancer spares its other clients`(stage: ConnectionRegistry.Stage) throws {
+        func connectClient(_ address: String) throws -> EmbeddedChannel {
+            let (number, channel) = try connect(.silent)
+            registry.setAddress(address, of: number)
+            registry.advance(number, to: stage)
+            return channel
+        }
+        // These take the protected places.
+        for _ in 0..<2 { _ = try connect(.handshaking) }
+        let bystander = try connectClient("modest")
+        let flood = try (0..<100).map { _ in try connectClient("greedy") }
+        #expect(bystander.isActive && !flood[0].isActive)
+    }
+
     @Test func `a storm of clients that reconnect at once ends`() throws {
         var waiting = try (0..<30).map { _ in try connect(.handshaking) }
         for _ in 0..<1_000 where !waiting.isEmpty {

@@ -58,13 +58,20 @@ class Connection:
         timeout: float = 20,
         session: Optional[ssl.SSLSession] = None,
         receive_buffer: Optional[int] = None,
+        source: Optional[str] = None,
+        preface: bytes = b"",
     ) -> None:
+        """`source` is the local address, and `preface` is sent before the handshake."""
         plain = socket.socket(socket.AF_INET, socket.SOCK_STREAM)
         plain.settimeout(timeout)
         if receive_buffer is not None:
             plain.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, receive_buffer)
         try:
+            if source:
+                plain.bind((source, 0))
             plain.connect(address)
+            if preface:
+                plain.sendall(preface)
             plain.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
             self.socket = context.wrap_socket(plain, server_hostname=address[0], session=session)
         except BaseException:

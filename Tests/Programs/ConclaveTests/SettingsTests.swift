@@ -143,6 +143,18 @@ struct SettingsTests {
                 == "'\(text)' (--connections-max) is not a whole number from 1 to 1000000")
     }
 
+    @Test("trusted proxies are addresses or networks, and never everybody")
+    func trustedProxies() throws {
+        #expect(try settings(file: "proxy-protocol-from: [10.0.0.5, 10.0.1.0/28, fd00::/64]").trustedProxies.count == 3)
+        for (text, reason) in [
+            ("0.0.0.0/0", "any client"), ("::/0", "any client"), ("::ffff:0:0/96", "any client"),
+            ("0.0.0.0", "any client"),
+            ("10.0.0.5/8", "write 10.0.0.5 for one"), ("lb.example", "not an IP"), ("10.0.0.5:443", "not an IP"),
+        ] {
+            #expect(refusal(["proxy-protocol-from": text])?.contains(reason) == true, "\(text)")
+        }
+    }
+
     @Test(
         "names that are invalid in a certificate are refused",
         arguments: ["b\u{FC}cher.example", "a b", "https://a.example", "a_b/c"])

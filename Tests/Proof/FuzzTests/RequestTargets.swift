@@ -47,6 +47,31 @@ extension FuzzTarget {
         return true
     }
 
+    static let proxyHeader = FuzzTarget(
+        "proxy-header",
+        texts: [
+            "PROXY TCP4 192.0.2.1 192.0.2.2 1000 443\r\nrest", "PROXY TCP6 ::ffff:192.0.2.1 fd00::1 0 65535\r\n",
+            "PROXY UNKNOWN\r\n", "\r\n\r\n\0\r\nQUIT\n\u{20}\0\0\0",
+            "\r\n\r\n\0\r\nQUIT\n\u{21}\u{11}\0\u{0F}aaaabbbbccdd\u{04}\0\0rest",
+            "\r\n\r\n\0\r\nQUIT\n\u{21}\u{21}\0\u{24}aaaaaaaaaaaaaaaabbbbbbbbbbbbbbbbccdd",
+        ]
+    ) { input in
+        func parse(_ count: Int) -> ProxyHeader?? {
+            do { return .some(try ProxyHeader.parse(ByteBuffer(bytes: input.prefix(count)))) } catch { return .none }
+        }
+        guard let result = parse(input.count) else { return false }
+        guard let header = result else {
+            precondition(input.count < HTTPLimits.proxyHeaderBytesMax, "the parser must not wait beyond the limit")
+            return false
+        }
+        precondition(header.byteCount <= input.count)
+        precondition(parse(header.byteCount) == header, "later bytes must not matter")
+        for count in [header.byteCount - 1, input.count % header.byteCount] {
+            precondition(parse(count) == .some(nil), "a fragment must be incomplete")
+        }
+        return true
+    }
+
     static let json = FuzzTarget(
         "json",
         texts: [

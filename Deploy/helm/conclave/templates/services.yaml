@@ -75,6 +75,10 @@ spec:
   issuerRef: {{- toYaml .Values.tls.certManager | nindent 4 }}
   commonName: {{ quote .Release.Name }}
   dnsNames: {{- include "conclave.tlsNames" . | splitList "," | toYaml | nindent 4 }}
+    {{- /* The names that the nodes advertise. */}}
+    {{- range until (int .Values.replicas) }}
+    - {{ $.Release.Name }}-{{ . }}.{{ $.Release.Name }}-nodes
+    {{- end }}
   usages: [digital signature, server auth]
   privateKey: {algorithm: ECDSA, size: 256, rotationPolicy: Always}
 {{- end }}

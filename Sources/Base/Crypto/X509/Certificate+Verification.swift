@@ -80,6 +80,13 @@ extension Certificate {
         return X509_verify(pointer, key) == 1
     }
 
+    /// Whether a client that calls `host`, a DNS name or an IP address, finds it among the certificate's names.
+    package func covers(host: String) -> Bool {
+        defer { ErrorQueue.clear() }
+        if case .ip = SubjectAlternativeName(host: host) { return X509_check_ip_asc(pointer, host, 0) == 1 }
+        return X509_check_host(pointer, host, 0, UInt32(X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS | X509_CHECK_FLAG_NEVER_CHECK_SUBJECT), nil) == 1
+    }
+
     /// Whether `uri` is the certificate's only URI name. Two URIs would leave open which node it is.
     package func isNamed(uri: String) -> Bool {
         let uris = uris

@@ -52,8 +52,24 @@ extension ServedCertificate {
     /// most ACME clients.
     private static let warningSecondsMax: Int64 = 14 * 86_400
 
-    /// Warns during the last 14 days of validity, or during the last quarter if that is shorter.
     func findings(of node: UInt64, at now: Timestamp) -> [Finding] {
+        expiryFindings(of: node, at: now) + [nameFinding(subject: "node \(node)")].compactMap { $0 }
+    }
+
+    /// Reports a certificate that lacks the node's advertised name.
+    package func nameFinding(subject: String) -> Finding? {
+        missingHost.map { host in
+            Finding(
+                NodeFindingCode.apiCertificateNameMissing, subject: subject,
+                text:
+                    "The certificate of \(subject) lacks its advertised name \(host), so clients cannot fail over to it.",
+                advice: "Put a certificate that also names \(host) into tls-certificate-file and send SIGHUP, "
+                    + "or set api-advertise to a name that the certificate has.")
+        }
+    }
+
+    /// Warns during the last 14 days of validity, or during the last quarter if that is shorter.
+    private func expiryFindings(of node: UInt64, at now: Timestamp) -> [Finding] {
         guard let (notBefore, notAfter) = validity else { return [] }
         let seconds = now.millisecondsSince1970 / 1_000
         let warningStart = notAfter - min(Self.warningSecondsMax, (notAfter - notBefore) / 4)

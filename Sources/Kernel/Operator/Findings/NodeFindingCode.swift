@@ -13,7 +13,9 @@ package enum NodeFindingCode: String, FindingCode {
     case diskSlow = "disk-slow"
     case clockWrong = "clock-wrong"
     case apiCertificateExpiring = "api-certificate-expiring"
+    case apiCertificateNameMissing = "api-certificate-name-missing"
     case nodeCertificateExpiring = "node-certificate-expiring"
+    case proxyProtocolMismatch = "proxy-protocol-mismatch"
 
     package static let topic = "Nodes"
 
@@ -100,11 +102,25 @@ package enum NodeFindingCode: String, FindingCode {
                     is critical once the certificate has expired.
                     """,
                 fix: "Replace the files of your own certificate, and send SIGHUP.")
+        case .apiCertificateNameMissing:
+            FindingEntry(
+                .warning,
+                meaning:
+                    "Your own certificate lacks the name that the node advertises, so clients cannot fail over to it.",
+                fix: "Add the name to the certificate and send SIGHUP, or set `api-advertise` to a name that it has.")
         case .nodeCertificateExpiring:
             FindingEntry(
                 .critical,
                 meaning: "A node's certificate for other nodes has less than 3 days left.",
                 fix: "Fix the cause that its log names. It then renews the certificate.")
+        case .proxyProtocolMismatch:
+            FindingEntry(
+                .warning,
+                meaning: """
+                    In the last 30 seconds, an address in `proxy-protocol-from` sent no valid PROXY header, or another \
+                    address sent one. The node closed the connection.
+                    """,
+                fix: "Make [the balancer and the setting](docs/run/proxies.md#keep-the-callers-address) agree.")
         }
     }
 }

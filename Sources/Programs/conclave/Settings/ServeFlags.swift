@@ -30,6 +30,13 @@ struct ServeFlags: ParsableArguments {
             """)
     var apiAdvertise: String?
 
+    @Option(
+        help: """
+            IP addresses or networks of load balancers, separated by commas. Their connections must start with a PROXY \
+            protocol header, which gives the client's address. (default: none)
+            """)
+    var proxyProtocolFrom: [String] = []
+
     @Option(help: "Address and port of /health and /metrics. It has no TLS, so keep it private. (default: none)")
     var opsListen: String?
 

@@ -4,6 +4,7 @@ internal import Glibc
 internal import Logging
 internal import Node
 internal import Operator
+internal import Policies
 
 /// The settings of `conclave serve`.
 ///
@@ -25,6 +26,8 @@ struct ServeSettings: Sendable {
     /// `api-advertise`: the address that other nodes report to clients for this node. Default: the `listen` address; if
     /// that is a wildcard, the host that other nodes connect to.
     var apiAdvertise: NodeAddress?
+    /// `proxy-protocol-from`: the load balancers, whose connections to the API start with a PROXY header. Default: none.
+    var trustedProxies: [Network] = []
     /// `ops-listen`: address and port for health and metrics, without TLS or authentication. Default: none.
     var opsAddress: (host: String, port: Int)?
     /// `join`: comma-separated peer addresses of the cluster to join. After joining, they are used only to find peers
@@ -72,7 +75,7 @@ struct ServeSettings: Sendable {
     /// Every setting, in the order in which `conclave operator check` shows them.
     static let names = ServeFlags.settingNames.filter { $0 != "config" }
     /// Settings that take several values: comma-separated, or as a list in the YAML file.
-    static let listSettings = ["join", "tls-names"]
+    static let listSettings = ["join", "proxy-protocol-from", "tls-names"]
 
     /// - Throws: ``CommandFailure`` for a missing or unusable setting.
     init(_ source: SettingsSource) throws(CommandFailure) {
@@ -91,6 +94,7 @@ struct ServeSettings: Sendable {
         }
         peerAdvertise = try source.read("peer-advertise", SettingParser.address)
         apiAdvertise = try source.read("api-advertise", SettingParser.address)
+        trustedProxies = try source.readList("proxy-protocol-from", SettingParser.proxyNetwork)
         opsAddress = try source.read("ops-listen", SettingParser.listenAddress)
         if peerAdvertise == nil, SettingParser.isWildcardAddress(peerHost),
             let setting = source.rawSetting("peer-listen")
@@ -150,7 +154,9 @@ struct ServeSettings: Sendable {
             host: SettingParser.isWildcardAddress(host) ? peerAdvertise?.host ?? peerHost : host, port: UInt16(port))
     }
 
+    var advertisedHost: String? { apiAddress(port: max(port, 1))?.host }
+
     /// The names by which clients may reach this node, in addition to those stored in the data directory. Each appears
     /// in the certificate that the cluster issues.
-    var apiHosts: [String] { tlsNames + [host] + (apiAddress(port: max(port, 1)).map { [$0.host] } ?? []) }
+    var apiHosts: [String] { tlsNames + [host] + (advertisedHost.map { [$0] } ?? []) }
 }

@@ -1,5 +1,5 @@
-/// A CIDR block or a single address in an `IpAddress` condition (iam.md section 3.2).
-struct Network: Hashable, Sendable {
+/// A CIDR block or a single address, as in an `IpAddress` condition (iam.md section 3.2).
+package struct Network: Hashable, Sendable {
     /// IPv4 addresses are stored in IPv4-mapped form (`::ffff:0:0/96`), so that a caller matches however its socket
     /// reports the address.
     private let address: UInt128
@@ -9,7 +9,7 @@ struct Network: Hashable, Sendable {
 
     /// - Parameter text: An address, optionally followed by `/` and a prefix length. A bare address is parsed without
     ///   allocating.
-    init?(_ text: String) {
+    package init?(_ text: String) {
         let bytes = text.utf8.span
         var end = bytes.count
         var isV4 = true
@@ -39,10 +39,13 @@ struct Network: Hashable, Sendable {
     var isV4: Bool { prefixBits >= Self.mappedPrefixBits && address >> 32 == 0xFFFF }
 
     /// The prefix length within the network's own address family.
-    var prefixLength: Int { isV4 ? prefixBits - Self.mappedPrefixBits : prefixBits }
+    package var prefixLength: Int { isV4 ? prefixBits - Self.mappedPrefixBits : prefixBits }
+
+    /// Whether `other` is the network's first address.
+    package func starts(at other: Network) -> Bool { address == other.address }
 
     /// - Parameter other: A single address.
-    func contains(_ other: Network) -> Bool {
+    package func contains(_ other: Network) -> Bool {
         isV4 == other.isV4 && (address ^ other.address) >> (Self.addressBits - prefixBits) == 0
     }
 
