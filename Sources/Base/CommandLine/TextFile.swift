@@ -8,8 +8,15 @@ package enum TextFile {
     private static let byteCountMax = 1 << 20
 
     /// - Throws: ``CommandFailure`` with the path and the reason.
-    package static func read(_ path: String) throws(CommandFailure) -> String {
-        guard let text = try bytes(path).withUnsafeBytes({ TextEncoding.text($0) }) else {
+    package static func read(_ path: String) throws(CommandFailure) -> String { try text(bytes(path), path) }
+
+    /// Reads a file that the caller has opened, and leaves it open.
+    package static func read(descriptor: CInt, path: String) throws(CommandFailure) -> String {
+        try text(bytes(descriptor: descriptor, path), path)
+    }
+
+    private static func text(_ bytes: [UInt8], _ path: String) throws(CommandFailure) -> String {
+        guard let text = bytes.withUnsafeBytes({ TextEncoding.text($0) }) else {
             throw CommandFailure(description: "'\(path)' is not UTF-8 text; save it as UTF-8")
         }
         return text
@@ -27,6 +34,10 @@ package enum TextFile {
         let descriptor = path == "/dev/stdin" ? dup(STDIN_FILENO) : open(path, O_RDONLY | O_CLOEXEC)
         guard descriptor >= 0 else { throw failure("cannot open", path) }
         defer { close(descriptor) }
+        return try bytes(descriptor: descriptor, path)
+    }
+
+    private static func bytes(descriptor: CInt, _ path: String) throws(CommandFailure) -> [UInt8] {
         var content: [UInt8] = []
         var chunk = [UInt8](repeating: 0, count: 16_384)
         while content.count <= byteCountMax {

@@ -1,0 +1,57 @@
+package import CommandLine
+internal import Glibc
+
+extension ProjectFile {
+    /// Returns the nearest project file in the working directory or above it. The search ends with the root of a Git
+    /// checkout or the home directory, since a file above those belongs to something else.
+    package static func find() throws(CommandFailure) -> ProjectFile? {
+        guard let start = resolvedPath(".") else { throw CommandFailure(attempt: "find the working directory") }
+        let home = EnvironmentVariables.text("HOME").flatMap(resolvedPath)
+        var directory = start == "/" ? "" : start
+        while true {
+            if let file = try readOwned(at: "\(directory)/\(name)") { return file }
+            guard directory != home, access(directory + "/.git", F_OK) != 0,
+                let slash = directory.utf8.lastIndex(of: UInt8(ascii: "/"))
+            else { return nil }
+            directory = String(directory[..<slash])
+        }
+    }
+
+    /// Reads a file that the user has not named, or returns nil if there is none. Refuses one that another user may
+    /// have planted, as in `/tmp`. Root is no exception.
+    package static func readOwned(at path: String) throws(CommandFailure) -> ProjectFile? {
+        var status = stat()
+        guard lstat(path, &status) == 0 else {
+            if errno == ENOENT { return nil }
+            throw CommandFailure(attempt: "look for '\(path)'")
+        }
+        try checkOwner(status, path)
+        // Without O_NONBLOCK, opening a FIFO would wait for a writer.
+        let flags = O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOCTTY
+        let descriptor = open(path, status.st_mode & S_IFMT == S_IFLNK ? flags : flags | O_NOFOLLOW)
+        guard descriptor >= 0 else { throw CommandFailure(attempt: "open '\(path)'") }
+        defer { close(descriptor) }
+        guard fstat(descriptor, &status) == 0, status.st_mode & S_IFMT == S_IFREG else {
+            throw CommandFailure(description: "'\(path)' is not a regular file; remove it")
+        }
+        try checkOwner(status, path)
+        guard status.st_mode & S_IWOTH == 0 else {
+            throw CommandFailure(description: "every user can write '\(path)'; run chmod o-w on it, or \(trustAdvice)")
+        }
+        return try ProjectFile(text: try TextFile.read(descriptor: descriptor, path: path), path: path)
+    }
+
+    private static let trustAdvice = "if you trust it, name it with 'conclave run --project-file'"
+
+    private static func checkOwner(_ status: stat, _ path: String) throws(CommandFailure) {
+        guard status.st_uid != geteuid() else { return }
+        throw CommandFailure(
+            description: "'\(path)' belongs to user \(status.st_uid), and you are user \(geteuid()); \(trustAdvice)")
+    }
+
+    private static func resolvedPath(_ path: String) -> String? {
+        guard let resolved = realpath(path, nil) else { return nil }
+        defer { free(resolved) }
+        return String(cString: resolved)
+    }
+}
