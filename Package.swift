@@ -321,7 +321,7 @@ let package = Package(
             tests("ImportTests", on: ["Import"]),
             tests("EverydayTests", on: ["Everyday", "SeededRandom"]),
             tests("LoginTests", on: ["Login"]),
-            tests("LauncherTests", on: ["Launcher"]),
+            tests("LauncherTests", on: ["Launcher", "SeededRandom"]),
             tests("ConclaveTests", on: ["SecretsSupport", "conclave"]),
         ]),
 

@@ -28,7 +28,7 @@ ROOT = Path(__file__).parents[2]
 
 # Every option belongs to one of the following kinds. Choose the kind of a new one here.
 TIMES = {"at", "since", "until"}
-DURATIONS = {"every", "for", "max-duration", "session-limit", "valid-for"}
+DURATIONS = {"every", "for", "max-duration", "restart-jitter", "session-limit", "valid-for"}
 # Released as a bare number of seconds or days. A new option is a duration instead.
 UNIT_COUNTS = set(
     """audit-keep-days days recovery-days refresh-seconds restart-delay-seconds shutdown-grace-seconds timeout
@@ -50,7 +50,7 @@ PLAIN = set(
     nulls only-node output own-endpoint owner person plan processes-max profile python reason region reload-command
     repair-from requests-per-second-max resource role role-session-name s3-addressing-style s3-server-side-encryption
     scope seal seal-secret short-schedules team template threshold tls-names to token-owner user watchers-max
-    proxy-protocol-from with""".split()
+    environment proxy-protocol-from with""".split()
 )
 # Where an additive option names one thing: a destination, the root of a source, or the subject of a question.
 SINGLE = re.compile(

@@ -326,3 +326,19 @@ def test_no_login_fails_through_ten_rotations_while_a_node_is_killed(cluster: Cl
         assert app.lines.count("start") == 11 and "failed" not in app.lines
         assert "authentication failed" not in database.log.read_text(errors="replace")
         assert [login for login in logins if database.accepts(login)] == logins[-2:]
+
+
+@LONG
+def test_jitter_delays_a_restart_but_not_the_start_or_the_exit(node: Node, sm: Any, name: str, tmp_path: Path) -> None:
+    sm.create_secret(Name=name, SecretString="1")
+    options = ["--env", f"A={name}", *PUSH_ONLY, "--restart-jitter"]
+    with run_script(node, tmp_path, *options, "1s", script=GRACEFUL_SCRIPT) as app:
+        app.wait_for("start 1")
+        sm.put_secret_value(SecretId=name, SecretString="2")
+        app.wait_for("start 2")
+    with run_script(node, tmp_path, *options, "1d", script=GRACEFUL_SCRIPT) as app:
+        app.wait_for("start 2")
+        sm.put_secret_value(SecretId=name, SecretString="3")
+        app.wait_for_log("delaying the restart")
+        app.process.terminate()
+        assert (app.status(), app.lines) == (0, ["start 2", "stop 2"])

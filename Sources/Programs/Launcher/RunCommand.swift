@@ -13,56 +13,24 @@ package struct RunCommand: AsyncParsableCommand {
         commandName: "run", abstract: "Start a program with secrets and parameters in its environment.",
         usage: "conclave run [<options>] -- <program> [<argument> ...]",
         discussion: """
+            Unless an option selects secrets, the project file .conclave.yaml does. \
             If a secret is missing or refused, the program does not start and the exit status is 125. Otherwise the status is the program's. \
             Whoever can write a secret can steer the program that gets it. A name or folder that begins with ssm: is one of Parameter Store, \
-            like ssm:/prod/app/.
+            like ssm:/prod/shop/.
 
             Example:
-              conclave run --env DB_PASSWORD=prod/db#password --restart -- ./app
+              conclave run -- npm start
+              conclave run --environment staging --mask -- ./deploy
+              conclave run --prefix prod/shop/ --restart -- ./app
             """)
 
     /// The status that env(1) and `docker run` use to distinguish their own failures from the program's.
-    private static let failureStatus: CInt = 125
+    static let failureStatus: CInt = 125
 
-    @Option(
-        help: .init(
-            "Set one variable to NAME, NAME#member, NAME#outer.inner, or ARN:json-key:version-stage:version-id. Can be repeated.",
-            valueName: "var=reference"),
-        completion: .secretAssignment)
-    var env: [String] = []
+    @OptionGroup var secrets: SelectionOptions
 
-    @Option(
-        help: .init("File with one VAR=REFERENCE on each line. Can be repeated.", valueName: "file"),
-        completion: .file())
-    var envFile: [String] = []
-
-    @Option(
-        help: .init(
-            "Set a variable for each member of a JSON secret. Can be repeated; a later --secret or --prefix wins.",
-            valueName: "name"),
-        completion: .secretName)
-    var secret: [String] = []
-
-    @Option(
-        help: .init(
-            "Set a variable for each secret in a folder, like prod/app/. Can be repeated.", valueName: "folder"),
-        completion: .secretName)
-    var prefix: [String] = []
-
-    @Option(help: "Whether --secret and --prefix turn names into upper case, or keep them. (default: upper)")
-    var names: VariableRules.Names?
-
-    @Option(help: "Whether a member that is null becomes the text 'null', or is omitted. (default: text)")
-    var nulls: VariableRules.Nulls?
-
-    @Flag(help: "Let --secret and --prefix replace inherited variables, except protected ones.")
-    var override = false
-
-    @Option(
-        help: .init(
-            "Whether the program inherits the AWS_ENDPOINT_URL and AWS_CA_BUNDLE of the cluster. (default: keep)",
-            valueName: "handling"))
-    var connectionVariables: ConnectionVariables.Handling?
+    @Flag(help: "Replace the values in the program's standard output and standard error with ***.")
+    var mask = false
 
     @Flag(help: "Let the program inherit the variables with your AWS credentials.")
     var keepCredentials = false
@@ -75,6 +43,11 @@ package struct RunCommand: AsyncParsableCommand {
 
     @Option(help: .init("How long writes must pause before a restart. (default: 2)", valueName: "seconds"))
     var restartDelaySeconds: String?
+
+    @Option(
+        help: .init(
+            "Delay each restart by a random time up to this, like 5m, to spread a fleet's.", valueName: "duration"))
+    var restartJitter: String?
 
     @Flag(help: "Signal only the program's main process, for a program that stops its own workers.")
     var signalMainOnly = false
@@ -111,11 +84,14 @@ package struct RunCommand: AsyncParsableCommand {
 
     package func run() async throws {
         guard !program.isEmpty else {
-            throw ValidationError("name the program after '--', like: conclave run --secret prod/db -- ./app")
+            throw ValidationError("name the program after '--', like: conclave run --prefix dev/shop/ -- ./app")
         }
         guard restart || (restartSignal ?? restartDelaySeconds ?? refreshSeconds) == nil else {
             throw ValidationError(
                 "--restart-signal, --restart-delay-seconds and --refresh-seconds apply only with --restart")
+        }
+        guard restart || restartJitter == nil else {
+            throw ValidationError("--restart-jitter applies only with --restart")
         }
         linux_remember_descriptors()
         let logger = Logger(label: "conclave") { _ -> any LogHandler in
@@ -128,9 +104,12 @@ package struct RunCommand: AsyncParsableCommand {
     }
 
     private func launch(_ logger: Logger) async throws {
-        let selection = try SecretSelection(
-            env: env, files: try envFile.map { ($0, try TextFile.read($0)) },
-            groups: SecretSelection.groupOptions(secrets: secret, prefixes: prefix, orderedAsIn: CommandLine.arguments))
+        let (selection, runOptions) = try secrets.resolve(logger: logger)
+        if keepCredentials, secrets.connectionVariables == nil, runOptions.connectionVariables == .drop {
+            logger.warning(
+                "the project file drops the cluster's address, so the program's SDK would call AWS; give --connection-variables keep, or drop if that is intended"
+            )
+        }
         let flags = [
             "restart-signal": restartSignal, "shutdown-grace-seconds": shutdownGraceSeconds,
             "refresh-seconds": refreshSeconds, "restart-delay-seconds": restartDelaySeconds,
@@ -140,26 +119,30 @@ package struct RunCommand: AsyncParsableCommand {
             stopSignal: try options.read("restart-signal", SettingParser.signal) ?? SIGTERM,
             gracePeriod: .seconds(
                 try options.read("shutdown-grace-seconds", SettingParser.seconds(in: 1...86_400)) ?? 30),
-            signalsMainOnly: signalMainOnly)
+            signalsMainOnly: signalMainOnly, masksOutput: mask)
         let restartDelay = Duration.seconds(
             try options.read("restart-delay-seconds", SettingParser.seconds(in: 0...3_600)) ?? 2)
+        let jitter = Duration.seconds(
+            try restartJitter.map { try DurationText.seconds($0, option: "--restart-jitter", max: 86_400) } ?? 0)
         let pollInterval = Duration.seconds(
             try options.read("refresh-seconds", SettingParser.seconds(in: 1...86_400)) ?? 60)
         let source = try identity.settingsSource()
         let client = try APIClient(source)
         let connection = ConnectionVariables(
             nodes: client.settings.endpoints(for: "secretsmanager"), caFile: client.settings.caFile,
-            handling: connectionVariables)
+            handling: runOptions.connectionVariables)
         let credentials = EnvironmentVariables.credentialNames.union(client.settings.identity.fileVariables)
         let program = UserProgram(program, hiding: connection.hiddenNames.union(keepCredentials ? [] : credentials))
         let fetcher = VariableFetcher(
             selection: selection, program: program,
-            rules: VariableRules(names: names, nulls: nulls, overridesInherited: override),
+            rules: VariableRules(
+                names: runOptions.names, nulls: runOptions.nulls, overridesInherited: runOptions.override ?? false),
             connectionVariables: connection, client: client)
 
         // As process 1, most programs would ignore SIGTERM and not reap orphans. This process would do the same while
         // it fetches, so the supervisor starts before the fetch.
-        let supervisor = restart || getpid() == 1 ? try Supervisor(program, settings: settings, logger: logger) : nil
+        let supervisor =
+            restart || mask || getpid() == 1 ? try Supervisor(program, settings: settings, logger: logger) : nil
         let variables = try await fetcher.fetch(replacing: nil)
         for warning in variables.warnings { logger.warning("\(warning)") }
         guard let supervisor else { throw program.replaceProcess(with: variables) }
@@ -169,7 +152,8 @@ package struct RunCommand: AsyncParsableCommand {
         while !restart { try await Task.sleep(for: .seconds(86_400)) }
         let watcher = SecretWatcher(selection.watchTargets, client: client, pollInterval: pollInterval, logger: logger)
         var refresher = VariableRefresher(
-            fetcher: fetcher, supervisor: supervisor, logger: logger, restartDelay: restartDelay, current: variables)
+            fetcher: fetcher, supervisor: supervisor, logger: logger, restartDelay: restartDelay, jitter: jitter,
+            current: variables)
         await refresher.run(following: watcher)
     }
 }

@@ -13,6 +13,8 @@ struct VariableRefresher {
     let logger: Logger
     /// How long the variables must stay the same before the program gets them.
     let restartDelay: Duration
+    /// The longest random delay before a restart.
+    let jitter: Duration
     /// The variables that the supervisor has. Their warnings have been logged.
     var current: SecretVariables
 
@@ -56,6 +58,13 @@ struct VariableRefresher {
     /// one restart. Comparing results also works while the cluster does not push changes.
     private mutating func fetchWhenWritesPause() async throws(ClientFailure) -> SecretVariables {
         var latest = try await fetcher.fetch(replacing: current)
+        if jitter > .zero, !latest.names(differingIn: current).isEmpty {
+            let delay = jitter * Double.random(in: 0...1)
+            logger.notice("secrets changed; delaying the restart", metadata: ["seconds": "\(delay.components.seconds)"])
+            try? await Task.sleep(for: delay)
+            // The change may have been replaced or rolled back meanwhile.
+            latest = try await fetcher.fetch(replacing: current)
+        }
         guard restartDelay > .zero, !latest.names(differingIn: current).isEmpty else { return latest }
         for _ in 0..<Self.delayCountMax {
             try? await Task.sleep(for: restartDelay)

@@ -1,11 +1,11 @@
-internal import ArgumentParser
 internal import CommandLine
 internal import HTTPClient
+internal import SecretReader
 
 /// The inherited variables that point AWS's SDKs at the cluster. `AWS_ENDPOINT_URL` applies to every service, so it
 /// also redirects a program's calls to S3.
 struct ConnectionVariables: Sendable {
-    enum Handling: String, CaseIterable, ExpressibleByArgument { case keep, drop }
+    typealias Handling = RunOptions.ConnectionHandling
 
     private static let endpointName = "AWS_ENDPOINT_URL"
     private static let caBundleName = "AWS_CA_BUNDLE"

@@ -22,21 +22,27 @@ struct SecretSelection: Sendable {
     /// In the order of the command line. A later group overrides an earlier one.
     private(set) var groups: [Group] = []
 
-    /// A later file overrides an earlier one, and `env` overrides the files.
-    init(env: [String] = [], files: [(path: String, text: String)] = [], groups options: [GroupOption] = [])
+    /// A later file overrides an earlier one, and `env` overrides the files. All of them override `project`.
+    init(
+        env: [String] = [], files: [(path: String, text: String)] = [], groups options: [GroupOption] = [],
+        project: ProjectFile.Environment? = nil
+    )
         throws(CommandFailure)
     {
         for (path, text) in files { try add(try VariableAssignment.read(file: text, path: path), origin: "'\(path)'") }
         try add(
             try env.map { text throws(CommandFailure) in try VariableAssignment.read(text, origin: "--env") },
             origin: "--env")
+        for (kind, setting) in project?.sources ?? [] {
+            add(kind == .folders ? try setting.parse(Self.parsePrefix) : try setting.parse(Self.parseJSONSecret))
+        }
         for option in options {
             let group =
                 switch option {
                 case .secret(let text): try RawSetting(text: text, origin: "--secret").parse(Self.parseJSONSecret)
                 case .prefix(let text): try RawSetting(text: text, origin: "--prefix").parse(Self.parsePrefix)
                 }
-            groups = groups.filter { $0 != group } + [group]
+            add(group)
         }
         guard !explicitAssignments.isEmpty || !groups.isEmpty else {
             throw CommandFailure(
@@ -68,6 +74,8 @@ struct SecretSelection: Sendable {
             }
         }
     }
+
+    private mutating func add(_ group: Group) { groups = groups.filter { $0 != group } + [group] }
 
     private mutating func add(_ assignments: [VariableAssignment], origin: String) throws(CommandFailure) {
         var assignedVariables: Set<String> = []

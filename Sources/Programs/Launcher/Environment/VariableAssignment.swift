@@ -42,7 +42,8 @@ struct VariableAssignment: Equatable {
     private static func split(_ text: String, origin: String) throws(CommandFailure) -> (variable: String, rest: String)
     {
         guard let equalsIndex = text.firstIndex(of: "=") else {
-            throw CommandFailure(description: "\(origin) has no '='; write it like DB_PASSWORD=prod/db#password")
+            let hint = origin == "--env" ? ", or choose an environment with --environment" : ""
+            throw CommandFailure(description: "\(origin) has no '='; write it like DB_PASSWORD=prod/db#password\(hint)")
         }
         let variable = text[..<equalsIndex].trimmed
         guard VariableName.isValid(variable) else {

@@ -1,11 +1,10 @@
-internal import ArgumentParser
 internal import SecretReader
 
 /// The options that decide how values become variables. An option that is not given has its default, and a warning
 /// says when that changes a variable.
 struct VariableRules: Sendable {
     typealias Names = VariableName.Style
-    enum Nulls: String, CaseIterable, ExpressibleByArgument { case text, omit }
+    typealias Nulls = RunOptions.Nulls
 
     var names: Names?
     var nulls: Nulls?

@@ -16,6 +16,7 @@ final class Supervisor: Sendable {
         var gracePeriod: Duration
         /// Whether descendants are signalled only after their parents have exited.
         var signalsMainOnly: Bool
+        var masksOutput: Bool
     }
 
     private let desiredVariables = Mutex<SecretVariables?>(nil)

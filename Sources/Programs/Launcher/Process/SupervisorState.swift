@@ -23,6 +23,13 @@ struct SupervisorState {
     private var processes: ProgramProcesses
     private var currentVariables: SecretVariables?
     private var shutdown: Shutdown?
+    /// Nil without `--mask`.
+    private var output: MaskedOutput?
+    /// How this process will exit, once the program's output is written.
+    private var pendingExit: ProcessExit?
+    /// When to stop waiting for the output's reader. Nil unless a signal has asked this process to exit.
+    private var outputDeadline: ContinuousClock.Instant?
+    private var wasAskedToExit = false
     /// The end of the period in which the program may still exit because of SIGINT, SIGQUIT or a hangup.
     private var interruptDeadline: ContinuousClock.Instant?
     private var earliestRestart = ContinuousClock.now
@@ -40,6 +47,7 @@ struct SupervisorState {
         self.settings = settings
         self.logger = logger
         processes = ProgramProcesses(signalsMainOnly: settings.signalsMainOnly, logger: logger)
+        output = settings.masksOutput ? MaskedOutput(logger: logger) : nil
     }
 
     mutating func receive(_ signal: linux_signal) {
@@ -53,6 +61,7 @@ struct SupervisorState {
         if currentVariables == nil { Self.terminate(as: .signalled(number)) }
         // Many programs reload on SIGHUP.
         guard number != SIGHUP || signal.is_from_kernel else { return }
+        wasAskedToExit = true
         // Interactive programs survive Ctrl-C, so only delay restarts for the grace period, which shows whether this
         // program exits.
         if number == SIGTERM || shutdown != nil {
@@ -75,7 +84,7 @@ struct SupervisorState {
                 // A program that exits by itself may leave a daemon running, except that the exit of process 1 would
                 // kill the daemon without notice.
                 if case .exited = termination, !isTerminating, interruptDeadline == nil, getpid() != 1 {
-                    Self.terminate(as: termination)
+                    return exitAfterOutput(as: termination)
                 }
                 isTerminating = true
                 shutdown = Shutdown(signal: SIGTERM, deadline: .now + settings.gracePeriod)
@@ -95,6 +104,7 @@ struct SupervisorState {
             isSuspending = false
             linux_raise_default(SIGTSTP)
         }
+        if let pendingExit { return exitAfterOutput(as: pendingExit) }
         guard let desiredVariables else { return }
         guard let currentVariables else { return start(with: desiredVariables) }
         if shutdown == nil, !isTerminating,
@@ -112,8 +122,21 @@ struct SupervisorState {
             processes.requestStop(with: settings.stopSignal)
         }
         guard let termination = continueShutdown() else { return }
-        if isTerminating { Self.terminate(as: termination) }
-        start(with: desiredVariables)
+        if isTerminating { return exitAfterOutput(as: termination) }
+        if output?.drain() ?? true { start(with: desiredVariables) }
+    }
+
+    /// Exits unless masked output is still being written, in which case ``advance(to:)`` tries again.
+    private mutating func exitAfterOutput(as termination: ProcessExit) {
+        pendingExit = termination
+        if wasAskedToExit, outputDeadline == nil { outputDeadline = .now + settings.gracePeriod }
+        nextDeadline = outputDeadline
+        let isDrained = output?.drain() ?? true
+        guard isDrained || outputDeadline.map({ $0 <= .now }) == true else { return }
+        if case .exited(0) = termination, !isDrained || output?.hasLostOutput == true {
+            Self.terminate(as: .exited(RunCommand.failureStatus))
+        }
+        Self.terminate(as: termination)
     }
 
     /// Waits for all of the program's processes: a server started by a wrapper would otherwise keep its port and its
@@ -128,9 +151,12 @@ struct SupervisorState {
     }
 
     private mutating func start(with desiredVariables: SecretVariables) {
-        do throws(UserProgram.Failure) { processes.mainPID = try program.start(with: desiredVariables) } catch {
+        do {
+            let pipes = try output?.open(masking: desiredVariables) ?? [:]
+            processes.mainPID = try program.start(with: desiredVariables, pipes: pipes)
+        } catch {
             logger.error("\(error)")
-            Self.terminate(as: .exited(error.status))
+            Self.terminate(as: .exited((error as? UserProgram.Failure)?.status ?? RunCommand.failureStatus))
         }
         processes.forgetStopRequests()
         currentVariables = desiredVariables

@@ -3,6 +3,7 @@ internal import CommandLine
 internal import Crypto
 internal import Glibc
 internal import HTTPClient
+internal import Processes
 
 /// The user's program, with its arguments and the variables that it inherits.
 struct UserProgram: Sendable {
@@ -65,9 +66,14 @@ struct UserProgram: Sendable {
     }
 
     /// Starts the program as a child, which is killed when the calling thread exits.
-    func start(with variables: SecretVariables) throws(Failure) -> pid_t {
+    ///
+    /// - Parameter pipes: Replacements for standard output and standard error, by descriptor.
+    func start(with variables: SecretVariables, pipes: [CInt: OwnedDescriptor]) throws(Failure) -> pid_t {
+        defer { withExtendedLifetime(pipes) {} }
+        let output = pipes[STDOUT_FILENO]?.rawValue ?? STDOUT_FILENO
+        let errorOutput = pipes[STDERR_FILENO]?.rawValue ?? STDERR_FILENO
         var process: pid_t = 0
-        let code = withExecArguments(variables) { linux_launch($0, $1, STDOUT_FILENO, STDERR_FILENO, &process) }
+        let code = withExecArguments(variables) { linux_launch($0, $1, output, errorOutput, &process) }
         guard code == 0 else { throw Failure(name: commandLine[0], code: code) }
         return process
     }
