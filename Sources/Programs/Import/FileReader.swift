@@ -83,7 +83,7 @@ struct FileReader {
             allowsEncrypted: fileGuard.allowsEncrypted, decodesBinary: decodesBinary && secretName == nil)
         // The filter sees only values. This also finds a placeholder in a nested key.
         if placeholders.policy == .refuse { try fileGuard.checkReferences(in: items) }
-        return explainingEmptyValues(items)
+        return secretName == nil ? explainingEmptyValues(items) : items.map(\.asWholeFile)
     }
 
     /// With `--secret`, makes one JSON secret of the items. If any is refused, the secret is refused too, since a
@@ -109,7 +109,7 @@ struct FileReader {
             let error = InvalidValue("holds all \(noun) or none; correct the refused lines first")
             return refusals + [ImportItem(name: secretName, .failure(error))]
         }
-        return [ImportItem(name: secretName, value: JSONSecrets.value(.object(members)))]
+        return [ImportItem(name: secretName, value: JSONSecrets.value(.object(members))).asWholeFile]
     }
 
     private func explainingEmptyValues(_ items: [ImportItem]) -> [ImportItem] {

@@ -4,6 +4,7 @@ internal import CommandLine
 internal import Crypto
 internal import HTTPClient
 internal import Keyring
+internal import SecretReader
 
 /// `conclave import`: migrates secrets from another store or from a file.
 package struct ImportCommands: AsyncParsableCommand {
@@ -92,12 +93,17 @@ package struct ImportCommands: AsyncParsableCommand {
             if report.entries.contains(where: { $0.result != .refused }) { report.runAdvice = runAdvice }
             report.runAdvice?.storedValuesDiffer = isDifferent
             show(report)
+            if let project = report.runAdvice?.project, project.isChanged {
+                if !dryRun { try project.write() }
+                FileHandles.printToStandardError(
+                    "\(dryRun ? "Would add" : "Added") the environment \(project.environment) to \(ProjectFile.name).")
+            }
+            if format != .json, let advice = report.runAdvice { FileHandles.printToStandardError(advice.text) }
             if !report.isInSync { throw ExitCode.failure }
         }
 
         private func show(_ report: ImportReport) {
             FileHandles.print(format == .json ? JSONText.line(report) : report.text)
-            if format != .json, let advice = report.runAdvice { FileHandles.printToStandardError(advice.text) }
         }
     }
 
@@ -239,7 +245,8 @@ package struct ImportCommands: AsyncParsableCommand {
     struct FileOptions: ParsableArguments {
         @Argument(help: ArgumentHelp("The file, or '-' for standard input.", valueName: "file"))
         var path: String
-        @Option(help: "A prefix for the names in the cluster, like prod/.", transform: { NameSelection($0).folderText })
+        @Option(
+            help: "A prefix for the names in the cluster, like dev/shop/.", transform: { NameSelection($0).folderText })
         var prefix = ""
         @Option(help: .init("Store all values, also empty ones, in one JSON secret.", valueName: "name"))
         var secret: String?
@@ -265,13 +272,21 @@ package struct ImportCommands: AsyncParsableCommand {
                 except with sops.
 
                 Example:
-                  conclave import env .env --prefix shop/ --dry-run
+                  conclave import env .env --prefix dev/shop/ --write-project-file
                 """)
 
         @OptionGroup var file: FileOptions
         @Option(help: "Read the file as this tool does.")
         var dialect: EnvironmentDialect?
+        @Flag(help: "Add the environment to .conclave.yaml in this directory, so that 'conclave run' needs no options.")
+        var writeProjectFile = false
         @OptionGroup var target: TargetOptions
+
+        func validate() throws {
+            guard !writeProjectFile || file.secret != nil || file.prefix.hasSuffix("/") else {
+                throw ValidationError("--write-project-file needs a folder, like --prefix dev/shop/")
+            }
+        }
 
         func run() async throws {
             let (items, entries) = try file.read(as: .env) { reader, text throws(InvalidValue) in
@@ -279,7 +294,14 @@ package struct ImportCommands: AsyncParsableCommand {
             }
             for warning in entries.compactMap(\.warning) { FileHandles.printToStandardError("Warning: " + warning) }
             let secretName = file.secret.map { file.prefix + $0 }
-            let advice = RunAdvice(entries, secret: secretName, prefix: file.prefix, arguments: CommandLine.arguments)
+            var project: ProjectFileUpdate?
+            if writeProjectFile {
+                project = try ProjectFileUpdate(
+                    adding: secretName ?? file.prefix, as: secretName == nil ? .folders : .secrets,
+                    to: try ProjectFile.readOwned(at: ProjectFile.name))
+            }
+            let advice = RunAdvice(
+                entries, secret: secretName, prefix: file.prefix, arguments: CommandLine.arguments, project: project)
             try await target.importAll(FileImportSource(items), runAdvice: advice)
         }
     }
@@ -292,7 +314,7 @@ package struct ImportCommands: AsyncParsableCommand {
                 {"conclave:base64": "..."} stands for a binary value.
 
                 Example:
-                  conclave import json secrets.json --prefix shop/ --dry-run
+                  conclave import json secrets.json --prefix dev/shop/ --dry-run
                 """)
 
         @OptionGroup var file: FileOptions

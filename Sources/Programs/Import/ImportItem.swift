@@ -42,6 +42,8 @@ struct ImportItem {
     let secret: Result<ImportedSecret, InvalidValue>
     /// See ``ImportReport/Entry/skipped``.
     var skipped: [String] = []
+    /// Whether this is the JSON secret of `--secret`.
+    var isWholeFile = false
 
     init(name: String, _ secret: Result<ImportedSecret, InvalidValue>) {
         self.name = name
@@ -56,6 +58,12 @@ struct ImportItem {
 }
 
 extension ImportItem {
+    var asWholeFile: ImportItem {
+        var item = self
+        item.isWholeFile = true
+        return item
+    }
+
     /// - Parameter prefix: The prefix for the secret's name.
     init(_ entry: EnvironmentReader.Entry, prefix: String, allowsEncrypted: Bool) {
         let value = entry.value.flatMap { bytes -> Result<FetchedSecretValue, InvalidValue> in

@@ -26,7 +26,7 @@ package struct SecretImporter {
         do {
             let secret = try item.secret.get()
             try Self.checkLimits(secret, name: item.name)
-            return try await importSecret(secret, item.name)
+            return try await importSecret(secret, item.name, isWholeFile: item.isWholeFile)
         } catch let error as InvalidValue {
             return ImportReport.Entry(name: item.name, result: .refused, reason: error.reason)
         }
@@ -110,9 +110,16 @@ package struct SecretImporter {
         }
     }
 
-    private mutating func importSecret(_ secret: ImportedSecret, _ name: String) async throws -> ImportReport.Entry {
+    private mutating func importSecret(_ secret: ImportedSecret, _ name: String, isWholeFile: Bool) async throws
+        -> ImportReport.Entry
+    {
         let description = try await cluster.call("DescribeSecret") { $0.member("SecretId", name) }
         let isNew = description.code == "ResourceNotFoundException"
+        if description.code == "AccessDeniedException", isWholeFile {
+            throw InvalidValue(
+                "is refused by the cluster: \(description.refusal); with a grant on \(name)/*, give --prefix \(name)/ instead of --secret"
+            )
+        }
         if !isNew { try description.requireSuccess() }
         guard description.json?["DeletedDate"] == nil else {
             throw InvalidValue(

@@ -18,6 +18,8 @@ struct RunAdvice: Encodable {
     let withheld: [Withheld]
     /// Whether the cluster has kept other values than the file's, which the command would pass on.
     var storedValuesDiffer = false
+    /// The change that `--write-project-file` makes.
+    let project: ProjectFileUpdate?
     /// Sentences about other variables that do not arrive unchanged.
     private var notes: [String] = []
 
@@ -25,13 +27,17 @@ struct RunAdvice: Encodable {
     ///
     /// - Parameter secret: The name of the JSON secret, or nil if each variable is a secret below `prefix`.
     /// - Parameter arguments: The import's command line, whose connection options the command repeats.
-    init?(_ entries: [EnvironmentReader.Entry], secret: String?, prefix: String, arguments: [String]) {
+    init?(
+        _ entries: [EnvironmentReader.Entry], secret: String?, prefix: String, arguments: [String],
+        project: ProjectFileUpdate? = nil
+    ) {
         let variables = entries.compactMap(\.name)
         guard !variables.isEmpty, secret != nil || prefix.hasSuffix("/") else { return nil }
-        let words =
-            ["conclave", "run"] + Self.connectionOptions(in: arguments)
-            + (secret.map { ["--secret", $0] } ?? ["--prefix", prefix])
-            + ["--names", "keep", "--override", "--connection-variables", "drop", "--", "PROGRAM"]
+        self.project = project
+        let selection =
+            project?.runArguments ?? (secret.map { ["--secret", $0] } ?? ["--prefix", prefix])
+            + ["--names", "keep", "--override", "--connection-variables", "drop"]
+        let words = ["conclave", "run"] + Self.connectionOptions(in: arguments) + selection + ["--", "PROGRAM"]
         command = words.map(\.asShellWord).joined(separator: " ")
         withheld = variables.filter(VariableName.isProtected).map { variable in
             let assignment = "\(variable)=\(secret.map { $0 + "#" } ?? prefix)\(variable)"
@@ -44,6 +50,10 @@ struct RunAdvice: Encodable {
         }
         if secret == nil, entries.contains(where: { (try? $0.value.get())?.count == 0 }) {
             notes.append("To keep empty values, import the file as one secret with --secret NAME.")
+        }
+        if project == nil {
+            notes.append(
+                "To keep the options in \(ProjectFile.name) instead, repeat the import with --write-project-file.")
         }
     }
 

@@ -14,7 +14,7 @@ extension ImportCommands {
                 --force.
 
                 Example:
-                  kubectl get secrets -o json | conclave import kubernetes - --prefix shop/ --dry-run
+                  kubectl get secrets -o json | conclave import kubernetes - --prefix prod/ --dry-run
                 """)
 
         @OptionGroup var file: FileOptions
@@ -42,7 +42,7 @@ extension ImportCommands {
             commandName: "properties", abstract: "Import each property of a Java properties file as a secret.",
             discussion: """
                 Example:
-                  conclave import properties application.properties --prefix shop/ --dry-run
+                  conclave import properties application.properties --prefix dev/shop/ --dry-run
                 """)
 
         @OptionGroup var file: FileOptions
@@ -64,7 +64,7 @@ extension ImportCommands {
                 numbers and booleans are strings, unless they have a tag such as !!int or you give --keep-types.
 
                 Example:
-                  conclave import yaml secrets.yaml --prefix shop/ --dry-run
+                  conclave import yaml secrets.yaml --prefix dev/shop/ --dry-run
                 """)
 
         @OptionGroup var file: FileOptions

@@ -1,0 +1,89 @@
+internal import CommandLine
+internal import Files
+internal import Glibc
+internal import SecretReader
+
+/// Adds an imported folder or secret to the project file, as the environment with which its name begins.
+///
+/// It only inserts lines, so that comments and layout stay.
+struct ProjectFileUpdate {
+    /// With these, a program gets the variables as the `.env` file had them.
+    private static let options = RunOptions(names: .keep, override: true, connectionVariables: .drop)
+    /// The only environments that become the default, since any other name may stand for production.
+    private static let developmentNames = ["dev", "development", "local"]
+
+    let environment: String
+    /// The file after the update.
+    let file: ProjectFile
+    let isChanged: Bool
+
+    init(adding source: String, as kind: ProjectFile.SourceKind, to existing: ProjectFile?) throws(CommandFailure) {
+        let name = String(source.split(separator: "/").first ?? "")
+        let entry = "\(kind.rawValue): [\(Self.scalar(source))]"
+        environment = name
+        if let existing, let present = existing.environments.first(where: { $0.name == name }) {
+            guard present.sources.contains(where: { NameSelection($0.setting.text).folderText == source }) else {
+                throw Self.refusal("has the environment '\(name)' with other secrets (line \(present.line))", entry)
+            }
+            file = existing
+            isChanged = false
+            return
+        }
+        let isDefault = existing?.defaultName == nil && Self.developmentNames.contains(name)
+        let defaultLines = isDefault ? ["default: \(name)"] : []
+        // Options that the file already shares are its author's choice.
+        let shared = existing?.sharedOptions ?? Self.options
+        let ownOptions = shared.withDefaults(Self.options).yamlLines.filter { !shared.yamlLines.contains($0) }
+        let block = ["\(Self.scalar(name)):"] + ([entry] + ownOptions).map { "  " + $0 }
+        let newFile = defaultLines + shared.yamlLines + ["environments:"] + block.map { "  " + $0 } + [""]
+        let text =
+            existing.map { Self.text(of: $0, adding: block, topLevelLines: defaultLines) }
+            ?? newFile.joined(separator: "\n")
+        guard let updated = try? ProjectFile(text: text, path: ProjectFile.name),
+            updated.environments.map(\.name) == (existing?.environments.map(\.name) ?? []) + [name]
+        else { throw Self.refusal("is written in a style to which the environment '\(name)' cannot be added", entry) }
+        file = updated
+        isChanged = true
+    }
+
+    /// The options with which `conclave run` selects the environment.
+    var runArguments: [String] { file.defaultName == environment ? [] : ["--environment", environment] }
+
+    /// Keeps an existing file's mode, and a symbolic link to it.
+    func write() throws {
+        let resolved = realpath(file.path, nil)
+        defer { free(resolved) }
+        let path = resolved.map { String(cString: $0) } ?? file.path
+        var status = stat()
+        let output = try DurableFile(path: path)
+        fchmod(output.descriptor, stat(path, &status) == 0 ? status.st_mode & 0o777 : 0o644)
+        let bytes = Array(file.text.utf8)
+        try output.write(bytes.span.bytes)
+        try output.publish()
+    }
+
+    /// Inserts the lines after the last environment, with the file's indentation and line ends.
+    private static func text(of file: ProjectFile, adding block: [String], topLevelLines: [String]) -> String {
+        var lines = file.text.split(omittingEmptySubsequences: false, whereSeparator: \.isNewline).map(String.init)
+        let rest = lines.dropFirst((file.environments.last?.line ?? 1) - 1)
+        let indentation = String(rest.first?.prefix { $0 == " " } ?? "")
+        let section = rest.prefix { $0.hasPrefix(indentation) || $0.trimmed.isEmpty || $0.trimmed.hasPrefix("#") }
+        guard let last = section.lastIndex(where: { $0.hasPrefix(indentation) && !$0.trimmed.isEmpty }) else {
+            return file.text
+        }
+        lines.insert(contentsOf: block.map { indentation + $0 } + topLevelLines, at: last + 1)
+        return lines.joined(separator: String(file.text.first(where: \.isNewline) ?? "\n"))
+    }
+
+    /// Quotes a name that YAML would read as syntax or as null.
+    private static func scalar(_ name: String) -> String {
+        let isPlain = name.first?.isLetter == true && name.hasOnlySecretNameCharacters && name.lowercased() != "null"
+        return isPlain
+            ? name : "'\(name.split(separator: "'", omittingEmptySubsequences: false).joined(separator: "''"))'"
+    }
+
+    private static func refusal(_ problem: String, _ entry: String) -> CommandFailure {
+        CommandFailure(
+            description: "\(ProjectFile.name) \(problem), so nothing is imported; add \(entry) to it yourself")
+    }
+}

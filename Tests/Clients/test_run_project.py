@@ -1,0 +1,131 @@
+"""`conclave run` with a project file, and `import env --write-project-file`."""
+
+from __future__ import annotations
+
+import os
+
+import pytest
+
+from support.functions import command
+from support.launched import program_variables, startup_error, store
+from support.marks import LONG
+from support.operator import conclave
+from support.parameters import new_path, put
+
+pytestmark = pytest.mark.about("launcher", "import")
+
+
+@pytest.fixture
+def file(tmp_path, monkeypatch):
+    """The path of the project file, in a checkout that is the working directory."""
+    (tmp_path / ".git").mkdir()
+    monkeypatch.chdir(tmp_path)
+    return tmp_path / ".conclave.yaml"
+
+
+@pytest.fixture
+def project(file, sm, name):
+    store(sm, "dev", f"{name}/stage")
+    file.write_text(
+        "default: dev\nnames: keep\noverride: true\nconnection-variables: drop\n"
+        f"environments:\n  dev:\n    folders: [{name}/*]\n"
+    )
+    return file
+
+
+def import_env(node, file, text, *options, **environment):
+    (file.parent / ".env").write_text(text)
+    return conclave("import", "env", ".env", *options, **node.client_environment() | environment)
+
+
+def test_import_writes_the_file_only_on_request(node, file, name):
+    prod = ["A=prod", "--prefix", f"prod/{name}/"]
+    assert "--write-project-file" in import_env(node, file, *prod).stderr
+    assert "Would add" in import_env(node, file, *prod, "--write-project-file", "--dry-run").stderr
+    assert not file.exists()
+    assert "conclave run --environment prod -- PROGRAM" in import_env(node, file, *prod, "--write-project-file").stderr
+    assert "no 'default'" in startup_error(node)
+
+    file.chmod(0o640)
+    done = import_env(node, file, "A=dev", "--secret", f"dev/{name}", "--write-project-file")
+    assert "conclave run -- PROGRAM" in done.stderr and file.stat().st_mode & 0o777 == 0o640
+    variables, log = program_variables(node)
+    assert (variables["A"], log) == ("dev", f"conclave run: using the environment dev of {file}: dev/{name}\n")
+    assert program_variables(node, "--environment", "prod")[0]["A"] == "prod"
+    assert "prod (line 5), dev (line 7)" in startup_error(node, "--environment", "staging")
+
+
+@LONG
+def test_flags_replace_or_extend_the_file(node, sm, project):
+    other = store(sm, {"stage": "flag"})
+    variables, log = program_variables(node, "--env", f"A={other}")
+    assert "stage" not in variables and not log
+    assert program_variables(node, "--environment", "dev", "--secret", other)[0]["stage"] == "flag"
+    assert program_variables(node, "--names", "upper", STAGE="own")[0]["STAGE"] == "dev"
+    assert program_variables(node, "--no-override", stage="own")[0]["stage"] == "own"
+    assert "would call AWS" in program_variables(node, "--keep-credentials")[1]
+
+
+def test_no_source_sets_a_protected_variable(node, sm, name, project):
+    path = new_path()
+    for variable in ("BASH_ENV", "HOST"):
+        put(node.client(service="ssm"), f"{path}/{variable}", "planted")
+    store(sm, "planted", f"{name}/AWS_ENDPOINT_URL")
+    members = store(sm, {"PATH": "planted", "node_options": "planted"})
+    project.write_text(project.read_text().replace("]", f", 'ssm:{path}/']\n    secrets: {members}"))
+    variables, log = program_variables(node)
+    assert [variable for variable, value in variables.items() if value == "planted"] == ["HOST"]
+    assert log.count("can steer a program") == 4
+
+
+def test_search_ends_at_a_checkout_or_the_home(node, project, monkeypatch):
+    inner = project.parent / "a/b"
+    inner.mkdir(parents=True)
+    monkeypatch.chdir(inner)
+    assert str(project) in program_variables(node)[1]
+    assert "no secret is named" in startup_error(node, HOME=str(inner.parent))
+    (inner.parent / ".git").write_text("gitdir: elsewhere")
+    assert "no secret is named" in startup_error(node)
+
+
+def test_writable_or_special_file_is_refused(node, project):
+    project.chmod(0o666)
+    assert "every user can write" in startup_error(node)
+    assert "stage" in program_variables(node, "--project-file", project)[0]
+    project.unlink()
+    os.mkfifo(project)
+    assert "not a regular file" in startup_error(node)
+
+
+@pytest.mark.skipif(os.geteuid() != 0, reason="only root can give a file away")
+@pytest.mark.parametrize("foreign", ["file", "link", "target"])
+def test_file_of_another_owner_must_be_named(node, project, foreign):
+    if foreign != "file":
+        project.symlink_to(project.rename("target"))
+    os.chown(project, 12345, -1, follow_symlinks=foreign == "target")
+    assert "belongs to user 12345" in startup_error(node)
+    assert "stage" in program_variables(node, "--project-file", project)[0]
+
+
+@LONG
+@pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16"])
+def test_file_saved_on_windows_is_read_and_extended(node, project, name, encoding):
+    project.write_bytes(project.read_text().replace("\n", " \r\n").encode(encoding))
+    assert "stage" in program_variables(node)[0]
+    assert import_env(node, project, "A=1", "--prefix", f"test/{name}/", "--write-project-file").returncode == 0
+    assert program_variables(node, "--environment", "test")[0]["A"] == "1"
+
+
+@LONG
+@pytest.mark.parametrize("ending", ["/", "/*"])
+def test_folder_grant_covers_import_list_and_run(node, file, name, ending):
+    iam, user, folder = node.client(service="iam"), name.replace("/", "-"), f"dev/{name}{ending}"
+    iam.create_user(UserName=user)
+    key = iam.create_access_key(UserName=user)["AccessKey"]
+    login = {"AWS_ACCESS_KEY_ID": key["AccessKeyId"], "AWS_SECRET_ACCESS_KEY": key["SecretAccessKey"]}
+    assert command(node, "access", "grant", "--user", user, "--write", folder).returncode == 0
+    assert f"give --prefix dev/{name}/ " in import_env(node, file, "A=1", "--secret", f"dev/{name}", **login).stdout
+    assert import_env(node, file, "A=1", "--prefix", folder, "--write-project-file", **login).returncode == 0
+    assert f"dev/{name}/A" in conclave("secret", "list", folder, **node.client_environment() | login).stdout
+    for options in ([], ["--prefix", folder]):
+        assert program_variables(node, *options, **login)[0]["A"] == "1"
