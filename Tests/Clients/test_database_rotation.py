@@ -315,7 +315,7 @@ def test_manual_commands_rotate_a_secret(conclave: Node, database: Database, tmp
         textwrap.dedent(block) for block in re.findall(r"^    conclave secret set .*\n(?:    .*\n)+", page, flags=re.M)
     ]
     script = single if database.kind == "postgresql" else alternating
-    login = database.new_user() if script == single else database.new_user().with_changes(masterarn="shop/keeper")
+    login = database.new_user() if script == single else database.new_user().with_changes(masterarn="prod/dba/keeper")
     (tmp_path / "app.json").write_text(json.dumps(login))
     (tmp_path / "keeper.json").write_text(json.dumps(database.administrator))
     path = os.pathsep.join([str(Path(executable()).parent), str(Path(sys.executable).parent), os.environ["PATH"]])
@@ -328,6 +328,6 @@ def test_manual_commands_rotate_a_secret(conclave: Node, database: Database, tmp
     )
     assert done.returncode == 0 and "TLS, verified" in done.stdout, done.stderr
     client = conclave.client()
-    rotated = Login(json.loads(client.get_secret_value(SecretId="shop/app")["SecretString"]))
+    rotated = Login(json.loads(client.get_secret_value(SecretId="prod/shop/db")["SecretString"]))
     assert rotated["username"].endswith("_clone") == (script == alternating)
     assert database.accepts(rotated)

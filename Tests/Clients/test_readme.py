@@ -82,7 +82,7 @@ def test_the_readme_works_from_top_to_bottom(checkout: Terminal, database: Datab
     assert re.search("Hello from Conclave.*something to hide", checkout.run(f"({next_steps})"), flags=re.S)
     assert checkout.run(first_use).endswith("\ns3crets3cret\n")
     read = checkout.run(aws_clients)
-    assert r"\"password\":\"s3cret\"" in read and '"password":"s3cret"' in read
+    assert '"SecretString": "s3cret"' in read and read.endswith("\ns3cret\n")
     assert "GetSecretValue" in checkout.run(audit_search)
 
     # The only deviation from the README: the test's PostgreSQL server listens on another port.

@@ -94,7 +94,7 @@ def test_documented_exec_command_deploys_only_new_values(node, sm, secret, name,
     sm.tag_resource(SecretId=name, Tags=[{"Key": "team", "Value": "shop"}])
     running.lines(3)
     put(node, name)
-    assert running.lines(5) == ["prod/tls", "done", "done", "prod/tls", "done"]
+    assert running.lines(5) == ["prod/shop/tls", "done", "done", "prod/shop/tls", "done"]
 
 
 def test_cursor_file_replays_missed_and_unfinished_changes(node, secret, name, watch, tmp_path):

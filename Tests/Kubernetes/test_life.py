@@ -85,8 +85,8 @@ def wait_for_password(release: Release, password: str) -> None:
 
 def set_password(release: Release) -> str:
     password = new_value()
-    release.stored["prod/db"] = json.dumps({"password": password})
-    release.shell('printf %s "$VALUE" | conclave secret set prod/db', VALUE=release.stored["prod/db"])
+    release.stored["prod/shop/db"] = json.dumps({"password": password})
+    release.shell('printf %s "$VALUE" | conclave secret set prod/shop/db', VALUE=release.stored["prod/shop/db"])
     return password
 
 

@@ -16,7 +16,7 @@ package enum RequestCommands {
                 Once another person approves, the session that you have gets the access. The time counts from then.
 
                 Example:
-                  conclave access request 'prod/db' --for 1h --reason 'Incident 4711'
+                  conclave access request 'prod/shop/db' --for 1h --reason 'Incident 4711'
                 """)
 
         /// The API's limit for any grant.

@@ -7,7 +7,7 @@ internal import SecretReader
 struct SecretDelete: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "delete", abstract: "Delete a secret; it can be restored for 30 days.",
-        discussion: "Example:\n  conclave secret delete prod/old-key --recovery-days 7")
+        discussion: "Example:\n  conclave secret delete prod/shop/OLD_KEY --recovery-days 7")
 
     /// The output of a dry run.
     private struct Plan: Encodable {
@@ -82,7 +82,7 @@ struct SecretRestore: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "restore", abstract: "Bring back a deleted secret.",
         discussion:
-            "'conclave secret list --deleted' shows which secrets can be restored.\n\nExample:\n  conclave secret restore prod/old-key"
+            "'conclave secret list --deleted' shows which secrets can be restored.\n\nExample:\n  conclave secret restore prod/shop/OLD_KEY"
     )
 
     @Argument(help: "Name or ARN of the secret.", completion: .secretNameWithDeleted)

@@ -19,7 +19,7 @@ struct SecretEdit: AsyncParsableCommand {
             the editor fails. A JSON object must stay one.
 
             Example:
-              conclave secret edit prod/db
+              conclave secret edit prod/shop/db
             """)
 
     @Argument(help: "Name or ARN of the secret.", completion: .secretName)

@@ -15,7 +15,7 @@ struct SecretGet: AsyncParsableCommand, VersionSelectingCommand {
             A pipe or a file gets the exact bytes. On a terminal, control characters are escaped and a line break follows.
 
             Example:
-              conclave secret get 'prod/db#password'
+              conclave secret get 'prod/shop/db#password'
             """)
     static let versionAdvice = "use --version-id or --label, which 'conclave secret history' lists"
 

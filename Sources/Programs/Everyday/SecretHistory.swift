@@ -7,7 +7,7 @@ internal import SecretReader
 struct SecretHistory: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "history", abstract: "List the versions of a secret, and who made each.",
-        discussion: "Example:\n  conclave secret history prod/db")
+        discussion: "Example:\n  conclave secret history prod/shop/db")
 
     private struct Version: Encodable {
         let versionId: String

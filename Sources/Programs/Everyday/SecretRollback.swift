@@ -11,7 +11,7 @@ struct SecretRollback: AsyncParsableCommand, VersionSelectingCommand {
             The version that was current becomes AWSPREVIOUS, so a second rollback undoes the first.
 
             Example:
-              conclave secret rollback prod/db
+              conclave secret rollback prod/shop/db
             """)
     static let versionAdvice = "use --to with an ID or a label, which 'conclave secret history' lists"
     /// AWS's limits on the length of a version ID.

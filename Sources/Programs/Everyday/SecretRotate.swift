@@ -22,7 +22,7 @@ struct SecretRotate: AsyncParsableCommand {
             trying.
 
             Example:
-              conclave secret rotate shop/app --every 30d
+              conclave secret rotate prod/shop/db --every 30d
             """)
 
     private struct Outcome: Encodable {

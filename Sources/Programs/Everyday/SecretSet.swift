@@ -22,7 +22,7 @@ struct SecretSet: AsyncParsableCommand {
             a changed type, an emptied member, and a new name that resembles an existing one.
 
             Example:
-              conclave secret set prod/api-key --generate
+              conclave secret set prod/shop/API_KEY --generate
             """)
     private static let defaultLength = 32
 

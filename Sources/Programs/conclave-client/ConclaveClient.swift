@@ -19,7 +19,7 @@ struct ConclaveClient: AsyncParsableCommand, Sendable {
             This is the client. The server and the operator's commands are in the full 'conclave' executable.
 
             Example:
-              conclave run --secret prod/db -- ./app
+              conclave run --prefix prod/shop/ -- ./app
             """,
         version: Release.version,
         subcommands: [

@@ -27,8 +27,8 @@ extension SnapshotCommands {
                     this cluster; one from before a rotation of the keys takes a seal of its time. Run this as the user who runs the node.
 
                     Example:
-                      conclave operator snapshot restore-secret shop/db --at 10m --data-dir /var/lib/conclave
-                      conclave operator snapshot restore-secret shop/db --from conclave.snapshot --data-dir /var/lib/conclave
+                      conclave operator snapshot restore-secret prod/shop/db --at 10m --data-dir /var/lib/conclave
+                      conclave operator snapshot restore-secret prod/shop/db --from conclave.snapshot --data-dir /var/lib/conclave
                     """)
         }
 

@@ -47,7 +47,7 @@ struct ReplacedSecretsCommands: AsyncParsableCommand {
                 After the restore, run 'conclave region resume' there.
 
                 Example:
-                  conclave region replaced restore arn:aws:secretsmanager:eu-west-1:123456789012:secret:shop/db-AbCdEf --data-dir /var/lib/conclave
+                  conclave region replaced restore arn:aws:secretsmanager:eu-west-1:123456789012:secret:prod/shop/db-AbCdEf --data-dir /var/lib/conclave
                 """)
         @OptionGroup var node: LocalNodeOptions
         @Argument(help: "Its ARN, as 'list' shows it, or its name.")

@@ -19,7 +19,7 @@ struct FunctionCreate: AsyncParsableCommand {
             existing JSON member to replace instead of the whole value.
 
             Example:
-              conclave function create shop-db --kind postgresql-single-user --secret 'shop/*'
+              conclave function create shop-db --kind postgresql-single-user --secret 'prod/shop/*'
             """)
     private static let kinds = BuiltInFunction.allCases.map(\.rawValue).joined(separator: ", ")
 

@@ -49,7 +49,7 @@ struct RotationCommands: AsyncParsableCommand {
     struct Show: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "show", abstract: "Show the steps of a secret's rotations, the last error and the next retry.",
-            discussion: "Example:\n  conclave rotation show shop/db")
+            discussion: "Example:\n  conclave rotation show prod/shop/db")
         @OptionGroup var target: Target
 
         func run() async throws { try await target.printStatus() }
@@ -58,7 +58,7 @@ struct RotationCommands: AsyncParsableCommand {
     struct Retry: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "retry", abstract: "Retry a failed rotation now.",
-            discussion: "Example:\n  conclave rotation retry shop/db --wait")
+            discussion: "Example:\n  conclave rotation retry prod/shop/db --wait")
         @Flag(help: "Wait for the result, and exit with status 1 unless the rotation succeeds.")
         var wait = false
         @OptionGroup var target: Target
@@ -84,7 +84,7 @@ struct RotationCommands: AsyncParsableCommand {
                 If setSecret has run, the database may have the new password. That password stays readable by the version's id.
 
                 Example:
-                  conclave rotation abandon shop/db
+                  conclave rotation abandon prod/shop/db
                 """)
         @OptionGroup var target: Target
 
@@ -100,7 +100,7 @@ struct RotationCommands: AsyncParsableCommand {
                 with status 0 if all is well.
 
                 Example:
-                  conclave rotation check shop/db
+                  conclave rotation check prod/shop/db
                 """)
 
         @Option(help: "Name or ARN of the function. (default: the one that rotates the secret)")

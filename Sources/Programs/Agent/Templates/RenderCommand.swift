@@ -14,7 +14,7 @@ package struct RenderCommand: AsyncParsableCommand {
         commandName: "render", abstract: "Fill the secrets into a template of a configuration file.",
         discussion: """
             A placeholder is {{secret:NAME}}, {{secret:NAME#member}}, or {{ssm:NAME}} for a parameter. A filter keeps any value one value: \
-            {{secret:prod/db#password|json}}, and likewise json-unquoted, yaml, xml, properties, url, shell and base64. CloudFormation's {{resolve:secretsmanager:...}}, \
+            {{secret:prod/shop/db#password|json}}, and likewise json-unquoted, yaml, xml, properties, url, shell and base64. CloudFormation's {{resolve:secretsmanager:...}}, \
             {{resolve:ssm:...}} and {{resolve:ssm-secure:...}} work too. Nothing is written unless every placeholder can be filled. To keep \
             the file up to date, use 'conclave agent --template'.
 

@@ -17,7 +17,7 @@ struct SecretCopy: AsyncParsableCommand {
             a refusal.
 
             Example:
-              conclave secret copy staging/ prod/ --merge --dry-run
+              conclave secret copy staging/shop/ prod/shop/ --dry-run
             """)
 
     @Argument(help: "A folder, which ends with a slash, a secret, or NAME#member.", completion: .secretName)

@@ -18,7 +18,7 @@ struct SecretDiff: AsyncParsableCommand {
             you may not read something.
 
             Example:
-              conclave secret diff staging/ prod/
+              conclave secret diff staging/shop/ prod/shop/
             """)
 
     private struct Row: Encodable {

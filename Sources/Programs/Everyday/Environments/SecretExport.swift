@@ -19,7 +19,7 @@ struct SecretExport: AsyncParsableCommand {
             'docker run --env-file', kubectl and kustomize take quotes as part of a value, so they need --dialect raw.
 
             Example:
-              conclave secret export dev/shop --output .env
+              conclave secret export dev/shop/ --output .env
             """)
 
     private typealias Variable = ExportWriter.Variable
