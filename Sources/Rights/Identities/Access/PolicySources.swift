@@ -8,6 +8,9 @@ package struct PolicySource: Hashable, Sendable {
     package let arn: String?
     /// Set for a grant to people, whose ``AccessGrant/label`` replaces the other members in sentences.
     package var grantLabel: String?
+
+    /// Nil for a grant to people.
+    package var holder: PolicyHolder? { PolicyHolder(kind: holderKind, name: holderName) }
 }
 
 extension AccountIdentities {

@@ -60,6 +60,8 @@ package struct AccessGrant: Codable, Equatable, Sendable {
     package var expiresAt: Int64?
     package var requiresSecondFactor = false
     package var approval: ApprovalTerms?
+    /// The names of the files of `conclave apply` that declare the grant. Written from feature level 10 on.
+    package internal(set) var managedBy: [String]?
 
     package init(id: String, issuer: String, grantee: Grantee, right: SecretGrant.Access, pattern: SecretPattern) {
         self.id = id

@@ -38,6 +38,8 @@ extension AccountIdentities {
     ) {
         let previous = grants[GrantRecord(grant).sortKey]?.grant
         var stored = grant
+        // A file keeps a grant whose terms are edited, and so can revert them. No file manages a timed grant.
+        stored.managedBy = grant.expiresAt == nil ? previous?.managedBy : nil
         if let previous {
             let dropsApproval = previous.approval != nil && grant.approval == nil
             guard
@@ -50,7 +52,7 @@ extension AccountIdentities {
                         + "To drop that, revoke it first.")
             }
             stored.id = previous.id
-            if RowCoding.encode(GrantRecord(stored)) != RowCoding.encode(GrantRecord(previous)) { stored = grant }
+            if RowCoding.encode(GrantRecord(stored)) != RowCoding.encode(GrantRecord(previous)) { stored.id = grant.id }
         } else {
             try Quota.grants.check(grants.count + 1)
         }
@@ -108,7 +110,7 @@ extension AccountIdentities {
         roles[SortKey(ignoringCase: name)].map { documents(of: $0) } ?? []
     }
 
-    private func documents(of holder: any PolicyHolding) -> [(source: PolicySource, document: String)] {
+    func documents(of holder: any PolicyHolding) -> [(source: PolicySource, document: String)] {
         let documents =
             holder.inlinePolicies.map { $0.document.text }
             + holder.attachedPolicies.map { id in

@@ -24,6 +24,7 @@ extension AccountIdentities {
             throw PolicyRecord.notFound(arn)
         }
         record.attachedPolicies.remove(at: position)
+        record.managedGrants.removeAll { $0.policyName == policy?.name }
         put(record)
     }
 

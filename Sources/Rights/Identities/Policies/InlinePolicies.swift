@@ -19,6 +19,7 @@ extension AccountIdentities {
         }
         guard documents.fitsInRecord else { throw .documentsTooLong }
         record.inlinePolicies = policies.sorted { SortKey($0.name) < SortKey($1.name) }
+        record.managedGrants.removeAll { $0.policyName == name }
         put(record)
     }
 
@@ -34,6 +35,7 @@ extension AccountIdentities {
     package mutating func deleteInlinePolicy(_ name: String, on holder: PolicyHolder) throws(IdentityFailure) {
         var record = try find(holder)
         record.inlinePolicies.remove(at: try inlinePolicyIndex(of: name, on: record))
+        record.managedGrants.removeAll { $0.policyName == name }
         put(record)
     }
 

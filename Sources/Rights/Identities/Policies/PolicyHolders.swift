@@ -5,6 +5,16 @@ package enum PolicyHolder: Sendable {
     case user(String)
     case group(String)
     case role(String)
+
+    /// - Parameter kind: `user`, `group` or `role`.
+    package init?(kind: String, name: String) {
+        switch kind {
+        case UserRecord.kindName: self = .user(name)
+        case GroupRecord.kindName: self = .group(name)
+        case RoleRecord.kindName: self = .role(name)
+        default: return nil
+        }
+    }
 }
 
 extension AccountIdentities {

@@ -103,6 +103,7 @@ protocol PolicyHolding: NamedRecord {
     var inlinePolicies: [InlinePolicy] { get set }
     /// Unique ids of managed policies.
     var attachedPolicies: [String] { get set }
+    var managedGrants: [ManagedGrantMark] { get set }
 }
 
 extension PolicyHolding {

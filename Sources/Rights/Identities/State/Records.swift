@@ -21,6 +21,7 @@ struct UserRecord: BoundaryHolding, Taggable {
     @OmittedIfEmpty var groups: [String] = []
     @OmittedIfEmpty var inlinePolicies: [InlinePolicy] = []
     @OmittedIfEmpty var attachedPolicies: [String] = []
+    @OmittedIfEmpty var managedGrants: [ManagedGrantMark] = []
     var boundary: String?
     @OmittedIfEmpty var tags: [IAMTag] = []
 
@@ -61,6 +62,7 @@ struct GroupRecord: PolicyHolding {
     let createdAt: Int64
     @OmittedIfEmpty var inlinePolicies: [InlinePolicy] = []
     @OmittedIfEmpty var attachedPolicies: [String] = []
+    @OmittedIfEmpty var managedGrants: [ManagedGrantMark] = []
 
     var references: [RecordReference] { attachedPolicies.map { .attachment($0) } }
 }
@@ -88,6 +90,7 @@ struct RoleRecord: BoundaryHolding, Taggable {
     var maxSessionDuration: Int
     @OmittedIfEmpty var inlinePolicies: [InlinePolicy] = []
     @OmittedIfEmpty var attachedPolicies: [String] = []
+    @OmittedIfEmpty var managedGrants: [ManagedGrantMark] = []
     var boundary: String?
     @OmittedIfEmpty var tags: [IAMTag] = []
 
