@@ -53,9 +53,7 @@ extension SnapshotCommands {
             let answer = try node.sendRequest(BackupRequest.status)
             let status = try answer.decoded(BackupStatus.self)
             if interval != nil, status.isCopy == true {
-                FileHandles.printToStandardError(
-                    "Warning: this cluster stays a restored copy. If it shares the original's place for backups, a restore "
-                        + "must then name a snapshot. If the original is gone, run 'conclave operator resume'.")
+                FileHandles.printToStandardError("Warning: \(ScheduleSettings.copyWarning)")
             }
             FileHandles.print(node.format == .json ? answer.text + "\n" : status.text)
         }
@@ -68,7 +66,7 @@ extension SnapshotCommands {
                     throw CommandFailure(description: "'\(text)' (--every) \(reason)")
                 }
             }
-            return try DurationText.seconds(text, option: "--every", max: 366 * 86_400)
+            return try DurationText.seconds(text, option: "--every", max: ScheduleSettings.intervalSecondsMax)
         }
 
         private func changeSchedule() throws {
@@ -85,7 +83,8 @@ extension SnapshotCommands {
             }
             _ = try node.sendRequest(
                 BackupRequest.schedule(
-                    intervalSeconds: intervalSeconds, keptCount: keptCount ?? current?.keptCount ?? 14,
+                    intervalSeconds: intervalSeconds,
+                    keptCount: keptCount ?? current?.keptCount ?? ScheduleSettings.keptCountDefault,
                     isContinuous: isContinuous))
         }
     }

@@ -4,7 +4,7 @@ internal import Crypto
 internal import Operator
 internal import Providers
 
-extension Receiver.Kind: ExpressibleByArgument {}
+extension ReceiverSettings.Kind: ExpressibleByArgument {}
 
 /// `conclave notify`: the receivers of notifications.
 struct NotifyCommands: AsyncParsableCommand {

@@ -2,6 +2,7 @@ internal import AuditRecords
 internal import ByteCodec
 internal import Crypto
 internal import LMDB
+internal import Providers
 internal import State
 
 /// Changes to the receivers. The mutation's account is ignored. A command that the current state does not allow fails
@@ -12,6 +13,8 @@ enum NotificationCommand: Equatable, Sendable {
     case remove(name: String)
     /// Stores a receiver's ``DeliveryState`` as JSON, if the receiver of that name still has this ID.
     case saveDeliveryState(name: String, id: String, json: [UInt8])
+    /// Sets ``Receiver/managedBy`` of an existing receiver.
+    case setManagedBy(name: String, [String])
 }
 
 extension NotificationCommand: StateCommand {
@@ -22,11 +25,13 @@ extension NotificationCommand: StateCommand {
         case add = 1
         case remove = 2
         case saveDeliveryState = 3
+        case setManagedBy = 4
     }
 
     init(tag: Int, from reader: inout ByteReader) throws(DecodingFailure) {
         switch try reader.enumCase() as Kind {
         case .add: self = .add(try Receiver(from: &reader))
+        case .setManagedBy: self = .setManagedBy(name: try reader.receiverName(), try reader.managedBy())
         case .remove: self = .remove(name: try reader.receiverName())
         case .saveDeliveryState:
             self = .saveDeliveryState(name: try reader.receiverName(), id: try reader.text(), json: try reader.field())
@@ -47,10 +52,14 @@ extension NotificationCommand: StateCommand {
             bytes.write(name)
             bytes.write(id)
             bytes.write(field: json)
+        case .setManagedBy(let name, let files):
+            bytes.write(Kind.setManagedBy.rawValue)
+            bytes.write(name)
+            bytes.write(managedBy: files)
         }
     }
 
-    var level: FeatureLevel { .v0_10 }
+    var level: FeatureLevel { if case .setManagedBy = self { .v0_11 } else { .v0_10 } }
 
     func effects(in schema: Schema) -> CommandEffects {
         CommandEffects(resource: nil, otherResources: [], permissions: .unchanged, commit: .beforeResponse)
@@ -59,7 +68,7 @@ extension NotificationCommand: StateCommand {
     var lowDiskExemption: Revocation? {
         switch self {
         case .remove: .credential
-        case .add, .saveDeliveryState: nil
+        case .add, .saveDeliveryState, .setManagedBy: nil
         }
     }
 
@@ -70,7 +79,7 @@ extension NotificationCommand: StateCommand {
         case .add(let receiver):
             WrappedKey.all(
                 [receiver.wrappedSecrets], in: .notifications, key: NotificationRow.receiver.key(receiver.name))
-        case .remove, .saveDeliveryState: []
+        case .remove, .saveDeliveryState, .setManagedBy: []
         }
     }
 
@@ -86,6 +95,13 @@ extension NotificationCommand: StateCommand {
             }
             let key = NotificationRow.receiver.key(receiver.name)
             try transition.seal(table, key: key.span.bytes, in: &txn, receiver.write)
+        case .setManagedBy(let name, let files):
+            guard var receiver = receivers.first(where: { $0.name == name }) else { throw StoreFailure.expired }
+            receiver.managedBy = files
+            let key = NotificationRow.receiver.key(name)
+            try transition.seal(table, key: key.span.bytes, in: &txn) {
+                receiver.write(to: &$0)
+            }
         case .remove(let name):
             for key in [NotificationRow.receiver.key(name), NotificationRow.deliveryState.key(name)] {
                 try transition.delete(table, key: key.span.bytes, in: &txn)

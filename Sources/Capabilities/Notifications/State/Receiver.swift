@@ -2,18 +2,20 @@ internal import ByteCodec
 internal import CommandLine
 internal import Crypto
 internal import Keyring
+internal import Providers
 internal import State
 
 /// A chat channel or webhook that gets the region's notifications.
 struct Receiver: Equatable, Sendable {
-    /// The format of the messages.
-    enum Kind: String, CaseIterable, Codable, Sendable { case slack, teams, webhook }
+    typealias Kind = ReceiverSettings.Kind
 
     static let countMax = 16
     static let nameByteCountMax = 64
     static let urlByteCountMax = 4_096
     static let caByteCountMax = 64 << 10
     private static let format: UInt8 = 1
+    /// The format that ends with ``managedBy``, from feature level 10 on.
+    private static let managedFormat: UInt8 = 2
     private static let signingKeyByteCount = 32
 
     let name: String
@@ -27,6 +29,8 @@ struct Receiver: Equatable, Sendable {
     let addedAt: Timestamp
     /// The signing key followed by the URL, wrapped like the secret of an access key.
     var wrappedSecrets: [UInt8]
+    /// The names of the files of `conclave apply` that declare the receiver. Nil in a new one.
+    var managedBy: [String]?
 
     /// The ID under which the secrets are wrapped. No real access key has it.
     var secretID: String { "notifications/\(id)" }
@@ -58,7 +62,8 @@ struct Receiver: Equatable, Sendable {
 
 extension Receiver {
     init(from reader: inout ByteReader) throws(DecodingFailure) {
-        try reader.expect(Self.format)
+        let format: UInt8 = try reader.number()
+        guard format == Self.format || format == Self.managedFormat else { throw .unknownValue }
         name = try reader.receiverName()
         id = try reader.text()
         guard let kind = Kind(rawValue: try reader.text()) else { throw .unknownValue }
@@ -67,14 +72,16 @@ extension Receiver {
         caCertificates = try reader.optionalText(max: Self.caByteCountMax)
         addedAt = try reader.timestamp()
         wrappedSecrets = try reader.field()
+        managedBy = format == Self.format ? nil : try reader.managedBy()
     }
 
     func write(to bytes: inout [UInt8]) {
-        bytes.write(Self.format)
+        bytes.write(managedBy == nil ? Self.format : Self.managedFormat)
         for text in [name, id, kind.rawValue, host] { bytes.write(text) }
         bytes.write(optional: caCertificates) { $0.write($1) }
         bytes.write(addedAt)
         bytes.write(field: wrappedSecrets)
+        if let managedBy { bytes.write(managedBy: managedBy) }
     }
 }
 

@@ -31,6 +31,8 @@ struct ProviderRule: Codable, Equatable, Sendable {
     /// Whether the rule was created for sign-in, not by the operator. Such a rule is removed when sign-in no longer
     /// uses the issuer. The property's name is also its JSON key.
     var isImplied = false
+    /// The names of the files of `conclave apply` that declare the rule.
+    var managedBy: [String]?
 
     /// The canonical name of an issuer, which is the same for all its spellings; nil if the issuer is invalid or too
     /// long.

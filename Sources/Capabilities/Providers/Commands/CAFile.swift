@@ -7,20 +7,25 @@ package enum CAFile {
     ///
     /// - Parameter server: What the CA certifies, for the error message.
     package static func certificates(in path: String, of server: String) throws(CommandFailure) -> String {
-        let begin = "-----BEGIN CERTIFICATE-----"
-        let end = "-----END CERTIFICATE-----"
-        var pem = ""
-        var isInCertificate = false
-        for line in try TextFile.readPEM(path).split(whereSeparator: \.isNewline).map({ String($0).trimmed }) {
-            if line == begin { isInCertificate = true }
-            if isInCertificate { pem += line + "\n" }
-            if line == end { isInCertificate = false }
-        }
-        guard !pem.isEmpty, (try? TLSContext.apiClient(trusting: pem)) != nil else {
+        guard let pem = certificates(inText: try TextFile.readPEM(path)) else {
             throw CommandFailure(
                 description:
                     "'\(path)' holds no PEM certificates; give --ca-file the certificate of the \(server)'s CA")
         }
         return pem
+    }
+
+    /// Returns nil unless the text has valid PEM certificates.
+    package static func certificates(inText text: String) -> String? {
+        let begin = "-----BEGIN CERTIFICATE-----"
+        let end = "-----END CERTIFICATE-----"
+        var pem = ""
+        var isInCertificate = false
+        for line in text.split(whereSeparator: \.isNewline).map({ String($0).trimmed }) {
+            if line == begin { isInCertificate = true }
+            if isInCertificate { pem += line + "\n" }
+            if line == end { isInCertificate = false }
+        }
+        return pem.isEmpty || (try? TLSContext.apiClient(trusting: pem)) == nil ? nil : pem
     }
 }

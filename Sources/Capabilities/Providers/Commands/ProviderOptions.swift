@@ -6,7 +6,12 @@ package struct ProviderConnectionSettings: Codable, Equatable, Sendable {
     /// Allowed hosts in addition to the issuer's own.
     package var hosts: [String]
     /// The CA certificates in PEM format; nil uses the system's CAs. The property's name is also its JSON key.
-    var authorities: String?
+    package var authorities: String?
+
+    package init(hosts: [String] = [], authorities: String? = nil) {
+        self.hosts = hosts
+        self.authorities = authorities
+    }
 }
 
 /// The flags of every command that allows an issuer.

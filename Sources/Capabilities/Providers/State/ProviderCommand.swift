@@ -18,6 +18,8 @@ enum ProviderCommand: Equatable, Sendable {
     case storeDocuments(String, basis: UInt64, PublishedDocuments)
     /// Records a fetch that failed or found no change.
     case recordAttempt(String, basis: UInt64, failure: String?)
+    /// Sets ``ProviderRule/managedBy`` of an existing rule.
+    case setManagedBy(String, [String])
 }
 
 extension ProviderCommand: StateCommand {
@@ -29,6 +31,7 @@ extension ProviderCommand: StateCommand {
         case remove = 2
         case storeDocuments = 3
         case recordAttempt = 4
+        case setManagedBy = 5
     }
 
     init(tag: Int, from reader: inout ByteReader) throws(DecodingFailure) {
@@ -39,6 +42,7 @@ extension ProviderCommand: StateCommand {
             self = .allow(
                 name, try reader.providerRule(),
                 try reader.optional { reader throws(DecodingFailure) in try reader.publishedDocuments() })
+        case .setManagedBy: self = .setManagedBy(name, try reader.managedBy())
         case .remove: self = .remove(name)
         case .storeDocuments: self = .storeDocuments(name, basis: try reader.number(), try reader.publishedDocuments())
         case .recordAttempt:
@@ -57,6 +61,9 @@ extension ProviderCommand: StateCommand {
             writeHeader(.allow, name)
             bytes.write(rule)
             bytes.write(optional: published) { $0.write($1) }
+        case .setManagedBy(let name, let files):
+            writeHeader(.setManagedBy, name)
+            bytes.write(managedBy: files)
         case .remove(let name): writeHeader(.remove, name)
         case .storeDocuments(let name, let basis, let published):
             writeHeader(.storeDocuments, name)
@@ -69,7 +76,14 @@ extension ProviderCommand: StateCommand {
         }
     }
 
-    var level: FeatureLevel { .v0_9 }
+    var level: FeatureLevel {
+        switch self {
+        case .allow(_, let rule, _): rule.managedBy == nil ? .v0_9 : .v0_11
+        case .setManagedBy: .v0_11
+        case .remove, .storeDocuments, .recordAttempt: .v0_9
+        }
+    }
+
     func effects(in schema: Schema) -> CommandEffects {
         CommandEffects(resource: nil, otherResources: [], permissions: .unchanged, commit: .beforeResponse)
     }
@@ -78,7 +92,7 @@ extension ProviderCommand: StateCommand {
         switch self {
         case .remove: .credential
         case .storeDocuments: .policy
-        case .allow, .recordAttempt: nil
+        case .allow, .recordAttempt, .setManagedBy: nil
         }
     }
 
@@ -89,6 +103,11 @@ extension ProviderCommand: StateCommand {
     func apply(in transition: inout Transition, _ txn: inout WriteTransaction) throws -> Outcome {
         switch self {
         case .allow(let name, let rule, let published): try transition.allowProvider(name, rule, published, in: &txn)
+        case .setManagedBy(let name, let files):
+            guard var rule = try transition.store.providerRule(name, in: txn) else { throw StoreFailure.expired }
+            rule.managedBy = files
+            let key = ProviderRow.rule.key(name)
+            try transition.seal(transition.tables.cluster, key: key.span.bytes, in: &txn) { $0.write(rule) }
         case .remove(let name):
             for key in [ProviderRow.rule.key(name), ProviderRow.record.key(name)] {
                 try transition.delete(transition.tables.cluster, key: key.span.bytes, in: &txn)

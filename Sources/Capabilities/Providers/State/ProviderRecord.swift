@@ -27,15 +27,18 @@ struct ProviderRecord: Equatable, Sendable {
 }
 
 private let format: UInt8 = 1
+/// The format of a rule that ends with ``ProviderRule/managedBy``, from feature level 10 on.
+private let managedRuleFormat: UInt8 = 2
 
 extension ByteWriter {
     mutating func write(_ rule: ProviderRule) {
-        write(format)
+        write(rule.managedBy == nil ? format : managedRuleFormat)
         write(rule.issuer)
         write(list: rule.hosts) { $0.write($1) }
         for text in [rule.authorities, rule.tokenFile, rule.keysURL] { write(optional: text) { $0.write($1) } }
         write(rule.refreshSeconds)
         write(rule.isImplied)
+        if let files = rule.managedBy { write(managedBy: files) }
     }
 
     mutating func write(_ published: PublishedDocuments) {
@@ -63,7 +66,8 @@ extension ByteReader {
 
     mutating func providerRule() throws(DecodingFailure) -> ProviderRule {
         let textMax = ProviderRule.textByteCountMax
-        try expect(format)
+        let ruleFormat: UInt8 = try number()
+        guard ruleFormat == format || ruleFormat == managedRuleFormat else { throw .unknownValue }
         return ProviderRule(
             issuer: try issuer(),
             hosts: try list(max: ProviderRule.hostCountMax) { reader throws(DecodingFailure) in
@@ -71,7 +75,8 @@ extension ByteReader {
             },
             authorities: try optionalText(max: ProviderRule.caByteCountMax),
             tokenFile: try optionalText(max: textMax),
-            keysURL: try optionalText(max: textMax), refreshSeconds: try number(), isImplied: try flag())
+            keysURL: try optionalText(max: textMax), refreshSeconds: try number(), isImplied: try flag(),
+            managedBy: ruleFormat == format ? nil : try managedBy())
     }
 
     mutating func publishedDocuments() throws(DecodingFailure) -> PublishedDocuments {

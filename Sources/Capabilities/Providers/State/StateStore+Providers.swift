@@ -14,9 +14,11 @@ enum ProviderRow: String {
 
 extension StateStore {
     func providerRule(_ name: String) throws -> ProviderRule? {
-        try environment.read { txn in
-            try providerRow(.rule, name, in: txn) { reader throws(DecodingFailure) in try reader.providerRule() }
-        }
+        try environment.read { txn in try providerRule(name, in: txn) }
+    }
+
+    func providerRule(_ name: String, in txn: borrowing some Transaction & ~Copyable) throws -> ProviderRule? {
+        try providerRow(.rule, name, in: txn) { reader throws(DecodingFailure) in try reader.providerRule() }
     }
 
     func providerRecord(_ name: String) throws -> ProviderRecord? {

@@ -1,7 +1,6 @@
 internal import ArgumentParser
 internal import CommandLine
 internal import Operator
-internal import Policies
 internal import Providers
 
 extension SignInCommands {
@@ -66,20 +65,12 @@ extension SignInCommands {
         }
 
         func run() async throws {
+            let settings = try settings
             let json = try node.sendRequest(
                 SignInRequest.enable(
-                    try settings, clientSecret: try clientSecretFile.map(Self.readClientSecret),
+                    settings, clientSecret: try clientSecretFile.map(Self.readClientSecret),
                     try provider.connectionSettings(), isForced: force))
-            if !scope.isEmpty, !scope.contains("email") {
-                FileHandles.printToStandardError(
-                    "Warning: --scope replaces the default scopes. Without --scope email, grants by address or domain may admit nobody."
-                )
-            }
-            if nameClaim?.lowercased() == "email" {
-                FileHandles.printToStandardError(
-                    "Warning: --name-claim email also takes addresses without email_verified. People must not be able to change theirs."
-                )
-            }
+            for warning in settings.warnings { FileHandles.printToStandardError("Warning: \(warning)") }
             if node.format == .json { return FileHandles.print(json) }
             let answer = try JSONText.value(SignInRequest.EnableResponse.self, from: json)
             let endedSessionsNotice =
@@ -98,10 +89,9 @@ extension SignInCommands {
 
         private var settings: SignInSettings {
             get throws(CommandFailure) {
-                // Normalizes the public URL the way browsers serialize an origin.
                 var settings = SignInSettings(
                     issuer: issuer, clientId: clientId,
-                    publicUrl: Issuer(url: publicUrl).map { "https://\($0.name)" } ?? "")
+                    publicUrl: SignInSettings.origin(of: publicUrl))
                 if !scope.isEmpty { settings.scopes = ["openid"] + scope.filter { $0 != "openid" } }
                 settings.groupsClaim = groupsClaim
                 settings.nameClaim = nameClaim
@@ -116,7 +106,7 @@ extension SignInCommands {
         private static func readClientSecret(in file: String) throws(CommandFailure) -> String {
             var text = try TextFile.read(file == "-" ? "/dev/stdin" : file)
             while text.last?.isNewline == true { text.removeLast() }
-            guard (1...1_024).contains(text.utf8.count), text.utf8.allSatisfy({ (0x20...0x7E).contains($0) }) else {
+            guard SignInSettings.isValid(clientSecret: text) else {
                 throw CommandFailure(
                     description:
                         "the client secret must be one line of 1 to 1024 ASCII characters; check --client-secret-file")

@@ -1,4 +1,4 @@
-internal import API
+package import API
 internal import CommandLine
 internal import Policies
 
@@ -30,6 +30,29 @@ package struct SignInSettings: Codable, Equatable, Sendable {
         self.publicUrl = publicUrl
     }
 
+    /// Normalizes a public URL the way browsers serialize an origin. Returns an empty text for an invalid URL.
+    package static func origin(of url: String) -> String { Issuer(url: url).map { "https://\($0.name)" } ?? "" }
+
+    package static func isValid(clientSecret text: String) -> Bool {
+        (1...1_024).contains(text.utf8.count) && text.utf8.allSatisfy { (0x20...0x7E).contains($0) }
+    }
+
+    /// The ways in which the settings may not work as intended.
+    package var warnings: [String] {
+        var warnings: [String] = []
+        if !scopes.contains("email") {
+            warnings.append(
+                "--scope replaces the default scopes. Without --scope email, grants by address or domain may admit nobody."
+            )
+        }
+        if nameClaim?.lowercased() == "email" {
+            warnings.append(
+                "--name-claim email also takes addresses without email_verified. People must not be able to change theirs."
+            )
+        }
+        return warnings
+    }
+
     /// The issuer as grants name it, which is the same for all its spellings.
     package var issuerName: String { Issuer(url: issuer)?.name ?? issuer }
 
@@ -43,10 +66,10 @@ package struct SignInSettings: Codable, Equatable, Sendable {
     }
 
     /// Whether issuer and client ID are the same, so that sessions started under `other` stay valid.
-    func isSameClient(as other: SignInSettings) -> Bool { issuer == other.issuer && clientId == other.clientId }
+    package func isSameClient(as other: SignInSettings) -> Bool { issuer == other.issuer && clientId == other.clientId }
 
     /// - Parameter allowsShortSessions: Allows session limits below 15 minutes, for testing.
-    func validate(allowsShortSessions: Bool) throws(OperatorError) {
+    package func validate(allowsShortSessions: Bool) throws(OperatorError) {
         guard Issuer(url: issuer) != nil, issuer.hasPrefix("https://"), issuer.utf8.count <= 255 else {
             throw OperatorError(
                 "--issuer must be the provider's URL without a query, like https://login.example.org/realms/staff")

@@ -12,6 +12,7 @@ extension LogGenerator {
         let revision = try store.providerRecord(name)?.revision ?? 0
         try propose(60, .recordAttempt(name, basis: revision, failure: maybe("timeout")))
         try propose(60, .storeDocuments(name, basis: revision, documents))
+        try propose(60, .setManagedBy(name, [commonName()]))
         try propose(50, .remove(name))
     }
 }

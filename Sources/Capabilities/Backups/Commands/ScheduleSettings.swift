@@ -1,0 +1,44 @@
+internal import CommandLine
+package import Operator
+package import State
+
+/// The backup schedule as `conclave apply` declares it.
+package struct ScheduleSettings: Codable, Equatable, Sendable {
+    package static let intervalSecondsMax: Int64 = 366 * 86_400
+    package static let keptCountDefault: UInt32 = 14
+    static let copyWarning =
+        "this cluster stays a restored copy. If it shares the original's place for backups, a restore "
+        + "must then name a snapshot. If the original is gone, run 'conclave operator resume'."
+
+    package let intervalSeconds: UInt32
+    package let keptCount: UInt32
+    package let isContinuous: Bool
+
+    package init(intervalSeconds: UInt32, keptCount: UInt32, isContinuous: Bool) {
+        self.intervalSeconds = intervalSeconds
+        self.keptCount = keptCount
+        self.isContinuous = isContinuous
+    }
+}
+
+extension StateStore {
+    package func scheduleSettings() throws -> ScheduleSettings? {
+        try backups().schedule.map {
+            ScheduleSettings(
+                intervalSeconds: $0.intervalSeconds, keptCount: $0.keptCount, isContinuous: $0.isContinuous)
+        }
+    }
+}
+
+extension AdminClient {
+    /// - Returns: Warnings.
+    package func set(_ schedule: ScheduleSettings) throws -> [String] {
+        _ = try sendRequest(
+            BackupRequest.schedule(
+                intervalSeconds: schedule.intervalSeconds, keptCount: schedule.keptCount,
+                isContinuous: schedule.isContinuous))
+        let status = try JSONText.value(BackupStatus.self, from: try sendRequest(BackupRequest.status))
+        return (status.nodeProblem.map { ["this node cannot save snapshots: \($0)"] } ?? [])
+            + (status.isCopy == true ? [ScheduleSettings.copyWarning] : [])
+    }
+}

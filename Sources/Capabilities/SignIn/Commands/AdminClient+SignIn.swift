@@ -1,0 +1,13 @@
+package import Operator
+package import Providers
+
+extension AdminClient {
+    /// Enables sign-in or replaces its settings, as `conclave sign-in enable` does.
+    package func enableSignIn(
+        _ settings: SignInSettings, clientSecret: String?, _ connection: ProviderConnectionSettings
+    )
+        throws
+    {
+        _ = try sendRequest(SignInRequest.enable(settings, clientSecret: clientSecret, connection, isForced: false))
+    }
+}
