@@ -107,7 +107,7 @@ package enum ChildProcess {
     ) throws -> pid_t {
         let program = try executablePath()
         let environment = EnvironmentVariables.entries {
-            !$0.hasPrefix(EnvironmentVariables.prefix) || variables.contains($0)
+            $0.hasPrefix(EnvironmentVariables.prefix) ? variables.contains($0) : $0 != SystemdNotifier.socketVariable
         }
         guard let extraEntry else {
             return try start(

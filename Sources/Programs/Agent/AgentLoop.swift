@@ -1,9 +1,12 @@
 internal import AWSClient
+internal import AgentConfig
 internal import CommandLine
 internal import Crypto
 internal import Encodings
+internal import Glibc
 internal import HTTPClient
 internal import Logging
+internal import Processes
 internal import SecretReader
 internal import Telemetry
 
@@ -16,6 +19,7 @@ struct AgentLoop: Sendable {
 
     private let configuration: AgentConfiguration
     private let servedCredentials: ServedCredentials
+    private let systemd: SystemdNotifier
     private let logger: Logger
     private var client: APIClient
     private var fileUpdater: FileUpdater
@@ -33,10 +37,11 @@ struct AgentLoop: Sendable {
     /// - Parameter fileUpdater: The updater that the previous run returned.
     init(
         _ configuration: AgentConfiguration, servedCredentials: ServedCredentials, fileUpdater: FileUpdater,
-        logger: Logger
+        systemd: SystemdNotifier, logger: Logger
     ) {
         self.configuration = configuration
         self.servedCredentials = servedCredentials
+        self.systemd = systemd
         self.logger = logger
         client = configuration.client.signing { servedCredentials.current }
         self.fileUpdater = fileUpdater
@@ -65,6 +70,8 @@ struct AgentLoop: Sendable {
                 }
                 await refresh(dueFiles(after: inbox.take()))
             }
+            // Report first, since the reload command may wait for a unit that systemd starts after the agent.
+            if !Task.isCancelled { reportToSystemd() }
             if fileUpdater.needsReload, reloadSchedule.nextRunAt <= .now { await reloadApplication(reloadAction) }
             var nextWakeUp = min(renewalSchedule.nextRunAt, .now + Self.sleepMax)
             if !managedFiles.isEmpty, servedCredentials.current != nil {
@@ -82,6 +89,28 @@ struct AgentLoop: Sendable {
     }
 
     private var refreshInterval: Swift.Duration { .seconds(agentSettings.refreshSeconds ?? Self.refreshSecondsDefault) }
+
+    /// The agent is ready once all its files exist. Files of an earlier run count, so that the application can start
+    /// while the cluster is down.
+    private func reportToSystemd() {
+        let unwrittenPaths =
+            agentSettings.files.filter { contents[$0.file] == nil }.map(\.file.path)
+            + agentSettings.unusableTemplates.map(\.spec.path)
+        if let path = unwrittenPaths.first(where: { !Self.isRegularFile($0) }) {
+            systemd.report("cannot write \(path) yet; see the log")
+        } else if servedCredentials.current == nil {
+            systemd.report("has no credentials; see the log", isReady: true)
+        } else if !unwrittenPaths.isEmpty || !failedFiles.isEmpty {
+            systemd.report("keeps old files; see the log", isReady: true)
+        } else {
+            systemd.report("running", isReady: true)
+        }
+    }
+
+    private static func isRegularFile(_ path: String) -> Bool {
+        var status = stat()
+        return stat(path, &status) == 0 && status.st_mode & S_IFMT == S_IFREG
+    }
 
     private func startWatch(into inbox: ChangeInbox) -> Task<Void, Never> {
         let references = agentSettings.files.flatMap(\.references)

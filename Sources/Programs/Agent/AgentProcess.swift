@@ -43,9 +43,11 @@ struct AgentProcess {
         }
         var configuration = initialConfiguration
         var fileUpdater = FileUpdater()
+        let systemd = SystemdNotifier(logger: logger)
         while !process.isStopping {
             let agentLoop = AgentLoop(
-                configuration, servedCredentials: servedCredentials, fileUpdater: fileUpdater, logger: logger)
+                configuration, servedCredentials: servedCredentials, fileUpdater: fileUpdater, systemd: systemd,
+                logger: logger)
             fileUpdater = await withTaskGroup(of: FileUpdater.self) { [fileUpdater] group in
                 group.addTask {
                     var runningLoop = agentLoop

@@ -8,7 +8,9 @@ internal import Processes
 /// It gets the agent's environment without the agent's own access key, writes all output to standard error, and
 /// inherits no other open files. It inherits the umask 077, so any copy that it makes of a secret is private.
 struct ShellCommand: Sendable {
-    private static let hiddenVariables = ["AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN"]
+    private static let hiddenVariables = [
+        "AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN", SystemdNotifier.socketVariable,
+    ]
 
     let text: String
 

@@ -52,9 +52,9 @@ struct LocalRunner {
             open(logFile, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0o600), "open '\(logFile)'")
         defer { withExtendedLifetime(log) {} }
         parentDeathPipe = exitsWithParent ? try ParentDeathPipe() : nil
-        // These variables would give the runner a different identity.
+        // These variables would give the runner a different identity, or let it report for this process's unit.
         let environment = EnvironmentVariables.entries {
-            !$0.hasPrefix("AWS_") && !$0.hasPrefix(EnvironmentVariables.prefix)
+            !$0.hasPrefix("AWS_") && !$0.hasPrefix(EnvironmentVariables.prefix) && $0 != SystemdNotifier.socketVariable
         }
         let process = try ChildProcess.start(
             try ChildProcess.executablePath(), arguments, environment: environment + [nil],

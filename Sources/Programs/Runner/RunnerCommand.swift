@@ -58,7 +58,7 @@ package struct RunnerCommand: AsyncParsableCommand {
         let functions = try await makeDispatcher(cluster, logger)
         await RunnerLoop(
             cluster: cluster, dispatcher: functions, functionNames: function, concurrency: concurrency, events: events,
-            logger: logger
+            systemd: SystemdNotifier(logger: logger), logger: logger
         )
         .run(gracePeriod: .seconds(graceSeconds))
     }

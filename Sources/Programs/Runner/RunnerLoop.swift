@@ -21,11 +21,14 @@ struct RunnerLoop: Sendable {
     let functionNames: [String]
     let concurrency: Int
     let events: ProcessEvents
+    let systemd: SystemdNotifier
     let logger: Logger
 
     /// - Parameter gracePeriod: How long invocations may keep running after shutdown is requested.
     func run(gracePeriod: Swift.Duration) async {
         logger.notice("running functions", metadata: ["concurrency": "\(concurrency)"])
+        // Readiness does not wait for the cluster, whose outage must not block this machine's boot.
+        systemd.report("connecting to the cluster", isReady: true)
         await withTaskGroup(of: Void.self) { group in
             group.addTask { await serve() }
             group.addTask {
@@ -79,6 +82,7 @@ struct RunnerLoop: Sendable {
         while !events.isStopping {
             do throws(ClientFailure) {
                 let invocations = try await poll(count, receiptID)
+                systemd.report("running functions", isReady: true)
                 if failureCount > 0 {
                     logger.notice(
                         "the cluster answers again",
@@ -90,6 +94,7 @@ struct RunnerLoop: Sendable {
                     logger.warning("cannot fetch invocations", metadata: ["reason": "\(error)"])
                     lastWarning = .now
                 }
+                systemd.report("cannot fetch invocations; see the log", isReady: true)
                 failureCount += 1
                 try? await Task.sleep(for: cluster.retryPolicy.delay(afterRound: failureCount))
             }

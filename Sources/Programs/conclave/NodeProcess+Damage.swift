@@ -37,6 +37,7 @@ extension NodeProcess {
                 }
                 records.append(record)
             }
+            systemd.report("verifying the state")
             let start = ContinuousClock.now
             do {
                 let store = try directory.openStore(keyring: keyring, region: region, schema: Conclave.schema)
@@ -64,7 +65,7 @@ extension NodeProcess {
             logger: logger)
         let repair = try NodeRepair(
             damageRecord, in: directory, configuration, findings: findings, announcer: announcer, logger: logger)
-        return try await withAdminListeners(repair.responder) { line, _ in
+        return try await withAdminListeners(repair.responder, status: "damaged; run 'conclave status'") { line, _ in
             await repair.answer(line)
         } during: {
             try await Self.startListener("peer-listen", settings.peerHost, settings.peerPort) {

@@ -7,6 +7,7 @@ internal import Logging
 internal import NIOCore
 internal import NIOPosix
 internal import Operator
+internal import Processes
 internal import Telemetry
 
 extension NodeProcess {
@@ -57,7 +58,8 @@ extension NodeProcess {
 
     /// Serves the admin socket, health and metrics while a node that cannot start yet runs `work`.
     func withAdminListeners<Value>(
-        _ responder: OpsResponder, answer: @escaping @Sendable (Data, any Channel) async -> AdminHandler.Response,
+        _ responder: OpsResponder, status: String,
+        answer: @escaping @Sendable (Data, any Channel) async -> AdminHandler.Response,
         during work: () async throws -> Value
     ) async throws -> Value {
         let admin = try await AdminServer.start(at: directory.adminSocket, group: MultiThreadedEventLoopGroup.singleton)
@@ -66,6 +68,7 @@ extension NodeProcess {
         }
         // Start this after the admin socket, so that a script can act as soon as /health reports the node's state.
         let opsServer = try await startOpsServer(responder, FileDescriptorBudget(settings, logger: .quiet))
+        systemd.report(status, isReady: true)
         let value = try await work()
         unlink(directory.opsAddressFile)
         await opsServer?.shutdown(grace: .seconds(1))

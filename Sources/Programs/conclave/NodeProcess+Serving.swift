@@ -43,11 +43,12 @@ extension NodeProcess {
             let housekeeping = Housekeeping {
                 services.everySecond()
                 heapTrimmer.everySecond()
+                if apiListener.isListening { systemd.report(pages.statusLine) }
             }
             await node.member.node.lead(with: leaderTasks)
             node.startServing(services)
             findingMonitor.triggerRound()
-            try await serveClients(node, services, clusterRecord, budget)
+            try await serveClients(node, services, clusterRecord, budget, pages)
             await node.member.node.lead(with: [])
             housekeeping.close()
         } else {
@@ -76,6 +77,7 @@ extension NodeProcess {
                         ? "catching up with the cluster before clients are served"
                         : "this node is being removed; it serves no clients, and votes until the removal is complete")
             }
+            systemd.report(ownRecord == nil ? "catching up with the cluster" : "being removed", isReady: true)
             hasLogged = true
             try await Task.sleep(for: .milliseconds(50))
         }
@@ -97,7 +99,8 @@ extension NodeProcess {
     }
 
     private func serveClients(
-        _ node: NodeContext, _ services: Services, _ clusterRecord: ClusterRecord, _ budget: FileDescriptorBudget
+        _ node: NodeContext, _ services: Services, _ clusterRecord: ClusterRecord, _ budget: FileDescriptorBudget,
+        _ pages: OpsPages
     ) async throws {
         let apiCertificate = try await APICertificate(
             for: node, clusterRecord, settings: settings, served: certificate)
@@ -114,6 +117,8 @@ extension NodeProcess {
         apiListener.isListening = true
         enableRestartAfterCrash()
         if !processEvents.isStopping { try announceAPIAddress(server, node.member) }
+        // A node that waits for nobody is ready only now, so that a port conflict fails the unit's start.
+        systemd.report(pages.statusLine, isReady: true)
         await apiCertificate.renew(until: processEvents)
         await stopServing(server, node.member)
     }
@@ -134,6 +139,7 @@ extension NodeProcess {
     /// Logs why the node stops. Call it after the last log line about serving clients, or a removed node would appear
     /// to keep running.
     private func logStopReason() {
+        systemd.report("stopping")
         if case .node(let reason) = processEvents.stopCause {
             return logger.notice("the node stops", metadata: ["reason": "\(reason)"])
         }

@@ -24,6 +24,8 @@ struct NodeProcess {
     let directory: DataDirectory
     let logger: Logger
     let findings: FindingRegistry
+    /// A node is ready once its admin socket answers. Waiting for a seal or a majority would block the machine's boot.
+    let systemd: SystemdNotifier
     let processEvents = ProcessEvents()
     let certificate = ServedCertificate()
     let clientTrust = ClientTrust()
@@ -34,6 +36,7 @@ struct NodeProcess {
         directory = DataDirectory(path: settings.dataDirectory)
         let level = settings.logLevel
         logger = Logger(label: "conclave") { _ in JSONLogHandler(logLevel: level) }
+        systemd = SystemdNotifier(logger: logger)
         // The `short-schedules` setting caps the delay before a health problem is reported at five seconds. That is
         // still long enough that one failed check of the snapshot directory is not reported.
         findings = FindingRegistry(logger: logger, gracePeriodMax: settings.allowsShortSchedules ? .seconds(5) : nil)
@@ -92,6 +95,7 @@ struct NodeProcess {
     /// - Returns: False if the node is asked to stop before it has joined.
     private func joinOrLockDirectory() async throws -> Bool {
         if !directory.hasNode, !settings.joinAddresses.isEmpty {
+            systemd.report("joining the cluster")
             let join = NodeJoin(settings: settings, directory: directory, logger: logger, processEvents: processEvents)
             guard try await join.run() else { return false }
         } else {
@@ -106,7 +110,8 @@ struct NodeProcess {
         let unsealer = try Conclave.unsealer.init(
             in: directory, sealKeyFile: settings.sealKeyFile, findings: findings, logger: logger)
         if let keyring = try await unsealer.openWithoutWaiting() { return (keyring, []) }
-        return try await withAdminListeners(unsealer.responder) { line, channel in
+        return try await withAdminListeners(unsealer.responder, status: "sealed; run 'conclave status'") {
+            line, channel in
             Conclave.isKnownRequest(line) ? await unsealer.answer(line, on: channel) : .unknownRequest
         } during: {
             // Ignore a port conflict here; the node reports it once it is unsealed.

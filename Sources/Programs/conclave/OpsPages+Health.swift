@@ -31,6 +31,9 @@ extension OpsPages {
         return OpsResponder.Health(canServe: canServe, line: line)
     }
 
+    /// The health as `systemctl status` shows it.
+    var statusLine: String { health.canServe ? "serving" : "unavailable; run 'conclave status'" }
+
     func addClockMetrics(to page: inout MetricsPage) {
         page.add(
             "conclave_clock_wrong", .gauge,

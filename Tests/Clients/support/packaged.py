@@ -160,9 +160,8 @@ class Machine:
             self._start(unit)
 
     def _start(self, unit: str) -> None:
-        service = dict(
-            re.findall(r"^(\w+)=(.*)$", self.local((DEPLOY / "debian" / f"{unit}.service").read_text()), flags=re.M)
-        )
+        text = (DEPLOY / "debian" / f"{unit}.service").read_text().replace("\\\n", " ").replace("$$", "$")
+        service = dict(re.findall(r"^(\w+)=(.*)$", self.local(text), flags=re.M))
         credentials = self.root / "run" / unit
         credentials.mkdir(mode=0o700, parents=True, exist_ok=True)
         name, _, source = service["LoadCredential"].partition(":")
@@ -172,7 +171,7 @@ class Machine:
             environment |= re.findall(r"^(\w+)=(.*)$", Path(service["EnvironmentFile"]).read_text(), flags=re.M)
 
         def command(line: str) -> list[str]:
-            return ["bash", "-c", "exec " + line.removeprefix("/usr/bin/").replace("%d", str(credentials))]
+            return ["bash", "-c", "exec " + line.replace("/usr/bin/", "").replace("%d", str(credentials))]
 
         with open(self.root / f"{unit}.log", "ab") as log:
             options = {"env": environment, "stdin": subprocess.DEVNULL, "stdout": log, "stderr": log}

@@ -103,7 +103,8 @@ package struct CredentialProcess: Equatable, Sendable {
             free(entry)
             withExtendedLifetime(devNull) {}
         }
-        let environment = EnvironmentVariables.entries { $0 != Self.recursionGuardVariable } + [entry, nil]
+        let hiddenVariables = [Self.recursionGuardVariable, SystemdNotifier.socketVariable]
+        let environment = EnvironmentVariables.entries { !hiddenVariables.contains($0) } + [entry, nil]
         let arguments = ["-c", Self.script, "sh"] + commandWords
         // Piped input is the command's own, such as the value for `secret set`.
         let input = usesTerminal && isatty(STDIN_FILENO) == 1 ? STDIN_FILENO : nil
