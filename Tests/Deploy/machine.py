@@ -9,6 +9,7 @@ import os
 import shutil
 import signal
 import subprocess
+import uuid
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
@@ -68,11 +69,29 @@ def bootstrap(root: Path, release: str | None = None) -> None:
     (root / "etc/apt/apt.conf.d/00mirror").write_text("\n".join(apt_settings) + "\n")
 
 
+def make_cgroups() -> list[Path]:
+    """Creates a control group below this process's, in each hierarchy in which systemd tracks its units.
+
+    Machines that share one would take each other's services for their own, and stop them.
+    """
+    root = Path("/sys/fs/cgroup")
+    mounts = {"name=systemd": root / "systemd", "": root if (root / "cgroup.procs").exists() else root / "unified"}
+    own = dict(line.split(":", 2)[1:] for line in Path("/proc/self/cgroup").read_text().splitlines())
+    name = f"conclave-{uuid.uuid4().hex}"
+    groups = [mount / own[kind][1:] / name for kind, mount in mounts.items() if kind in own and mount.exists()]
+    for group in groups:
+        group.mkdir()
+    return groups
+
+
 class Machine:
     def __init__(self, root: Path) -> None:
         self.root = root
+        # Directories of the host that the machine gets when it boots, by their path on the machine.
+        self.mounts: dict[str, Path] = {}
         self._container: subprocess.Popen | None = None
         self._init: int | None = None
+        self._cgroups: list[Path] = []
 
     def install(self, package: Path) -> str:
         """Installs a package. Its dependencies come from the mirror, which is reachable only before the
@@ -85,17 +104,22 @@ class Machine:
         (self.root / "root" / package.name).unlink()
         return done.stdout
 
-    def boot(self, beside: Machine | None = None) -> None:
-        """Boots on a private network, or on the network of the running machine `beside`."""
+    def boot(self, beside: Machine | None = None, namespace: str | None = None) -> None:
+        """Boots on a private network, on that of the running machine `beside`, or in the network `namespace`, a path."""
         log = self.root.with_suffix(".log")
-        network = f"--network-namespace-path=/proc/{beside._init}/ns/net" if beside else "--private-network"
+        namespace = f"/proc/{beside._init}/ns/net" if beside else namespace
+        network = f"--network-namespace-path={namespace}" if namespace else "--private-network"
+        self._cgroups = make_cgroups()
+        enter_cgroups = "".join(f"echo $$ >'{group}/cgroup.procs'; " for group in self._cgroups)
         with log.open("wb") as output:
             self._container = subprocess.Popen(
                 [
+                    *("sh", "-ec", enter_cgroups + 'exec "$0" "$@"'),
                     "systemd-nspawn",
                     "--register=no",
                     "--keep-unit",
                     network,
+                    *(f"--bind={source}:{target}" for target, source in self.mounts.items()),
                     "--quiet",
                     "--boot",
                     "--directory",
@@ -150,6 +174,8 @@ class Machine:
             self._container.kill()
             self._container.wait()
         self._container = self._init = None
+        for group in self._cgroups:
+            run("find", group, "-type", "d", "-delete", check=False)
 
 
 def missing_requirement() -> str | None:
