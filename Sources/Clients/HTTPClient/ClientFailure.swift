@@ -81,6 +81,13 @@ package struct ClientFailure: Error, CustomStringConvertible {
         return failure
     }
 
+    /// Returns the same failure, with `advice` appended to its description.
+    package func withAdvice(_ advice: String) -> ClientFailure {
+        var failure = self
+        failure.description = "\(description.dropLast(description.hasSuffix(".") ? 1 : 0)); \(advice)"
+        return failure
+    }
+
     package static func certificateError(in error: any Error) -> String? {
         if let error = error as? TLSError, case .peerCertificateRejected = error.code { error.reason } else { nil }
     }

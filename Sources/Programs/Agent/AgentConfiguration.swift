@@ -120,7 +120,7 @@ extension ClientSettings {
         case .login(let profile):
             files.append((profile.configFile, "AWS's configuration file"))
             if let cache = profile.cache { files.append((cache.path, "the cache of the session")) }
-        case .environmentVariables, .external, .role: break
+        case .environmentVariables, .external, .job, .role: break
         }
         return files
     }

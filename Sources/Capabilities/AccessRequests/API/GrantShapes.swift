@@ -56,6 +56,8 @@ package struct GrantOutput: OutputStructure {
     /// For the right `policy`: what each Allow statement of the policy allows, in words.
     package var allows: [String] = []
     package var issuer: String?
+    /// For the kind `repository`: which of its jobs have the grant.
+    package var jobs: (platform: String, branch: String?, environment: String?, repositoryID: String?)?
     package var hasOtherIssuer = false
     package var requiresSecondFactor = false
     /// Why the grant may not have its intended effect.
@@ -87,6 +89,10 @@ package struct GrantOutput: OutputStructure {
         json.member("PolicyName", ifPresent: policyName)
         if !allows.isEmpty { json.array("Allows", allows) { $0.string($1) } }
         json.member("Issuer", ifPresent: issuer)
+        json.member("Platform", ifPresent: jobs?.platform)
+        json.member("Branch", ifPresent: jobs?.branch)
+        json.member("Environment", ifPresent: jobs?.environment)
+        json.member("RepositoryId", ifPresent: jobs?.repositoryID)
         if hasOtherIssuer { json.member("OtherIssuer", true) }
         if requiresSecondFactor { json.member("RequireMfa", true) }
         if let expiresAt = grant?.expiresAt { json.member("ExpiresAt", expiresAt) }

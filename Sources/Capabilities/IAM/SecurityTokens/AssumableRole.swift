@@ -137,20 +137,28 @@ package struct AssumableRole {
     private func expectsDifferentSourceIdentity(than session: SessionRequest, of requester: RoleRequester, _ call: Call)
         -> Bool
     {
-        guard let name = ResourceName(arn: role.identity.arn) else { return false }
-        let requestAttributes = RequestAttributes(call: call, permissions: requester.permissions, resource: nil) {
-            condition($0, of: session)
+        guard let explanation = explain(Self.setSourceIdentityAction, session, of: requester, call) else {
+            return false
         }
-        let request = AccessRequest(
-            caller: requester.permissions.caller, action: Action(Self.setSourceIdentityAction), resource: name)
-        let explanation = CallerPolicies.none.explain(
-            request, resourcePolicy: trustPolicy, steps: StepBudget(), context: requestAttributes.value)
         func isSourceIdentity(_ key: String) -> Bool { key.lowercased().hasSuffix(":sourceidentity") }
         return explanation.statements.contains { statement in
             // Conditions after the first failed one were not evaluated, and one of them may be what excludes untrusted
             // callers.
             statement.isAllow && statement.failedCondition.map(isSourceIdentity) == true
                 && statement.conditionKeys.drop { !isSourceIdentity($0) }.allSatisfy(isSourceIdentity)
+        }
+    }
+
+    private func explain(_ action: String, _ session: SessionRequest, of requester: RoleRequester, _ call: Call)
+        -> Explanation?
+    {
+        guard let name = ResourceName(arn: role.identity.arn) else { return nil }
+        let requestAttributes = RequestAttributes(call: call, permissions: requester.permissions, resource: nil) {
+            condition($0, of: session)
+        }
+        let request = AccessRequest(caller: requester.permissions.caller, action: Action(action), resource: name)
+        return CallerPolicies.none.explain(request, resourcePolicy: trustPolicy, steps: StepBudget()) {
+            $0 == .known(.resourceAccount) ? .text(name.account) : requestAttributes.value($0)
         }
     }
 
@@ -168,7 +176,11 @@ package struct AssumableRole {
         ) {
             condition($0, of: session)
         }
-        guard isAllowed else { throw requester.makeDenialError(reportedAction ?? action) }
+        if isAllowed { return }
+        if session.claims != nil, let explanation = explain(action, session, of: requester, call) {
+            call.record(trustRefusal: TrustRefusal(explanation: explanation, action: action, session: session).text)
+        }
+        throw requester.makeDenialError(reportedAction ?? action)
     }
 
     /// Returns the session's duration in seconds, after checking it against the role's and the chaining limits.

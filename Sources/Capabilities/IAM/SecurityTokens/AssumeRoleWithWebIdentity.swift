@@ -84,6 +84,7 @@ enum AssumeRoleWithWebIdentity: Operation {
             }
             // A missing role gives the same error as an untrusted caller, so that role names cannot be enumerated.
             guard let identities, let role = AssumableRole(input.roleARN, in: identities) else {
+                call.record(trustRefusal: "The role does not exist.")
                 throw requester.makeDenialError(requester.action)
             }
             let session = try role.authorize(request, of: requester, call)

@@ -13,7 +13,13 @@ extension Call {
             fields.add(.account, account.description)
             fields.add(.callerID, "\(provider):\(identity.audience):\(identity.subject)")
             fields.add(.provider, provider)
+            fields.add(job: CIJob(identity.claims))
         }
+    }
+
+    /// Records why a verified token may not assume the role.
+    func record(trustRefusal cause: String) {
+        state.audit?.add { $0.add(.detail, "trustRefused=\(cause)") }
     }
 
     /// Records the role and its account, so that the account can see who tried to assume it.

@@ -19,8 +19,8 @@ struct SessionRequest: Sendable {
     var externalID: String?
     /// The requester, if an identity provider authenticated it.
     var webIdentity: Session.WebIdentity?
-    /// The claims of the provider's token. Only the trust policy sees all of them; the session keeps just the subject
-    /// and audience.
+    /// The claims of the provider's token. Only the trust policy sees all of them; the session keeps just the subject,
+    /// the audience and the CI job.
     var claims: Claims?
     /// Whether the token lists the role; nil without a token.
     var isRoleListedInToken: Bool?
@@ -121,6 +121,12 @@ struct SessionRequest: Sendable {
         session.sourceIdentity = sourceIdentity
         session.webIdentity = webIdentity
         session.isChained = call.principal.session != nil
+        // Nodes older than release 0.11 cannot decode the job.
+        if let job = claims.flatMap(CIJob.init) ?? call.principal.session?.job,
+            try call.store.runQuery({ try $0.level() }) >= .v0_11
+        {
+            session.job = job
+        }
         return try NewSession(
             session, in: account, accessRequestID: accessRequestID, minimumTokenSize: minimumTokenSize, call)
     }
@@ -151,10 +157,17 @@ package struct NewSession: Sendable {
         guard let tokens = try? call.services.sessionKeys.tokens() else { throw .internalFailure }
         // Nodes older than release 0.11 cannot open a padded token.
         let isPadded = minimumTokenSize > 0 && (try? call.services.state.store.level() >= .v0_11) == true
-        do throws(OversizedSessionToken) {
-            credentials = try tokens.issue(
-                session, in: account, accessKeyID: id, paddedTo: isPadded ? minimumTokenSize : 0)
-        } catch {
+        func issue() throws(OversizedSessionToken) -> TemporaryCredentials {
+            do throws(OversizedSessionToken) {
+                return try tokens.issue(
+                    session, in: account, accessKeyID: id, paddedTo: isPadded ? minimumTokenSize : 0)
+            } catch {
+                // The job takes no room from policies and tags. This call's record still links it to the new key.
+                guard session.job.take() != nil else { throw error }
+                return try issue()
+            }
+        }
+        do throws(OversizedSessionToken) { credentials = try issue() } catch {
             throw APIError(.securityToken(.packedPolicyTooLarge), error.message)
         }
         principal = Principal(.session(session), in: account, accessKeyID: id, partition: call.services.scope.partition)

@@ -8,6 +8,8 @@ package struct AssumedRole: Equatable, Sendable {
     var externalID: String?
     var durationSeconds: Int?
 
+    var account: String { String(arn.split(separator: ":", omittingEmptySubsequences: false).dropFirst(4).first ?? "") }
+
     static func parseDuration(_ text: String) throws(InvalidValue) -> Int {
         guard let seconds = Int(text), (900...43_200).contains(seconds) else {
             throw InvalidValue("is not a number of seconds from 900 to 43200")

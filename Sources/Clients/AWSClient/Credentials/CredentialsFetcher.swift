@@ -43,7 +43,7 @@ package struct CredentialsFetcher: Sendable {
             return try await profile.credentials(
                 calling: settings.endpointsToCall(for: "signin"), caFile: settings.caFile,
                 responseTimeout: responseTimeout)
-        case .environmentVariables, .profile, .configProfile, .webIdentity:
+        case .environmentVariables, .profile, .configProfile, .webIdentity, .job:
             guard let key = try identity.userCredentials() else {
                 throw ClientFailure("a web identity token requires a role")
             }
@@ -51,7 +51,7 @@ package struct CredentialsFetcher: Sendable {
         }
     }
 
-    /// Tries each STS endpoint until one responds. The source's credentials are fetched once, since that may prompt.
+    /// Fetches the source's credentials once for all endpoints, since that may prompt.
     private func assume(_ role: AssumedRole, as source: ClientIdentity) async throws(ClientFailure) -> AccessCredentials
     {
         var form: [(name: String, value: String)] = [
@@ -59,14 +59,26 @@ package struct CredentialsFetcher: Sendable {
         ]
         if let id = role.externalID { form.append(("ExternalId", id)) }
         if let seconds = role.durationSeconds { form.append(("DurationSeconds", String(seconds))) }
-        var sourceCredentials: AccessCredentials?
-        if case .webIdentity(let file) = source {
-            form += [("Action", "AssumeRoleWithWebIdentity"), ("WebIdentityToken", try Self.readToken(file))]
-        } else {
-            sourceCredentials = try await credentials(of: source)
-            form.append(("Action", "AssumeRole"))
-        }
         form.append(("Version", Self.version))
+        func exchange(_ token: String) async throws(ClientFailure) -> AccessCredentials {
+            try await send(form + [("Action", "AssumeRoleWithWebIdentity"), ("WebIdentityToken", token)], as: nil)
+        }
+        switch source {
+        case .webIdentity(let file): return try await exchange(try Self.readToken(file))
+        case .job(let job):
+            let token = try await job.fetch(account: role.account)
+            do throws(ClientFailure) { return try await exchange(token) } catch {
+                throw job.advice(forErrorCode: error.code, token: token, account: role.account).map(error.withAdvice)
+                    ?? error
+            }
+        default: return try await send(form + [("Action", "AssumeRole")], as: try await credentials(of: source))
+        }
+    }
+
+    /// Tries each STS endpoint until one responds.
+    private func send(_ form: [(name: String, value: String)], as sourceCredentials: AccessCredentials?)
+        async throws(ClientFailure) -> AccessCredentials
+    {
         let endpoints = try settings.endpointsToCall(for: "sts")
         return try await failover.tryEach(of: endpoints) { endpoint async throws(ClientFailure) in
             let tls = ClientTLS(caPath: settings.caFile, unknownCAAdvice: unknownCAAdvice)

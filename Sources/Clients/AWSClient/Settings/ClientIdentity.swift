@@ -6,6 +6,8 @@ internal import Keyring
 package enum ClientIdentity: Equatable, Sendable {
     /// A platform-issued token, in a file that the platform renews.
     case webIdentity(tokenFile: String)
+    /// The token of the CI job in which the client runs.
+    case job(JobToken)
     /// The key in AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, plus AWS_SESSION_TOKEN if set.
     case environmentVariables
     /// A profile's key in AWS's credentials file.
@@ -30,7 +32,7 @@ package enum ClientIdentity: Equatable, Sendable {
     /// another program.
     package func userCredentials() throws(ClientFailure) -> AccessCredentials? {
         switch self {
-        case .webIdentity, .login, .external, .role: return nil
+        case .webIdentity, .job, .login, .external, .role: return nil
         case .environmentVariables:
             guard let id = EnvironmentVariables.text("AWS_ACCESS_KEY_ID"),
                 let secret = EnvironmentVariables.secret("AWS_SECRET_ACCESS_KEY")

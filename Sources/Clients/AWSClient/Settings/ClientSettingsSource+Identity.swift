@@ -79,12 +79,22 @@ extension ClientSettingsSource {
             return ResolvedIdentity(
                 identity: .external(.container(container)), origin: "AWS_CONTAINER_CREDENTIALS_FULL_URI")
         }
+        if let token = try jobToken() { return ResolvedIdentity(identity: .job(token), origin: token.variableNames[0]) }
         // Both identities fail when they are used: the first advises signing in, the second names the missing key.
         if let setting = profile?["endpoint_url"] {
             return ResolvedIdentity(identity: .login(try LoginProfile(self)), origin: setting.origin)
         }
         let file = try credentialsFile()
         return ResolvedIdentity(identity: .profile(profileName, file: file), origin: "'\(file)'")
+    }
+
+    /// A job's token is the last source of credentials. It needs a role, and does not stand in for a profile or file
+    /// that was named for this program.
+    private func jobToken() throws(CommandFailure) -> JobToken? {
+        guard let role = rawSetting("role-arn"), !isProfileFromFlag,
+            [Layer.flag, .file].allSatisfy({ rawSetting("shared-credentials-file", in: $0) == nil })
+        else { return nil }
+        return try JobToken(variable, account: AssumedRole(arn: try role.parse(ClientSettings.parseRoleARN)).account)
     }
 
     private static func assumesRole(_ profile: SharedProfiles.Profile) -> Bool {

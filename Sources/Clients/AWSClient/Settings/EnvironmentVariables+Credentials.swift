@@ -9,17 +9,19 @@ extension EnvironmentVariables {
         "AWS_CONTAINER_CREDENTIALS_FULL_URI", "AWS_CONTAINER_CREDENTIALS_RELATIVE_URI",
         "AWS_CONTAINER_AUTHORIZATION_TOKEN",
         "AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE", "CONCLAVE_ACCESS_KEY_ID", secretAccessKey, "CONCLAVE_AGENT_CONFIG",
+        idToken,
     ]
 }
 
 extension ClientIdentity {
-    /// The environment variables that locate this identity's files. Variables for other kinds of identity are left out,
-    /// since they may be set only to keep SDKs away from `~/.aws`.
+    /// The environment variables that locate this identity's files or token. Variables for other kinds of identity are
+    /// left out, since they may serve another purpose, such as keeping SDKs away from `~/.aws`.
     package var fileVariables: Set<String> {
         switch self {
         case .profile: ["AWS_SHARED_CREDENTIALS_FILE"]
         case .configProfile: ["AWS_CONFIG_FILE"]
         case .role(_, let source): source.fileVariables
+        case .job(let token): Set(token.variableNames)
         case .login: ["AWS_CONFIG_FILE", "AWS_LOGIN_CACHE_DIRECTORY"]
         case .external(.process(let process)): [process.fileVariable]
         case .environmentVariables, .webIdentity, .external(.container): []

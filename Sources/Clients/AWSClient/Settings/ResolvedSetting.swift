@@ -35,6 +35,7 @@ extension ClientIdentity {
         switch self {
         case .environmentVariables, .profile, .configProfile: "access key"
         case .webIdentity: "web identity token"
+        case .job: "token of the CI job"
         case .login: "sign-in"
         case .external(.process): "credential process"
         case .external(.container): "container endpoint"

@@ -1,4 +1,4 @@
-internal import Access
+package import Access
 internal import AuditRecords
 internal import State
 
@@ -29,11 +29,19 @@ extension AuditFields {
             add(.sourceIdentity, session.signIn?.personName ?? session.sourceIdentity)
             if session.signIn?.hasSecondFactor == true { add(.secondFactor, "true") }
             add(.provider, session.webIdentity?.provider)
+            add(job: session.job)
         }
         add(.account, caller.account)
         add(.caller, caller.arn)
         add(.callerID, caller.userID)
         add(.accessKey, caller.accessKeyID)
+    }
+
+    package mutating func add(job: CIJob?) {
+        guard let job else { return }
+        add(.detail, "repository=\(job.repository)")
+        add(.detail, "run=\(job.run)")
+        add(.detail, job.actor.map { "actor=\($0)" })
     }
 
     /// Lets a search find a person's records by any name that the provider sent. Only the first `callerName` of a

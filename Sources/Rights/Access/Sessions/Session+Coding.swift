@@ -54,6 +54,13 @@ extension Session {
             bytes.write(UInt8(1))
             bytes.write(id)
         }
+        // The job is written from feature level 10 on, and has a leading two.
+        if let job {
+            bytes.write(UInt8(2))
+            bytes.write(job.repository)
+            bytes.write(job.run)
+            bytes.write(optional: job.actor) { $0.write($1) }
+        }
         if let runnerClaim {
             bytes.write(runnerClaim.account)
             bytes.write(runnerClaim.number)
@@ -96,6 +103,13 @@ extension Session {
         if signIn != nil, !reader.isAtEnd, try lookahead.number(UInt8.self) == 1 {
             reader = lookahead
             signIn?.accessRequestID = try reader.text()
+        }
+        lookahead = reader
+        if !reader.isAtEnd, try lookahead.number(UInt8.self) == 2 {
+            reader = lookahead
+            job = CIJob(
+                repository: try reader.text(), run: try reader.text(),
+                actor: try reader.optional { reader throws(DecodingFailure) in try reader.text() })
         }
         if !reader.isAtEnd {
             runnerClaim = RunnerClaim(

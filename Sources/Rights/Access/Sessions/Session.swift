@@ -109,6 +109,8 @@ package struct Session: Hashable, Sendable {
     package var runnerClaim: RunnerClaim?
     /// Set for a person's session and for sessions opened from it, which all end with this sign-in.
     package var signIn: SignIn?
+    /// Set for a CI job's session and for sessions opened from it.
+    package var job: CIJob?
 
     package init(_ source: Source, name: String = "", issuedAt: Int64, expiresAt: Int64) {
         self.source = source

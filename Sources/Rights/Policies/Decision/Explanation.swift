@@ -13,6 +13,9 @@ package struct Explanation: Sendable {
         /// The statement's condition keys, as written in the policy.
         package var conditionKeys: [String] { conditions.map { String($0.text.drop { $0 != " " }.dropFirst()) } }
 
+        /// Describes a condition with its values, in plain English.
+        package func describeCondition(at index: Int) -> String { conditions[index].describe(negated: false) }
+
         /// The entries of `Action` or `NotAction`, in lower case, that match none of `knownActions`.
         package func actions(notMatching knownActions: [Action]) -> [String] {
             actions.filter { pattern in

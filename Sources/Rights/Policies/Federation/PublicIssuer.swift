@@ -30,6 +30,10 @@ struct PublicIssuer: Sendable {
             "sub": .afterLabel, "namespace_id": .whole, "namespace_path": .firstSegment, "project_id": .whole,
             "project_path": .firstSegment,
         ]),
+        "codeberg.org/api/actions": PublicIssuer(ownerClaims: [
+            "sub": .afterLabel, "repository": .firstSegment, "workflow_ref": .firstSegment, "repository_id": .whole,
+            "repository_owner": .whole, "repository_owner_id": .whole,
+        ]),
         Issuer.google: PublicIssuer(ownerClaims: [
             "sub": .whole, "hd": .whole, "email": .domain, "google/organization_number": .whole, "aud": .number,
         ]),
