@@ -4,11 +4,23 @@ internal import Operator
 
 /// A denied request from the audit trail, re-evaluated against the current policies.
 struct PastRefusal: Encodable {
+    /// A token is not kept, so its refusal has the cause that was recorded at the time.
+    private struct RefusedToken: Encodable {
+        let subject: String
+        let role: String
+        let cause: String
+
+        var text: String {
+            "At that time:\nREFUSED\n  who   \(subject.asOneLine)\n  role  \(role.asOneLine)\n\n\(cause.asOneLine)\n"
+        }
+    }
+
     private let requestId: String
     private let time: String
     /// The error message that the caller received.
     private let message: String
     private var answer: AccessAnswer?
+    private var token: RefusedToken?
     /// Why the request could not be re-evaluated; for example, the caller may no longer exist.
     private var problem: String?
 
@@ -20,6 +32,12 @@ struct PastRefusal: Encodable {
         var refusals: [PastRefusal] = []
         for message in call.messages {
             var refusal = PastRefusal(requestId: call.requestID, time: record.time, message: message)
+            if let subject = call.tokenSubject {
+                refusal.token = RefusedToken(
+                    subject: subject, role: record.resources.first ?? "",
+                    cause: call.trustRefusal ?? "Only nodes of release 0.11.0 or later record the cause.")
+                return [refusal]
+            }
             do {
                 refusal.answer = try await transport.explain(call.query(for: message, overrides: context))
             } catch {
@@ -40,7 +58,7 @@ struct PastRefusal: Encodable {
     var text: String {
         let currentDecision =
             answer.map { "With the current policies:\n" + AccessReport($0).text }
-            ?? "It cannot be decided again: \(problem?.asOneLine ?? "").\n"
+            ?? token?.text ?? "It cannot be decided again: \(problem?.asOneLine ?? "").\n"
         return "Request \(requestId), \(time)\n\(message.asOneLine)\n\n\(currentDecision)"
     }
 }

@@ -29,6 +29,12 @@ struct RecordedCall {
     private var service: String { record.service ?? "" }
     private var details: JSONValue { event["additionalEventData"] ?? .null }
     var requestID: String { event["requestID"]?.text ?? "" }
+    /// Why a role refused a validly signed token.
+    var trustRefusal: String? { details["trustRefused"]?.text }
+    /// The subject of the token, if the caller presented one to STS.
+    var tokenSubject: String? {
+        record.action == "AssumeRoleWithWebIdentity" ? event["userIdentity"]?["userName"]?.text : nil
+    }
 
     /// The error message, or one for each denied secret of a batch.
     var messages: [String] {

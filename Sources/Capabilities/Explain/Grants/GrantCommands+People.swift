@@ -101,7 +101,8 @@ extension AccessCommands {
             let grants = try await fetchGrants()
             let rows = grants.map { grant in
                 [
-                    "\(grant.kind) \(grant.name)" + (grant.otherIssuer ? " (of \(grant.issuer ?? ""))" : ""),
+                    "\(grant.kind) \(grant.jobs ?? grant.name)"
+                        + (grant.otherIssuer ? " (of \(grant.issuer ?? ""))" : ""),
                     grant.scopeText,
                     grant.right + (grant.requireMfa ? ", with MFA" : ""), grant.expiresAt ?? "-",
                     grant.approvalText ?? "-",
@@ -137,6 +138,12 @@ private struct GrantRow: Encodable {
     let policyName: String?
     let allows: [String]?
     let issuer: String?
+    let platform: String?
+    let branch: String?
+    let environment: String?
+    let repositoryId: String?
+    /// Describes a repository with its branch and environment.
+    let jobs: String?
     let otherIssuer: Bool
     let expiresAt: String?
     let requireMfa: Bool
@@ -157,6 +164,12 @@ private struct GrantRow: Encodable {
         policyName = json["PolicyName"]?.text
         allows = json.texts(ifPresent: "Allows")
         issuer = json["Issuer"]?.text
+        let trust = RepositoryTrust(row: json)
+        platform = trust?.platform.rawValue
+        branch = trust?.branch
+        environment = trust?.environment
+        repositoryId = trust?.repositoryID
+        jobs = trust?.label
         otherIssuer = json.isTrue("OtherIssuer")
         expiresAt = json.time("ExpiresAt")
         requireMfa = json.isTrue("RequireMfa")

@@ -8,13 +8,15 @@ internal import SignIn
 extension AccessCommands {
     struct Grant: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            commandName: "grant", abstract: "Allow a team, person, role, user or group to read or write some secrets.",
+            commandName: "grant",
+            abstract: "Allow a team, person, repository, role, user or group to read or write some secrets.",
             discussion: """
                 A grant covers the secrets and their KMS keys. Grants add up. Only --admin allows ListSecrets, which shows all names.
 
                 Example:
                   conclave access grant --team payments --read 'prod/payments/*'
                   conclave access grant --team payments --write 'prod/*' --approvers security --max-duration 4h
+                  conclave access grant --github acme/shop --branch main --read 'prod/shop/*'
                 """)
 
         @OptionGroup var target: SecretGrantOptions
@@ -27,7 +29,8 @@ extension AccessCommands {
                 guard !dryRun else { throw ValidationError("--dry-run is for --role, --user and --group.") }
                 return try await grantToPeople()
             }
-            let (grantee, grant) = try await target.resolve(options)
+            let (grantee, grant, repository) = try await target.resolve(options)
+            if let repository { return try await give(grant, to: repository) }
             if dryRun { return FileHandles.print(grant.document + "\n") }
             let arn = try await grantee.arn()
             let changed = try await grantee.add(grant)
@@ -58,10 +61,26 @@ extension AccessCommands {
         @OptionGroup var options: ClientOptions
 
         func run() async throws {
+            if !target.termOptions.isEmpty {
+                FileHandles.printToStandardError(
+                    "Warning: revoke ignores \(target.termOptions.joined(separator: ", ")); it removes the whole grant, permanently."
+                )
+            }
             if target.isForPeople { return try await revokeFromPeople() }
-            let (grantee, grant) = try await target.resolve(options)
+            let (grantee, grant, repository) = try await target.resolve(options)
+            if let repository, try await !repository.exists() {
+                throw CommandFailure(
+                    description: "\(repository.trust.label) has no grants, so nothing was changed; "
+                        + "'conclave access list' shows the grants")
+            }
             let arn = try await grantee.arn()
             let changed = try await grantee.remove(grant)
+            if changed, let repository, await deleteIfUnused(repository) {
+                return options.printResult(
+                    Change(
+                        principal: arn, policyName: grant.policyName, changed: true, stillAllowedBy: [], unchecked: []),
+                    "Removed the last grant of \(repository.trust.label), and its role. Its sessions have ended.\n")
+            }
             let remaining = await RemainingAccess(of: grantee, arn: arn, after: grant)
             var lines = changed ? ["Removed the policy \(grant.policyName) from \(grantee.displayName)."] : []
             if !remaining.statements.isEmpty {

@@ -28,7 +28,8 @@ struct Grantee {
             let command = kind == .role ? "conclave sign-in grant" : "aws iam create-\(kind.rawValue.lowercased())"
             throw CommandFailure(
                 description: "\(displayName) does not exist; check the name, or create it with '\(command)'"
-                    + (kind == .group ? "; for a group of your identity provider, use --team" : ""))
+                    + (kind == .group ? "; for a group of your identity provider, use --team" : "")
+                    + (kind == .role ? " for people; for CI jobs, use --github or --gitlab instead of --role" : ""))
         }
         return arn
     }

@@ -36,7 +36,7 @@ enum ListAccessGrants: Operation {
             let showsIDs = try store.level() >= .v0_11
             let page = remaining.prefix(pageSize).map { entry in
                 var row = entry.row
-                row.hasOtherIssuer = row.issuer != nil && issuer != nil && row.issuer != issuer
+                row.hasOtherIssuer = row.jobs == nil && row.issuer != nil && issuer != nil && row.issuer != issuer
                 if let grant = row.grant {
                     if showsIDs { row.grantID = grant.id }
                     row.warnings = check?.warnings(about: grant) ?? []
@@ -56,7 +56,11 @@ enum ListAccessGrants: Operation {
     private static func grants(of identities: AccountIdentities, _ call: Call) throws -> [GrantOutput] {
         var rows = identities.allGrants.filter { !$0.hasExpired(at: call.epochSeconds) }.map(GrantOutput.init)
         for (source, right, pattern) in identities.policyGrants {
-            var row = GrantOutput(kind: source.holderKind, name: source.holderName, right: right.rawValue)
+            let repositoryRow =
+                source.holderKind == "role"
+                ? try GrantOutput(repositoryRole: source.holderName, right: right, in: identities, call) : nil
+            var row =
+                repositoryRow ?? GrantOutput(kind: source.holderKind, name: source.holderName, right: right.rawValue)
             row.pattern = right == .admin ? nil : pattern
             row.policyName = source.policyName
             rows.append(row)
@@ -89,6 +93,8 @@ enum ListAccessGrants: Operation {
 extension GrantOutput {
     /// Orders people before roles, users and groups.
     fileprivate var sortKey: [UInt8] {
+        // A repository sorts as its role, which is unique, and which is how nodes of release 0.10.0 page through it.
+        let (kind, name, issuer) = jobs == nil ? (kind, name, issuer) : ("role", role ?? "", nil)
         let rank = ["team", "person", "domain", "role", "user", "group"].firstIndex(of: kind) ?? 0
         return Array(
             ["\(rank)", name, pattern ?? role ?? "", right, issuer ?? policyName ?? ""].joined(separator: "\0").utf8)

@@ -61,15 +61,30 @@ struct SecretGrantOptions: ParsableArguments {
     @Flag(help: "Let the grantees and approvers see the matching names.")
     var showNames = false
 
+    @OptionGroup(title: "The CI jobs of a repository") var repository: RepositoryOptions
+
     private var needsApproval: Bool { !(approvers + approverPerson).isEmpty }
 
     var isForPeople: Bool { !(team + person).isEmpty }
 
     var access: SecretGrant.Access { admin ? .admin : read.isEmpty ? .write : .read }
 
+    /// The given options that are terms of a grant, and do not identify it.
+    var termOptions: [String] {
+        let options: KeyValuePairs = [
+            "--for": duration != nil, "--require-mfa": requireMfa, "--approvers": !approvers.isEmpty,
+            "--approver-person": !approverPerson.isEmpty, "--max-duration": maxDuration != nil,
+            "--rotate-after": rotateAfter, "--show-names": showNames,
+            "--repository-id": !repository.repositoryId.isEmpty,
+        ]
+        return options.filter(\.value).map(\.key)
+    }
+
     func validate() throws {
-        guard (team + person + role + user + group).count == 1 else {
-            throw ValidationError("Give one of --team, --person, --role, --user and --group, once.")
+        guard (team + person + role + user + group + repository.names).count == 1 else {
+            throw ValidationError(
+                "Give one of --team, --person, --role, --user and --group, once. For CI jobs, give --github or --gitlab instead."
+            )
         }
         guard (read + write).count + (admin ? 1 : 0) == 1 else {
             throw ValidationError("Give one of --read, --write and --admin, once. Repeat the command for more grants.")
@@ -119,10 +134,14 @@ struct SecretGrantOptions: ParsableArguments {
         if showNames { json.member("ShowNames", true) }
     }
 
-    /// Returns the role, user or group, and its policy.
-    func resolve(_ options: ClientOptions) async throws -> (Grantee, SecretGrant) {
-        let kind: Grantee.Kind = !role.isEmpty ? .role : !user.isEmpty ? .user : .group
+    /// Returns the role, user or group, its policy, and the repository that the role stands for, if any.
+    func resolve(_ options: ClientOptions) async throws -> (Grantee, SecretGrant, RepositoryRole?) {
+        let trust = try repository.trust()
+        let kind: Grantee.Kind = !user.isEmpty ? .user : !group.isEmpty ? .group : .role
         guard let pattern = try pattern() else { throw ValidationError("Give --read or --write.") }
+        if trust != nil, pattern.hasVariables {
+            throw CommandFailure(description: "a grant to a repository takes no policy variable; name the folder")
+        }
         if kind == .role, pattern.usesUsernameVariable {
             throw CommandFailure(
                 description:
@@ -136,8 +155,11 @@ struct SecretGrantOptions: ParsableArguments {
             throw CommandFailure(description: "the endpoint does not say who calls it; check --endpoint-url")
         }
         return (
-            Grantee(kind: kind, name: (role + user + group)[0], client: client),
-            SecretGrant(access: access, pattern: pattern, partition: callerARNFields[1], account: callerARNFields[4])
+            Grantee(kind: kind, name: trust?.roleName ?? (role + user + group)[0], client: client),
+            SecretGrant(access: access, pattern: pattern, partition: callerARNFields[1], account: callerARNFields[4]),
+            trust.map {
+                RepositoryRole(trust: $0, client: client, partition: callerARNFields[1], account: callerARNFields[4])
+            }
         )
     }
 }

@@ -1,0 +1,92 @@
+internal import AWSClient
+internal import CommandLine
+internal import HTTPClient
+internal import Identities
+
+/// The YAML of a CI job that uses a grant to its repository.
+struct JobTemplate {
+    private static let caFileName = "conclave-ca.pem"
+
+    let role: RepositoryRole
+    let pattern: SecretPattern
+
+    private var trust: RepositoryTrust { role.trust }
+    private var settings: ClientSettings { role.client.settings }
+
+    var yaml: String {
+        (trust.platform == .github ? gitHubLines : gitLabLines).compactMap(\.self).map { $0 + "\n" }.joined()
+    }
+
+    var instructions: String {
+        let file = trust.platform == .github ? ".github/workflows/deploy.yml" : ".gitlab-ci.yml"
+        let caStep = settings.caFile.map { "Commit \($0.asOneLine) as \(Self.caFileName).\n" } ?? ""
+        return "\(caStep)Put this into \(file), for a runner that has conclave and reaches the cluster:"
+    }
+
+    private var gitHubLines: [String?] {
+        // These characters are operators in GitHub's branch filters.
+        let filter = trust.branch?.unicodeScalars.map { "+!]".unicodeScalars.contains($0) ? "\\\($0)" : "\($0)" }
+            .joined()
+        let head: [String?] = [
+            "on:",
+            filter.map { "  push:\n    branches: [\(Self.quoted($0))]" },
+            "  workflow_dispatch:",
+            "jobs:",
+            "  deploy:",
+            "    runs-on: self-hosted",
+            trust.environment.map { "    environment: \(Self.quoted($0))" },
+            "    permissions:",
+            "      contents: read",
+            "      id-token: write",
+            "    steps:",
+            "      - uses: actions/checkout@v5",
+            "      - run: \(command)",
+            "        env:",
+        ]
+        return head + variables.map { "          " + $0 }
+    }
+
+    private var gitLabLines: [String?] {
+        let rule = trust.branch.map { "$CI_COMMIT_BRANCH == \"\($0)\"" } ?? "$CI_COMMIT_REF_PROTECTED == \"true\""
+        let head: [String?] = [
+            "deploy:",
+            "  rules:",
+            "    - if: \(Self.quoted(rule))",
+            trust.environment.map { "  environment: \(Self.quoted($0))" },
+            "  id_tokens:",
+            "    \(EnvironmentVariables.idToken):",
+            "      aud: \(Self.quoted(JobToken.audience(account: role.account)))",
+            "  script:",
+            "    - \(command)",
+            "  variables:",
+        ]
+        return head + variables.map { "    " + $0 }
+    }
+
+    private var variables: [String] {
+        let values: KeyValuePairs<String, String?> = [
+            "AWS_ENDPOINT_URL": settings.endpoints(for: "secretsmanager").map(\.url).joined(separator: ","),
+            "AWS_CA_BUNDLE": settings.caFile.map { _ in Self.caFileName },
+            "AWS_REGION": settings.region,
+            "AWS_ROLE_ARN": role.arn,
+        ]
+        return values.compactMap { name, value in value.map { "\(name): \(Self.quoted($0))" } }
+    }
+
+    /// Needs no quotes in YAML, since a pattern has neither spaces nor `#`.
+    private var command: String {
+        let selection =
+            if pattern.name == pattern.prefix {
+                "--env \("VALUE=\(pattern.text)".asShellWord)"
+            } else if pattern.name == pattern.prefix + "*", pattern.prefix.hasSuffix("/") {
+                "--prefix \(String(pattern.text.dropLast()).asShellWord)"
+            } else {
+                "--prefix FOLDER/"
+            }
+        return "conclave run --mask --connection-variables drop \(selection) -- ./deploy.sh"
+    }
+
+    private static func quoted(_ text: String) -> String {
+        "'" + text.unicodeScalars.map { $0 == "'" ? "''" : String($0) }.joined() + "'"
+    }
+}

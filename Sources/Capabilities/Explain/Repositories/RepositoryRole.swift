@@ -1,0 +1,108 @@
+internal import AWSClient
+internal import CommandLine
+internal import Encodings
+
+/// Creates and deletes the role of a ``RepositoryTrust`` through IAM's API, with the caller's own permissions. Every
+/// step is safe to repeat.
+struct RepositoryRole {
+    struct Plan {
+        /// The requested trust, with the ID that is already pinned.
+        let trust: RepositoryTrust
+        /// Nil if the role does not exist.
+        let existing: RepositoryTrust?
+    }
+
+    let trust: RepositoryTrust
+    let client: APIClient
+    let partition: String
+    let account: String
+
+    var grantee: Grantee { Grantee(kind: .role, name: trust.roleName, client: client) }
+    var arn: String { "arn:\(partition):iam::\(account):role/\(trust.roleName)" }
+
+    /// - Throws: ``CommandFailure`` if the role trusts anybody else, who would get the new grant too.
+    func plan() async throws -> Plan {
+        guard let role = try await fetchRole() else { return Plan(trust: trust, existing: nil) }
+        guard let existing = storedTrust(of: role) else {
+            throw CommandFailure(
+                description: "the role \(trust.roleName) was written or edited by hand, and may trust others; "
+                    + "delete it, or grant to it with --role")
+        }
+        if let pinned = existing.repositoryID, let requested = trust.repositoryID, pinned != requested {
+            throw CommandFailure(
+                description: "\(trust.label) is pinned to the ID \(pinned), not \(requested); "
+                    + "if the repository was created anew, revoke its grants first")
+        }
+        return Plan(trust: existing.repositoryID == nil ? trust : existing, existing: existing)
+    }
+
+    /// Creates the provider and the role, without rights, and pins the repository's ID.
+    ///
+    /// - Returns: The trust as stored, and a sentence for each change.
+    func create() async throws -> (trust: RepositoryTrust, changes: [String]) {
+        var plan = try await plan()
+        var changes = try await createProvider()
+        let policy = plan.trust.policy(partition: partition, account: account)
+        if plan.existing == nil {
+            try await client.iam(
+                "CreateRole", ["RoleName": trust.roleName, "AssumeRolePolicyDocument": policy], isIdempotent: true,
+                ignoring: "EntityAlreadyExists")
+            changes.append("Created the role \(trust.roleName).")
+            // Somebody else may have created it first.
+            plan = try await self.plan()
+        }
+        if let id = plan.trust.repositoryID, plan.existing?.repositoryID == nil {
+            try await client.iam(
+                "UpdateAssumeRolePolicy", ["RoleName": trust.roleName, "PolicyDocument": policy], isIdempotent: true)
+            changes.append("Pinned the repository's ID \(id).")
+        }
+        return (plan.trust, changes)
+    }
+
+    /// Deletes the role, which ends its sessions. Keeps one that has policies, a boundary or an edited trust policy.
+    /// The provider stays, since other roles may trust it.
+    ///
+    /// - Returns: Whether the role was deleted.
+    func deleteIfUnused() async throws -> Bool {
+        guard let role = try await fetchRole(), storedTrust(of: role) != nil,
+            role.text("PermissionsBoundaryArn") == nil,
+            try await grantee.inlinePolicyNames().isEmpty, try await grantee.attachedPolicyARNs().isEmpty
+        else { return false }
+        try await client.iam("DeleteRole", ["RoleName": trust.roleName], isIdempotent: true, ignoring: "NoSuchEntity")
+        return true
+    }
+
+    func exists() async throws -> Bool { try await fetchRole() != nil }
+
+    private func fetchRole() async throws -> XMLAnswer? {
+        let answer = try await client.iam("GetRole", ["RoleName": trust.roleName], ignoring: "NoSuchEntity")
+        return answer.text("Arn") == nil ? nil : answer
+    }
+
+    /// Returns nil unless the role has the requested trust, with any ID or none.
+    private func storedTrust(of role: XMLAnswer) -> RepositoryTrust? {
+        let policy = String(decoding: role.text("AssumeRolePolicyDocument")?.percentDecoded ?? [], as: UTF8.self)
+        let stored = RepositoryTrust(
+            roleName: trust.roleName, trustPolicy: policy, partition: partition, account: account)
+        var expected = trust
+        expected.repositoryID = stored?.repositoryID
+        return role.text("Arn") == arn && stored == expected ? stored : nil
+    }
+
+    /// An existing provider only gains the audience.
+    private func createProvider() async throws -> [String] {
+        let audience = JobToken.audience(account: account)
+        var form = ["OpenIDConnectProviderArn": trust.providerARN(partition: partition, account: account)]
+        let provider = try await client.iam("GetOpenIDConnectProvider", form, ignoring: "NoSuchEntity")
+        if provider.texts("member").contains(audience) { return [] }
+        if provider.text("Url") == nil {
+            let answer = try await client.iam(
+                "CreateOpenIDConnectProvider", ["Url": trust.issuerURL, "ClientIDList.member.1": audience],
+                isIdempotent: true, ignoring: "EntityAlreadyExists")
+            if answer.text("Code") == nil { return ["Created the provider \(trust.issuer)."] }
+        }
+        form["ClientID"] = audience
+        try await client.iam("AddClientIDToOpenIDConnectProvider", form, isIdempotent: true)
+        return ["Added the audience \(audience) to the provider \(trust.issuer)."]
+    }
+}
