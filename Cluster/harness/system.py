@@ -68,7 +68,8 @@ def plain_environment(**more: str) -> dict[str, str]:
     kept = {
         name: value
         for name, value in os.environ.items()
-        if not name.startswith(("AWS_", "CONCLAVE_")) and name.lower() not in ("http_proxy", "https_proxy", "all_proxy")
+        if not name.startswith(("AWS_", "CONCLAVE_", "ACTIONS_ID_TOKEN_", "GITHUB_ACTIONS", "GITLAB_CI"))
+        and name.lower() not in ("http_proxy", "https_proxy", "all_proxy")
     }
     kept.update(more)
     return kept

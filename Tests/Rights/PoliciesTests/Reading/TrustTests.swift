@@ -32,6 +32,8 @@ struct TrustTests {
             (github, "StringEquals", "ref", "refs/heads/main", false),
             ("GitLab.com:443/", "StringLike", "sub", "*", false),
             ("gitlab.com/", "StringLike", "sub", "project_path:acme/*", true),
+            ("codeberg.org/api/actions", "StringLike", "sub", "repo:acme-9/*", true),
+            ("codeberg.org/api/actions", "StringLike", "sub", "repo:acme-*", false),
             ("gitlab.example.org", "StringLike", "sub", "*", true),
             ("accounts.google.com", "StringLike", "email", "*@example.org", true),
             ("accounts.google.com", "StringLike", "email", "*@gmail.com", false),
