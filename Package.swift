@@ -205,6 +205,7 @@ let package = Package(
             module("AccessRequests", on: ["SignIn"], small),
             module("Exposure", on: ["AccessRequestClient", "AccessRequests", "Audit", "Replicas", "SecretReader"], small),
             module("Explain", on: ["Exposure", "SecretsManager"], unoptimized),
+            module("Apply", on: ["Backups", "Explain", "Notifications"], unoptimized),
             .target(name: "ConsoleFiles", exclude: ["pages"]),
             module("Console", on: ["ConsoleFiles", "Replicas"]),
             module("Kubernetes", on: ["Providers"], unoptimized),
@@ -220,7 +221,7 @@ let package = Package(
             module("Dev", on: ["Operator", "Runner"], unoptimized),
             module("EntryPoint", on: ["Everyday", "Launcher"], small),
             program(
-                "conclave", on: ["Agent", "Backups", "CMalloc", "Console", "Dev", "EntryPoint", "Explain", "Exposure", "Import", "Kubernetes", "Login", "Notifications", "Regions", "Watch"], unoptimized),
+                "conclave", on: ["Agent", "Apply", "Backups", "CMalloc", "Console", "Dev", "EntryPoint", "Explain", "Exposure", "Import", "Kubernetes", "Login", "Notifications", "Regions", "Watch"], unoptimized),
             program("conclave-client", on: ["AccessRequestClient", "Agent", "CStaticStartup", "EntryPoint", "Import", "Login"], unoptimized, linker: staticExecutable),
             // A program of its own, so that no node links a database's library.
             program("conclave-database", on: ["CLinux", "CMariaDB", "COpenSSL", "CPostgreSQL"] + onlyPinned, unoptimized),
@@ -311,6 +312,7 @@ let package = Package(
             tests("NotificationsTests", on: ["Notifications", "StateSupport"]),
             tests("AccessRequestsTests", on: ["AccessRequests", "StateSupport"]),
             tests("ExplainTests", on: ["Explain", "SecretsManagerSupport"]),
+            tests("ApplyTests", on: ["Apply", "SeededRandom"]),
             tests("ExposureTests", on: ["Exposure", "SecretsSupport"]),
             tests("KubernetesTests", on: ["Kubernetes", "StateSupport"]),
         ]),

@@ -1,4 +1,4 @@
-"""Checks that `find-value`, offboard and the list of access requests take linear time."""
+"""Checks that `find-value`, offboard, apply and the list of access requests take linear time."""
 
 from __future__ import annotations
 
@@ -30,7 +30,9 @@ WRITERS = 10
 REQUESTS_PER_PERSON = 50
 
 
-def command_seconds(node: Node, environment: dict[str, str], *words: str, text: str = "") -> float:
+def command_seconds(
+    node: Node, environment: dict[str, str], *words: str, text: str = "", rounds: int = ROUNDS
+) -> float:
     """Returns the median processor time of the command and the node together."""
 
     def total() -> float:
@@ -42,7 +44,7 @@ def command_seconds(node: Node, environment: dict[str, str], *words: str, text: 
         subprocess.run([executable(), *words], input=text.encode(), env=environment, capture_output=True, check=True)
         return total() - before
 
-    return statistics.median(once() for _ in range(ROUNDS))
+    return statistics.median(once() for _ in range(rounds))
 
 
 def login(size: int, seed: int) -> str:
@@ -100,12 +102,29 @@ def time_requests(count: int, node: Node, provider: ScriptedProvider) -> dict[st
     return {"access requests --all": command_seconds(node, node.client_environment(), "access", "requests", "--all")}
 
 
+def time_apply(count: int, node: Node, provider: ScriptedProvider) -> dict[str, float]:
+    """Each team has ten grants, of which two need approval."""
+    grants = [
+        {"team": f"team-{number // 10}", "read": f"app-{number}/*"} | ({} if number % 5 else {"approvers": "security"})
+        for number in range(count)
+    ]
+    text = json.dumps({"name": "benchmark", "grants": grants})
+    run = partial(command_seconds, node, node.client_environment(), "apply")
+    return {
+        "apply": run("-", "--yes", text=text, rounds=1),
+        "apply --dry-run": run("-", "--dry-run", text=text),
+        "apply --export": run("--export"),
+        "apply --prune": run("-", "--yes", "--prune", text="{name: benchmark, grants: []}", rounds=1),
+    }
+
+
 def measure_access_tools(table: Table, place: Path) -> None:
     cases = {
         "100 and 1,000 logins": [partial(time_values, login, count, 32) for count in (100, 1_000)],
         "8 random values of 6.5 and 65 kB": [partial(time_values, login, 8, size) for size in (6_500, 65_000)],
         "8 repetitive values of 6.5 and 65 kB": [partial(time_values, repetitive, 8, size) for size in (6_500, 65_000)],
         "250 and 2,500 requests": [partial(time_requests, count) for count in (250, 2_500)],
+        "500 and 5,000 grants": [partial(time_apply, count) for count in (500, 5_000)],
     }
     with ScriptedProvider(place) as provider:
         for number, (what, measurements) in enumerate(cases.items()):

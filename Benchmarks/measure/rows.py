@@ -149,7 +149,7 @@ ROWS = [
         "", FLEET, QUICK_FLEET),
     Row("restore", "a restore with as many changes as each size", "backup.measure_restore",
         "", {"sizes": [100_000, 1_000_000], "secrets": 20_000, "seconds": 2}, QUICK_SIZES | {"secrets": 2_000}),
-    Row("access-tools", "find-value, offboard and the list of requests at ten times the size",
+    Row("access-tools", "find-value, offboard, apply and the list of requests at ten times the size",
         "access_tools.measure_access_tools", "", {}),
     Row("soak", "growth under mixed load with verification, continuous backup and a standby", "soak.measure_soak",
         "", {"secrets": 20_000, "seconds": 1_800}, {"secrets": 2_000, "seconds": 60}),

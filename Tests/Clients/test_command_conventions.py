@@ -55,7 +55,7 @@ PLAIN = set(
 # Where an additive option names one thing: a destination, the root of a source, or the subject of a question.
 SINGLE = re.compile(
     r"import \w+ --(prefix|secret)|import vault --folder|access explain --(action|principal|request-id)"
-    r"|(dev|operator init|region standby \w+) --account"
+    r"|(apply|dev|operator init|region standby \w+) --account"
 )
 
 CONSENT_FLAGS = {"dry-run", "yes", "accept-data-loss"}

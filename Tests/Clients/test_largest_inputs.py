@@ -21,6 +21,7 @@ from support.node import Node, new_token
 pytestmark = pytest.mark.about("kernel")
 
 SERVICES = ("secretsmanager", "iam", "sts", "kms", "ssm", "lambda", "cloudtrail")
+LARGEST_GRANT = {"kind": "team", "name": "a" * 255, "right": "write", "pattern": "*?" * 256}
 ANSWERS_TO_REQUESTS = ("ApproveAccessRequest", "DenyAccessRequest", "EndAccessRequest")
 
 # Largest inputs of Conclave's own operations, for which botocore has no model.
@@ -70,6 +71,8 @@ CONCLAVE_INPUTS = {
         ("PutAccessGrant", "DeleteAccessGrant"),
         lambda stock: {"Team": "a" * 255, "Right": "write", "Pattern": "*?" * 256},
     ),
+    "PlanAccessGrants": lambda stock: {"name": "a" * 64, "grants": [LARGEST_GRANT] * 1_000},
+    "ApplyAccessGrant": lambda stock: {"new": {"item": LARGEST_GRANT, "managed_by": ["a" * 64] * 16}},
     "ListAccessGrants": lambda stock: {"NextToken": "A" * 8_192},
     "ListRequestableAccess": lambda stock: {"Name": "*?" * 256},
     "ListRequestableNames": lambda stock: {"Prefix": "a" * 511, "Text": text(1_024)},
@@ -112,6 +115,7 @@ EXPECTED_ERRORS = {
     "StopReplicationToReplica": "InvalidParameterException",
     **dict.fromkeys(("CheckStandby", "DescribeBackups", "ListSeals", "ListSnapshots"), "AccessDeniedException"),
     "DescribePerson": "InvalidRequestException",
+    "ApplyAccessGrant": "InvalidRequestException",
     "PutAccessGrant": "InvalidRequestException",
     "CreateAccessRequest": "AccessDeniedException",
     **dict.fromkeys(ANSWERS_TO_REQUESTS, "ResourceNotFoundException"),

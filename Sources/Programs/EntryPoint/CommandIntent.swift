@@ -89,6 +89,7 @@ package struct CommandIntent: Encodable, Sendable {
             "admit people", keywords: "admit invite grant",
             [
                 "access grant": "Give rights to secrets: --team for a provider's group, --group for IAM's.",
+                "apply": "Keep all grants in a file that can be reviewed.",
                 "sign-in grant": "Let people sign in to a role whose policies you manage yourself.",
             ]),
         Self(

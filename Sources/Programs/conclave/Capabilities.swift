@@ -1,5 +1,6 @@
 internal import API
 internal import AccessRequests
+internal import Apply
 internal import ArgumentParser
 internal import Audit
 internal import Backups
@@ -47,6 +48,7 @@ extension Conclave: Program, SecretObserverProvider, ParameterObserverProvider, 
             ConsoleCapability.self,
             KubernetesCapability.self,
             NotificationsCapability.self,
+            ApplyCapability.self,
         ]
     }
 

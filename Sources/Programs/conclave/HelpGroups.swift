@@ -6,7 +6,7 @@ enum HelpGroups {
     private static let groups: KeyValuePairs<String, [String]> = [
         "Everyday": ["secret", "run", "import", "login", "logout", "whoami"],
         "Application": ["dev", "render", "agent"],
-        "Access and audit": ["access", "sign-in", "audit"],
+        "Access and audit": ["access", "apply", "sign-in", "audit"],
         "Rotation": ["rotation", "function"],
         "Server": ["setup", "status", "notify", "serve", "cluster", "region", "operator", "kubernetes"],
         "Help": ["connection", "completion", "dump-reference"],

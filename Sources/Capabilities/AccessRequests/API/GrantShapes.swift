@@ -60,6 +60,8 @@ package struct GrantOutput: OutputStructure {
     package var jobs: (platform: String, branch: String?, environment: String?, repositoryID: String?)?
     package var hasOtherIssuer = false
     package var requiresSecondFactor = false
+    /// The names of the files of `conclave apply` that declare the grant.
+    package var managedBy: [String] = []
     /// Why the grant may not have its intended effect.
     package var warnings: [String] = []
     /// Nil unless this is a grant to a team or person.
@@ -76,6 +78,7 @@ package struct GrantOutput: OutputStructure {
         pattern = grant.right == .admin ? nil : grant.pattern
         issuer = grant.issuer
         requiresSecondFactor = grant.requiresSecondFactor
+        managedBy = grant.managedBy ?? []
         self.grant = grant
     }
 
@@ -96,6 +99,7 @@ package struct GrantOutput: OutputStructure {
         if hasOtherIssuer { json.member("OtherIssuer", true) }
         if requiresSecondFactor { json.member("RequireMfa", true) }
         if let expiresAt = grant?.expiresAt { json.member("ExpiresAt", expiresAt) }
+        if !managedBy.isEmpty { json.array("ManagedBy", managedBy) { $0.string($1) } }
         if !warnings.isEmpty { json.array("Warnings", warnings) { $0.string($1) } }
         guard let approval = grant?.approval else { return }
         json.members(approvers: approval.approvers, list: approval.approverList)

@@ -37,7 +37,7 @@ extension AccessCommands.Grant {
             ["\(result.changed ? "Granted" : "Already granted"): \(result.grant.sentence)"]
             + (result.replaced.map { ["It replaces: \($0.sentence)"] } ?? [])
         options.printResult(result, lines.map { $0.asOneLine + "\n" }.joined())
-        result.replaced?.warnOfEndedApprovals()
+        result.replaced?.warnOfConsequences()
         for warning in result.warnings { FileHandles.printToStandardError("Warning: \(warning.asOneLine)") }
         guard !target.showNames || result.grant.showNames == true else {
             throw CommandFailure(
@@ -66,7 +66,7 @@ extension AccessCommands.Revoke {
             lines.append("The grants of their teams still count. See who has access: conclave access who-can SECRET")
         }
         options.printResult(result, lines.map { $0.asOneLine + "\n" }.joined())
-        for removed in answer.list("Removed") { GrantRow(removed).warnOfEndedApprovals() }
+        for removed in answer.list("Removed") { GrantRow(removed).warnOfConsequences() }
         guard result.changed else {
             throw CommandFailure(
                 description: "there is no such grant, so nothing was changed; 'conclave access list' shows the grants")
@@ -153,6 +153,7 @@ private struct GrantRow: Encodable {
     let maxDurationSeconds: Int?
     let rotateAfter: Bool
     let showNames: Bool?
+    let managedBy: [String]?
     let warnings: [String]?
 
     init(_ json: JSONValue) {
@@ -179,6 +180,7 @@ private struct GrantRow: Encodable {
         maxDurationSeconds = json["MaxDurationSeconds"]?.integer(in: 1...Int.max)
         rotateAfter = json.isTrue("RotateAfter")
         showNames = json.isTrue("ShowNames") ? true : nil
+        managedBy = json.texts(ifPresent: "ManagedBy")
         warnings = json.texts(ifPresent: "Warnings")
     }
 
@@ -194,8 +196,12 @@ private struct GrantRow: Encodable {
         }
     }
 
-    /// Warns that removing or replacing this grant has ended its requests and approvals, if it has approvers.
-    func warnOfEndedApprovals() {
+    /// Warns of what follows from removing or replacing this grant.
+    func warnOfConsequences() {
+        for file in managedBy ?? [] {
+            FileHandles.printToStandardError(
+                "Warning: 'conclave apply' restores the old grant until you change the file '\(file.asOneLine)'.")
+        }
         guard approvers != nil else { return }
         FileHandles.printToStandardError("Warning: all requests and approvals under the old grant have ended.")
     }

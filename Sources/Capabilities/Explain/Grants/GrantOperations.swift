@@ -5,10 +5,10 @@ internal import AuditRecords
 internal import Crypto
 internal import Encodings
 internal import IAM
-internal import Identities
-internal import JSON
+package import Identities
+package import JSON
 internal import Policies
-internal import SignIn
+package import SignIn
 internal import State
 
 extension Service {
@@ -121,7 +121,7 @@ enum PutAccessGrant: GrantChange {
 
     static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<ClosureOutput> {
         try call.whenCurrent().flatMap { call throws(APIError) in
-            let grant = try makeGrant(input, call)
+            let grant = try makeGrant(input, call.store.runQuery { try $0.signInSettings() }, at: call.epochSeconds)
             try requireUpgrade(for: grant, call)
             let replacement = try GrantReplacement(
                 grantID: input.replacedID, keepsExpiry: input.keepsExpiry, hasDuration: input.durationSeconds != nil)
@@ -168,13 +168,15 @@ enum PutAccessGrant: GrantChange {
         return grant.right.temporaryAccessWarnings(byApproval: grant.approval != nil, at: try store.level()) + warnings
     }
 
-    private static func makeGrant(_ input: Input, _ call: Call) throws(APIError) -> AccessGrant {
+    fileprivate static func makeGrant(_ input: Input, _ settings: SignInSettings?, at now: Int64) throws(APIError)
+        -> AccessGrant
+    {
         let (grantee, right, pattern) = try input.grant.validated()
         guard !pattern.usesUsernameVariable else {
             throw APIError(.validation, "People who sign in have no ${aws:username}. Use ${aws:SourceIdentity}.")
         }
         let approval = try input.approval.validated(for: pattern)
-        guard let settings = try call.store.runQuery({ try $0.signInSettings() }) else {
+        guard let settings else {
             throw APIError(
                 .invalidRequest,
                 "Teams and people need sign-in, which is not enabled here. An operator runs 'conclave sign-in enable'.")
@@ -187,7 +189,7 @@ enum PutAccessGrant: GrantChange {
         var grant = AccessGrant(
             id: Base64URL.encode(SecureRandom.bytes(12)), issuer: settings.issuerName, grantee: grantee, right: right,
             pattern: pattern)
-        grant.expiresAt = input.durationSeconds.map { call.epochSeconds + $0 }
+        grant.expiresAt = input.durationSeconds.map { now + $0 }
         grant.requiresSecondFactor = input.requiresSecondFactor
         grant.approval = approval
         return grant
@@ -205,6 +207,19 @@ enum PutAccessGrant: GrantChange {
             ? "Visible names, and people or several teams as approvers, need release 0.11.0"
             : "Grants to teams and people need release 0.10.0"
         throw APIError(.invalidRequest, "\(requirement) \(place). Finish the upgrade.")
+    }
+}
+
+extension AccessGrant {
+    package static let iamActionsToPut = PutAccessGrant.iamActions
+    package static let iamActionsToDelete = DeleteAccessGrant.iamActions
+
+    /// Validates an input of PutAccessGrant, and makes its grant.
+    package init(input json: JSONValue, signIn: SignInSettings?, at now: Int64) throws {
+        var members = Members(json)
+        let input = PutAccessGrant.Input(reading: &members)
+        if let error = members.problems.error { throw error }
+        self = try PutAccessGrant.makeGrant(input, signIn, at: now)
     }
 }
 

@@ -36,7 +36,9 @@ struct GrantReplacement: Sendable {
         if let other, !other.hasExpired(at: now) {
             throw IdentityFailure(.invalidInput, "There is already \(other.label). Edit or revoke that one.")
         }
-        return (stored, old)
+        // As in `putGrant`, a file keeps its grant if only the terms are edited.
+        if stored.expiresAt == nil { identities.setManagedBy(old.managedBy ?? [], ofGrantMatching: old) }
+        return (identities.grant(id: stored.id) ?? stored, old)
     }
 
     func inheritingExpiry(_ new: AccessGrant, from old: AccessGrant) -> AccessGrant {

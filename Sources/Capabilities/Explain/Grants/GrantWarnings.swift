@@ -1,14 +1,16 @@
 internal import API
-internal import Identities
-internal import SignIn
+package import Identities
+package import SignIn
 internal import State
 
 /// Finds the grants that do not have their intended effect: their names match nobody, or a wider right bypasses their
 /// approval. It compares patterns, and ignores Denies and conditions. One value serves one call.
-struct GrantWarnings {
-    private static let signInCountMax = 1_000
+package struct GrantWarnings {
+    package static let signInCountMax = 1_000
     /// The number of bypasses that are reported for one grant.
     private static let bypassCountMax = 5
+    /// The cost of ruling out a pair of grants by their first bytes.
+    private static let stepsPerPair = 20
 
     private let identities: AccountIdentities
     private let issuer: String
@@ -25,7 +27,8 @@ struct GrantWarnings {
     private var rolesByDomain: [String: [String]] = [:]
     private var domainByGrantee: [AccessGrant.Grantee: String?] = [:]
 
-    init(_ identities: AccountIdentities, _ settings: SignInSettings, signedIn people: [Person], at now: Int64) {
+    package init(_ identities: AccountIdentities, _ settings: SignInSettings, signedIn people: [Person], at now: Int64)
+    {
         self.identities = identities
         self.now = now
         issuer = settings.issuerName
@@ -51,7 +54,7 @@ struct GrantWarnings {
         self.init(identities, settings, signedIn: sessions.map(\.person), at: call.epochSeconds)
     }
 
-    mutating func warnings(about grant: AccessGrant) -> [String] {
+    package mutating func warnings(about grant: AccessGrant) -> [String] {
         guard grant.issuer == issuer else { return [] }
         let approvers = grant.approval?.allApprovers ?? []
         var warnings = ([grant.grantee] + approvers.filter { $0 != grant.grantee }).compactMap(names.warning(about:))
@@ -61,7 +64,9 @@ struct GrantWarnings {
         }
         var bypasses: [String] = []
         for grantee in reach(of: grant.grantee) {
-            for other in grants(to: grantee) where bypasses.count < Self.bypassCountMax {
+            for other in grants(to: grantee) {
+                guard bypasses.count < Self.bypassCountMax, stepsLeft >= 0 else { break }
+                stepsLeft -= Self.stepsPerPair
                 if let bypass = bypass(of: grant, by: other) { bypasses.append(bypass) }
             }
         }

@@ -63,6 +63,7 @@ enum ListAccessGrants: Operation {
                 repositoryRow ?? GrantOutput(kind: source.holderKind, name: source.holderName, right: right.rawValue)
             row.pattern = right == .admin ? nil : pattern
             row.policyName = source.policyName
+            row.managedBy = source.holder.map { identities.managedBy(ofPolicy: source.policyName, on: $0) } ?? []
             rows.append(row)
         }
         // An inline and a managed policy may have the same name. They share a row, since paging needs unique keys.

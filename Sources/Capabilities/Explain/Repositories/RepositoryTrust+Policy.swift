@@ -22,7 +22,7 @@ extension RepositoryTrust {
     private typealias ClaimValues = [(claim: String, values: [String])]
 
     /// Returns nil unless the role is exactly what a grant to a repository creates.
-    init?(roleName: String, trustPolicy text: String, partition: String, account: String) {
+    package init?(roleName: String, trustPolicy text: String, partition: String, account: String) {
         guard let platform = Platform.allCases.first(where: { roleName.hasPrefix($0.rawValue) }),
             let statement = (try? JSONReader.read(text.utf8.span.bytes))?["Statement"],
             let provider = statement["Principal"]?["Federated"]?.text, let issuer = Issuer(provider: provider)?.name
@@ -41,7 +41,7 @@ extension RepositoryTrust {
         "arn:\(partition):iam::\(account):oidc-provider/\(issuer)"
     }
 
-    func policy(partition: String, account: String) -> String {
+    package func policy(partition: String, account: String) -> String {
         let text = JSONWriter.text { json in
             json.member("Version", "2012-10-17")
             json.object("Statement") { json in

@@ -1,12 +1,12 @@
-internal import CommandLine
+package import CommandLine
 internal import Crypto
 internal import JSON
 internal import Policies
 
 /// The CI jobs of a repository that share one role. The role's name and trust policy are derived from this value, and
 /// nothing else is stored.
-struct RepositoryTrust: Hashable, Sendable {
-    enum Platform: String, CaseIterable {
+package struct RepositoryTrust: Hashable, Sendable {
+    package enum Platform: String, CaseIterable {
         case github, gitlab
 
         var displayName: String { self == .github ? "GitHub" : "GitLab" }
@@ -17,18 +17,18 @@ struct RepositoryTrust: Hashable, Sendable {
     static let kind = "repository"
     private static let nameByteCountMax = 255
 
-    let platform: Platform
+    package let platform: Platform
     /// An ``Policies/Issuer/name``.
-    let issuer: String
+    package let issuer: String
     /// In lower case, since both platforms ignore its case.
-    let repository: String
+    package let repository: String
     /// At least one of `branch` and `environment` is set.
-    let branch: String?
-    let environment: String?
-    var repositoryID: String?
+    package let branch: String?
+    package let environment: String?
+    package var repositoryID: String?
 
     /// - Parameter issuerURL: Nil for github.com or gitlab.com.
-    init(
+    package init(
         _ platform: Platform, repository: String, branch: String?, environment: String?, repositoryID: String?,
         issuerURL: String?
     ) throws(CommandFailure) {
@@ -89,12 +89,12 @@ struct RepositoryTrust: Hashable, Sendable {
         }
     }
 
-    var issuerURL: String { "https://\(issuer)" }
-    var isSelfHosted: Bool { issuer != platform.publicIssuer }
+    package var issuerURL: String { "https://\(issuer)" }
+    package var isSelfHosted: Bool { issuer != platform.publicIssuer }
 
     /// At most IAM's 64 characters. The digest tells apart what the readable part and IAM's case folding do not. It
     /// omits the ID, so that pinning keeps the role's ARN.
-    var roleName: String {
+    package var roleName: String {
         let names = [platform.rawValue, repository, branch ?? "", environment ?? ""]
         let words = names.joined(separator: "-").unicodeScalars.split {
             !$0.isASCII || !$0.properties.isAlphabetic && !$0.properties.isASCIIHexDigit
@@ -113,7 +113,7 @@ struct RepositoryTrust: Hashable, Sendable {
     }
 
     /// How the trust may be wider than its author expects.
-    var warnings: [String] {
+    package var warnings: [String] {
         var warnings: [String] = []
         if repositoryID == nil {
             let source =

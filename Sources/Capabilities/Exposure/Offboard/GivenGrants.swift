@@ -11,6 +11,8 @@ struct GivenGrants: Sendable {
         /// The names are in lower case, since IAM ignores case.
         case policy(holderKind: String, holderName: String, policyName: String)
         case trustPolicy(roleName: String)
+        /// Its record does not name the role, so it stands for this right of any of the platform's repositories.
+        case repository(platform: String, policyName: String)
     }
 
     private var changes: [AccountID: Set<Change>] = [:]
@@ -42,6 +44,7 @@ struct GivenGrants: Sendable {
                 let pattern = try? SecretPattern(parameters["pattern"]?.text ?? "*")
             else { return nil }
             return .grant(grantee, right: right, pattern: pattern.text)
+        case "ApplyAccessGrant": return parameters["new"]?["item"].flatMap(appliedChange)
         case "PutRolePolicy", "AttachRolePolicy": return policy(of: "role")
         case "PutUserPolicy", "AttachUserPolicy": return policy(of: "user")
         case "PutGroupPolicy", "AttachGroupPolicy": return policy(of: "group")
@@ -49,6 +52,21 @@ struct GivenGrants: Sendable {
             return parameters["roleName"]?.text.map { .trustPolicy(roleName: $0.lowercased()) }
         default: return nil
         }
+    }
+
+    private static func appliedChange(of grant: JSONValue) -> Change? {
+        guard let kind = grant["kind"]?.text, let name = grant["name"]?.text,
+            let right = grant["right"]?.text.flatMap(SecretGrant.Access.init),
+            let pattern = try? SecretPattern(grant["pattern"]?.text ?? "")
+        else { return nil }
+        if let kind = AccessGrant.Grantee.Kind(rawValue: kind) {
+            return .grant(.init(kind: kind, name: name), right: right.rawValue, pattern: pattern.text)
+        }
+        let policyName = SecretGrant(access: right, pattern: pattern, partition: "", account: "").policyName
+            .lowercased()
+        return PolicyHolder(kind: kind, name: name) == nil
+            ? .repository(platform: kind, policyName: policyName)
+            : .policy(holderKind: kind, holderName: name.lowercased(), policyName: policyName)
     }
 
     /// Returns those of the grants that are still in force.
@@ -71,7 +89,10 @@ struct GivenGrants: Sendable {
                 let change = Change.policy(
                     holderKind: source.holderKind, holderName: source.holderName.lowercased(),
                     policyName: source.policyName.lowercased())
-                guard changes.contains(change) else { continue }
+                let repositoryChange = Change.repository(
+                    platform: String(source.holderName.prefix { $0 != "-" }), policyName: source.policyName.lowercased()
+                )
+                guard changes.contains(change) || changes.contains(repositoryChange) else { continue }
                 grants.append(
                     .init(
                         account: account.description, kind: source.holderKind, name: source.holderName, right: right,

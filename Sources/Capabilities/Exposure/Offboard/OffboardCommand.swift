@@ -54,6 +54,10 @@ package struct OffboardCommand: AsyncParsableCommand {
             report.failures.append("Cannot list what the person knows: \(error)")
         }
         FileHandles.print(options.format == .json ? JSONText.line(report) : report.text(isRotating: rotate))
+        for file in Set(report.access.grants.flatMap { $0.managedBy ?? [] }).sorted() {
+            FileHandles.printToStandardError(
+                "Warning: 'conclave apply' restores their grants until you change the file '\(file.asOneLine)'.")
+        }
         for warning in report.exposure?.warnings ?? [] { FileHandles.printToStandardError("Warning: \(warning)") }
         for failure in report.failures { FileHandles.printToStandardError("Error: \(failure)") }
         if !report.failures.isEmpty { throw ExitCode.failure }

@@ -15,6 +15,8 @@ struct PersonAccess: Codable, Sendable {
         var role: String?
         /// True if the grant applies only after an approved request; otherwise nil.
         var needsApproval: Bool?
+        /// The names of the files of `conclave apply` that declare the grant.
+        var managedBy: [String]?
     }
 
     struct Request: Codable, Sendable {
@@ -84,7 +86,7 @@ extension PersonAccess.Grant {
         self.init(
             account: account.description, kind: stored.grantee.kind.rawValue, name: stored.grantee.name,
             right: stored.right.rawValue, pattern: stored.right == .admin ? nil : stored.pattern,
-            needsApproval: stored.approval == nil ? nil : true)
+            needsApproval: stored.approval == nil ? nil : true, managedBy: stored.managedBy)
     }
 
     static func signInGrants(of identities: AccountIdentities, in account: AccountID) -> [Self] {

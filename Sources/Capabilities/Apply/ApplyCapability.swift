@@ -1,0 +1,28 @@
+package import API
+package import ArgumentParser
+package import Operator
+package import State
+
+/// Makes a cluster match a file. It stores nothing itself: each item records the files that manage it.
+package struct ApplyCapability: SimpleCapability {
+    package static var stateDescription: StateDescription { .none }
+    package static var services: [Service] { [.apply] }
+    package static var auditActions: [any DocumentedAuditAction] { ApplyAuditAction.allCases }
+    package static var findingCodes: [any FindingCode] { [] }
+    package static var limits: [LimitSection] { ApplyLimits.sections }
+    package static var commands: [any ParsableCommand.Type] { [ApplyCommand.self] }
+    package static var operatorCommands: [any ParsableCommand.Type] { [] }
+    package static var adminRoutes: [AdminRoute<Self>] {
+        [AdminRoute(ApplyRequest.self) { try await $1.answer(on: $0.node) }]
+    }
+
+    private let node: NodeContext
+
+    package init(on node: NodeContext) { self.node = node }
+
+    package func makeComponents() -> [any Component] { [] }
+    package func serve(_ services: Services) -> [any LeaderTask] { [] }
+    package func addMetrics(to page: inout MetricsPage) {}
+    package func findings() async throws -> [Finding] { [] }
+    package func close() async {}
+}

@@ -1,0 +1,189 @@
+internal import ArgumentParser
+internal import CommandLine
+internal import Operator
+internal import Providers
+internal import SignIn
+
+struct ApplyCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "apply", abstract: "Make grants and settings match a YAML file.",
+        discussion: """
+            The file has a name and a list of grants, whose keys are the flags of 'access grant'. On a node it may \
+            also have sign-in, providers, snapshot-schedule and receivers. An absent section is left alone.
+
+              name: production
+              grants:
+                - {team: payments, read: prod/payments/*}
+                - {team: payments, write: prod/*, approvers: security}
+
+            The exit status is 2 for an error, and 1 if --dry-run finds a difference.
+
+            Example:
+              conclave apply --export > access.yaml
+              conclave apply access.yaml --prune
+            """)
+
+    /// The output of `--format json`.
+    private struct Report: Encodable {
+        let changes: [ChangeSummary]
+        let drift: [String]
+        let notes: [String]
+        var warnings: [String]
+        /// How many of the changes were made.
+        var applied = 0
+        var webhooks: [ApplyClient.NewWebhook] = []
+    }
+
+    private static let listedErrorsMax = 20
+
+    @Argument(help: "The YAML file, or '-' for standard input.")
+    var file: String?
+    @Flag(help: "Also remove what a file of this name has applied, and no longer declares.")
+    var prune = false
+    @Option(
+        help: ArgumentHelp(
+            "Directory with the files client-secret, for sign-in, and NAME.url, for each receiver.",
+            valueName: "directory"))
+    var secretsDir: String?
+    @Flag(help: "Let the file change whom sign-in or a provider trusts. A new issuer receives the client secret.")
+    var allowNewIssuer = false
+    @Flag(help: "Skip the sections that need a node.")
+    var onlyGrants = false
+    @Option(help: "On a node with several accounts: the number of the one whose grants are meant.")
+    var account: String?
+    @Flag(help: "Print the present state as such a file.")
+    var export = false
+    @Option(help: "The name that an exported file declares. (default: main)")
+    var name: String?
+    @OptionGroup var confirmation: Confirmation<PlainConsent>
+    @OptionGroup var options: AdminQueryOptions
+
+    func validate() throws {
+        guard export == (file == nil) else { throw ValidationError("Give either a file or --export.") }
+        guard export || name == nil else { throw ValidationError("--name is for --export; a file declares its own.") }
+        if let name, !ManagedBy.isValid([name]) { throw ValidationError("--name \(ApplyFile.nameRule).") }
+        guard !export || !prune && options.format == .text else {
+            throw ValidationError("--export prints YAML, and takes neither --prune nor --format json.")
+        }
+    }
+
+    func run() async throws {
+        let hasDifferences: Bool
+        do {
+            guard let file else { return try await printExport() }
+            hasDifferences = try await apply(file == "-" ? "/dev/stdin" : file)
+        } catch {
+            FileHandles.printToStandardError("Error: \(error)")
+            throw ExitCode(2)
+        }
+        if hasDifferences, confirmation.isDryRun { throw ExitCode(1) }
+    }
+
+    private func printExport() async throws {
+        let client = try ApplyClient(options.connect(), account: account)
+        var file = ApplyFile(name: name ?? "main")
+        let answer = try await client.plan(GrantQuery(name: file.name))
+        var notes = answer.remarks.notes
+        file.grants = answer.grants
+        if client.isOnNode, !onlyGrants {
+            let state = try client.nodeState()
+            file.signIn = state.signIn
+            file.providers = state.declarableProviders.map(\.item)
+            file.schedule = state.schedule
+            file.receivers = state.receivers.map(\.item)
+            notes += state.notes
+        }
+        FileHandles.print(file.yaml)
+        for note in notes { FileHandles.printToStandardError("Not exported: \(note.asOneLine)") }
+    }
+
+    /// - Returns: Whether the cluster differed from the file.
+    private func apply(_ path: String) async throws -> Bool {
+        let file = try ApplyFile(TextFile.read(path), path: path)
+        guard !onlyGrants || file.grants != nil else {
+            throw CommandFailure(description: "'\(path)' has no 'grants', so --only-grants leaves nothing to do")
+        }
+        let client = try ApplyClient(options.connect(), account: account)
+        let secrets = try await FileSecrets(for: file, in: client.isOnNode && !onlyGrants ? secretsDir : nil)
+        let plan = try await makePlan(file, at: path, secrets, client)
+        let remarks = plan.remarks
+        var report = Report(
+            changes: plan.steps.map(\.summary), drift: remarks.drift, notes: remarks.notes, warnings: [])
+        defer { if options.format == .json { FileHandles.print(JSONText.line(report)) } }
+        printText(plan.text)
+        warn(remarks.warnings + (confirmation.isDryRun ? remarks.blockers : []), &report)
+        guard !confirmation.isDryRun, !plan.steps.isEmpty else { return plan.hasDifferences }
+
+        try Self.throwIfAny(remarks.blockers)
+        _ = try confirmation.confirm(typing: "apply", options.format)
+        // The prompt may have waited for hours.
+        if !confirmation.hasConsentFlag, try await makePlan(file, at: path, secrets, client).steps != plan.steps {
+            try Self.throwIfAny(["the cluster has changed since the plan was made; run the command again"])
+        }
+        try await perform(plan, secrets, client, &report)
+        return true
+    }
+
+    private func makePlan(_ file: ApplyFile, at path: String, _ secrets: FileSecrets, _ client: ApplyClient)
+        async throws -> Plan
+    {
+        let node =
+            file.hasNodeSections && !onlyGrants
+            ? NodePlan(file, try client.nodeState(), secrets, prunes: prune, allowsNewIssuer: allowNewIssuer) : nil
+        let query = GrantQuery(name: file.name, grants: file.grants, prune: prune)
+        let grants = file.grants == nil ? nil : try await client.plan(query, after: node?.effectOnGrants ?? .init())
+        let plan = Plan(node: node, grants: grants)
+        try Self.throwIfAny(
+            plan.remarks.problems.map { problem in
+                let line = problem.grantIndex.flatMap {
+                    file.grantLines.indices.contains($0) ? file.grantLines[$0] : nil
+                }
+                return "'\(path)'\(line.map { ", line \($0)" } ?? ""): \(problem.message)"
+            })
+        return plan
+    }
+
+    private func perform(_ plan: Plan, _ secrets: FileSecrets, _ client: ApplyClient, _ report: inout Report)
+        async throws
+    {
+        let progress = ProgressLine("Applying")
+        defer { progress.end() }
+        for step in plan.steps {
+            progress.update("Applying", done: report.applied, of: plan.steps.count)
+            let outcome: ApplyClient.Outcome
+            do { outcome = try await client.perform(step, secrets) } catch {
+                throw CommandFailure(
+                    description: "\(step.summary.item.asOneLine): \(error)\nStopped after \(report.applied) of "
+                        + "\(plan.steps.count) changes. Run the command again to continue.")
+            }
+            report.applied += 1
+            warn(outcome.warnings, &report)
+            if let webhook = outcome.newWebhook {
+                report.webhooks.append(webhook)
+                printText("The signing key of \(webhook.name), which is shown only once: \(webhook.signingKey)\n")
+            }
+        }
+        progress.end()
+        printText("Applied.\n")
+        for case .signIn(let change) in plan.steps {
+            guard let url = change.item?.settings.redirectURL else { continue }
+            printText("Register the redirect URL \(url) at the provider, and run: conclave sign-in check\n")
+        }
+    }
+
+    private func printText(_ text: String) { if options.format == .text { FileHandles.print(text) } }
+
+    private func warn(_ warnings: [String], _ report: inout Report) {
+        report.warnings += warnings
+        for warning in warnings { FileHandles.printToStandardError("Warning: \(warning.asOneLine)") }
+    }
+
+    private static func throwIfAny(_ errors: [String]) throws {
+        guard !errors.isEmpty else { return }
+        var seen: Set<String> = []
+        let lines = errors.filter { seen.insert($0).inserted }.map(\.asOneLine)
+        let rest = lines.count > listedErrorsMax ? ["and \(lines.count - listedErrorsMax) more"] : []
+        throw CommandFailure(
+            description: (lines.prefix(listedErrorsMax) + rest).joined(separator: "\n") + "\nNothing was changed.")
+    }
+}

@@ -1,0 +1,150 @@
+internal import CommandLine
+internal import Crypto
+internal import Explain
+internal import Identities
+internal import SignIn
+
+/// The grants to roles, users, groups and repositories, each of which is one IAM policy.
+extension GrantEditor {
+    func normalizedPolicyGrant(_ grant: DeclaredGrant) throws -> DeclaredGrant {
+        let pattern = try SecretPattern(grant.pattern)
+        guard grant.right != .admin, grant.approval == nil, grant.requireMfa == nil else {
+            throw CommandFailure(description: "admin, require-mfa and approvers are only for a team or a person")
+        }
+        guard !pattern.usesUsernameVariable || grant.kind == .user || grant.kind == .group else {
+            throw CommandFailure(description: "sessions of a role have no ${aws:username}; use ${aws:SourceIdentity}")
+        }
+        if let trust = try grant.repositoryTrust() {
+            return DeclaredGrant(trust, right: grant.right, pattern: pattern.text)
+        }
+        guard let name = try? identities.identity(of: holder(of: grant)).name else {
+            throw CommandFailure(
+                description: "the \(grant.kind) does not exist; create it with 'aws iam create-\(grant.kind)'"
+                    + (grant.kind == .group ? ", or write 'team' for a group of your identity provider" : ""))
+        }
+        if grant.kind == .role, let trust = storedTrust(ofRole: name) {
+            return DeclaredGrant(trust, right: grant.right, pattern: pattern.text)
+        }
+        guard grant.kind != .role || name.lowercased() != AccessGrant.roleName else {
+            throw CommandFailure(description: "\(AccessGrant.sharedRoleWarning) Grant to a team or a person.")
+        }
+        return DeclaredGrant(kind: grant.kind, name: name, right: grant.right, pattern: pattern.text)
+    }
+
+    func listPolicyGrants() -> (grants: [Managed<DeclaredGrant>], notes: [String]) {
+        var grants: [[UInt8]: Managed<DeclaredGrant>] = [:]
+        var notes: [String] = []
+        for (source, right, pattern) in identities.policyGrants {
+            guard let kind = DeclaredGrant.Kind(rawValue: source.holderKind) else { continue }
+            let grant = DeclaredGrant(kind: kind, name: source.holderName, right: right, pattern: pattern)
+            if case .editable(let found?)? = try? lookUpPolicyGrant(normalizedPolicyGrant(grant)),
+                (try? policy(of: grant))?.policyName == source.policyName
+            {
+                grants[found.item.key] = found
+            } else {
+                notes.append("\(grant.label) comes from the policy \(source.policyName)")
+            }
+        }
+        for (role, _) in identities.signInRoleNames.compactMap(identities.roleAndTrustPolicy) {
+            notes += role.signInGrants.map { "\($0.kind) \($0.name) may sign in to the role \(role.identity.name)" }
+        }
+        return (Array(grants.values), notes)
+    }
+
+    func lookUpPolicyGrant(_ grant: DeclaredGrant) throws -> Lookup {
+        let holder = try holder(of: grant)
+        guard let all = try? identities.policyDocuments(of: holder) else { return .editable(nil) }
+        var current = grant
+        if let role = try grant.repositoryTrust()?.roleName {
+            guard let trust = storedTrust(ofRole: role) else {
+                return .reserved(reason: "needs the role \(role), which was edited by hand; delete it, and apply again")
+            }
+            current.repositoryId = trust.repositoryID
+        }
+        let policy = try policy(of: grant)
+        let name = policy.policyName
+        let documents = all.filter { $0.source.policyName == name }.map(\.document)
+        guard !documents.isEmpty else { return .editable(nil) }
+        guard documents.allSatisfy({ policy.matches(document: $0) }) else {
+            return .reserved(reason: "has the policy \(name), which was edited by hand; revoke it, and apply again")
+        }
+        return .editable(Managed(item: current, managedBy: identities.managedBy(ofPolicy: name, on: holder)))
+    }
+
+    mutating func changePolicyGrant(_ grant: DeclaredGrant, _ change: Change<DeclaredGrant>) throws {
+        let holder = try holder(of: grant)
+        let policy = try policy(of: grant)
+        let trust = try grant.repositoryTrust()
+        guard let new = change.new else {
+            try remove(policy, from: holder)
+            if let trust { try deleteRoleIfUnused(of: trust) }
+            return
+        }
+        if let trust { try ensureRole(of: trust) }
+        try require("Put", on: holder)
+        if change.old == nil { try add(policy, to: holder) }
+        try identities.setManagedBy(new.managedBy, ofPolicy: policy.policyName, on: holder)
+    }
+
+    /// Uses a managed policy if the inline ones are full, as `conclave access grant` does.
+    private mutating func add(_ policy: SecretGrant, to holder: PolicyHolder) throws {
+        let name = policy.policyName
+        do { return try identities.putInlinePolicy(name, policy.storedDocument, on: holder) } catch {
+            guard error.code == .limitExceeded else { throw error }
+        }
+        let policyARN = arn("policy/\(name)")
+        if (try? identities.policy(policyARN)) == nil {
+            permissions.insert(GrantPermission(action: "iam:CreatePolicy", arn: policyARN))
+            let id = UniqueID.make(.policy, random: SecureRandom.bytes(UniqueID.randomByteCount))
+            _ = try identities.createPolicy(name, document: policy.storedDocument, id: id, at: now)
+        }
+        try require("Attach", on: holder, policyARN: policyARN)
+        do { try identities.attachPolicy(policyARN, to: holder) } catch {
+            guard error.code == .limitExceeded else { throw error }
+            throw IdentityFailure(.limitExceeded, "there is no room for another policy; use fewer, wider patterns")
+        }
+        let attached = try identities.policyDocuments(of: holder).first { $0.source.arn == policyARN }
+        guard policy.matches(document: attached?.document) else {
+            throw CommandFailure(description: "somebody has changed the policy \(policyARN); detach and delete it")
+        }
+    }
+
+    private mutating func remove(_ policy: SecretGrant, from holder: PolicyHolder) throws {
+        let name = policy.policyName
+        for (source, _) in try identities.policyDocuments(of: holder) where source.policyName == name {
+            guard let policyARN = source.arn else {
+                try require("Delete", on: holder)
+                try identities.deleteInlinePolicy(name, on: holder)
+                continue
+            }
+            try require("Detach", on: holder, policyARN: policyARN)
+            try identities.detachPolicy(policyARN, from: holder)
+            // IAM refuses this while another identity uses the policy.
+            if (try? identities.deletePolicy(policyARN)) != nil {
+                permissions.insert(GrantPermission(action: "iam:DeletePolicy", arn: policyARN))
+            }
+        }
+    }
+
+    /// Notes a permission such as `iam:PutRolePolicy`.
+    private mutating func require(_ verb: String, on holder: PolicyHolder, policyARN: String? = nil) throws {
+        let kind =
+            switch holder {
+            case .role: "Role"
+            case .user: "User"
+            case .group: "Group"
+            }
+        let arn = try identities.identity(of: holder).arn
+        permissions.insert(GrantPermission(action: "iam:\(verb)\(kind)Policy", arn: arn, policyARN: policyARN))
+    }
+
+    private func holder(of grant: DeclaredGrant) throws -> PolicyHolder {
+        try PolicyHolder(kind: grant.kind.rawValue, name: grant.name) ?? .role(grant.repositoryTrust()?.roleName ?? "")
+    }
+
+    private func policy(of grant: DeclaredGrant) throws -> SecretGrant {
+        SecretGrant(
+            access: grant.right, pattern: try SecretPattern(grant.pattern), partition: identities.partition,
+            account: identities.account)
+    }
+}

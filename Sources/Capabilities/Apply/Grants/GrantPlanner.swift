@@ -1,0 +1,130 @@
+internal import CommandLine
+internal import Explain
+internal import Identities
+internal import SignIn
+
+/// The changes that make an account's grants match a file.
+struct GrantPlan: Codable, Equatable, Sendable {
+    /// The removals that must precede a change of sign-in or of a provider.
+    var withdrawals: [Change<DeclaredGrant>] = []
+    var changes: [Change<DeclaredGrant>] = []
+    var remarks = Remarks()
+    /// Only in an export.
+    var grants: [DeclaredGrant]?
+}
+
+/// Makes a ``GrantPlan``, and rehearses it on a copy of the account.
+struct GrantPlanner {
+    private typealias GrantChange = Change<DeclaredGrant>
+
+    /// The account as it is after the plan.
+    private(set) var editor: GrantEditor
+    private(set) var plan = GrantPlan()
+    /// The file's valid grants, normalized.
+    private(set) var declared: [DeclaredGrant] = []
+    private var indexByKey: [[UInt8]: Int] = [:]
+    private var hasExceededQuota = false
+
+    /// - Parameter changesIdentities: Whether the same file changes who counts as a grantee.
+    init(_ grants: [DeclaredGrant], _ reconciler: Reconciler, editor: GrantEditor, changesIdentities: Bool) {
+        self.editor = editor
+        validate(grants)
+        let existing = editor.list()
+        plan.remarks.notes = existing.notes
+        let changes = reconciler.changes(from: existing.grants, to: declared, &plan.remarks)
+        guard plan.remarks.problems.isEmpty else { return }
+        for change in changes { checkTerms(of: change, prunes: reconciler.prunes) }
+
+        let removals = changes.filter { $0.new == nil }
+        // Grants without conditions come first, so that an administrator has the new right before the old one changes.
+        let puts = changes.filter { $0.new != nil }.sorted { Self.rank($0) < Self.rank($1) }
+        if changesIdentities {
+            let replaced = puts.filter { $0.old != nil && !$0.changesOnlyOwners }.map { GrantChange(old: $0.old) }
+            plan.withdrawals = rehearse(removals + replaced)
+            plan.changes = rehearse(puts)
+            return
+        }
+        // Adding first lets one pattern replace another without a gap. Only a full quota reverses the order.
+        let start = self
+        plan.changes = rehearse(puts + removals)
+        guard hasExceededQuota else { return }
+        self = start
+        let adminRemovals = removals.filter { $0.item?.right == .admin }
+        plan.changes = rehearse(removals.filter { $0.item?.right != .admin } + puts + adminRemovals)
+    }
+
+    private static func rank(_ change: GrantChange) -> Int {
+        change.item?.approval != nil ? 2 : change.item?.requireMfa == true ? 1 : 0
+    }
+
+    private mutating func validate(_ grants: [DeclaredGrant]) {
+        var trustByRole: [String: RepositoryTrust] = [:]
+        for (index, written) in grants.enumerated() {
+            do {
+                let grant = try editor.normalized(written)
+                guard indexByKey.updateValue(index, forKey: grant.key) == nil else {
+                    throw CommandFailure(description: "the grant appears twice; keep one")
+                }
+                if let trust = try grant.repositoryTrust() {
+                    try editor.checkPin(of: trust)
+                    guard trustByRole.updateValue(trust, forKey: trust.roleName) ?? trust == trust else {
+                        throw CommandFailure(description: "give each grant to these jobs the same 'repository-id'")
+                    }
+                }
+                switch try editor.lookUp(grant) {
+                case .editable: declared.append(grant)
+                case .reserved(let reason): plan.remarks.drift.append("\(grant.label) \(reason)")
+                }
+            } catch { addProblem(error, of: written, at: index) }
+        }
+    }
+
+    private mutating func checkTerms(of change: GrantChange, prunes: Bool) {
+        guard let old = change.old?.item, !change.changesOnlyOwners else { return }
+        if old.approval != nil { plan.remarks.warnings.append("the requests and approvals under \(old.label) end") }
+        guard change.new?.item.dropsSafeguard(of: old) == true else { return }
+        let text = "\(old.label) loses its approval or second factor"
+        if prunes { plan.remarks.warnings.append(text) } else { plan.remarks.blockers.append("\(text); add --prune") }
+    }
+
+    /// Looks each grant up again, since an earlier change may have withdrawn it, or pinned its repository.
+    private mutating func rehearse(_ changes: [GrantChange]) -> [GrantChange] {
+        var made: [GrantChange] = []
+        for var change in changes {
+            guard let grant = change.item else { continue }
+            do {
+                if case .editable(let current) = try editor.lookUp(grant) { change.old = current }
+                guard change.old != change.new else { continue }
+                try editor.apply(change)
+                made.append(change)
+            } catch {
+                hasExceededQuota = (error as? IdentityFailure)?.code == .limitExceeded
+                addProblem(error, of: grant, at: indexByKey[grant.key])
+                break
+            }
+        }
+        return made
+    }
+
+    private mutating func addProblem(_ error: any Error, of grant: DeclaredGrant, at index: Int?) {
+        plan.remarks.problems.append(
+            .init(grantIndex: index, message: "\(grant.label): \(GrantEditor.message(of: error))"))
+    }
+}
+
+extension GrantPlan {
+    /// Omits grants of another issuer, which the file would give to namesakes at the current one.
+    init(exporting editor: GrantEditor) {
+        self.init()
+        let existing = editor.list()
+        remarks.notes = existing.notes
+        grants = []
+        for grant in existing.grants.map(\.item) {
+            if grant.kind.isForPeople, grant.issuer != editor.signIn?.issuerName {
+                remarks.notes.append("\(grant.label) is for \(grant.issuer ?? ""), which sign-in does not use")
+            } else {
+                grants?.append(grant)
+            }
+        }
+    }
+}

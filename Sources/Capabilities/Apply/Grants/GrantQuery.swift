@@ -1,0 +1,84 @@
+internal import API
+internal import Explain
+internal import Identities
+internal import Providers
+internal import SignIn
+internal import State
+
+/// Asks a node for a ``GrantPlan``.
+struct GrantQuery: Codable, Sendable {
+    /// The size of ``grants`` as JSON. It leaves room for the rest of a request of 1 MiB.
+    static let grantsByteCountMax = 900 << 10
+
+    /// What the same file changes on the node before it adds grants.
+    struct NodeChanges: Codable {
+        var signIn: SignInSettings?
+        var providerNames: [String] = []
+        var changesIdentities = false
+    }
+
+    /// The file's declared name.
+    var name: String
+    /// Nil for an export.
+    var grants: [DeclaredGrant]?
+    var prune: Bool?
+
+    /// - Parameter call: Nil on the admin socket.
+    func answer(in account: AccountID, _ services: Services, after node: NodeChanges, call: Call?) throws -> GrantPlan {
+        let store = services.state.store
+        guard let identities = try services.identities.account(account)?.identities else {
+            throw OperatorError("there is no account \(account)")
+        }
+        let editor = GrantEditor(
+            identities: identities, signIn: try node.signIn ?? store.signInSettings(),
+            now: services.now().millisecondsSince1970 / 1_000)
+        guard let grants else { return GrantPlan(exporting: editor) }
+        let planner = GrantPlanner(
+            grants, Reconciler(fileName: name, prunes: prune == true), editor: editor,
+            changesIdentities: node.changesIdentities)
+        var plan = planner.plan
+        guard plan.remarks.problems.isEmpty, !(plan.withdrawals + plan.changes).isEmpty else { return plan }
+
+        if let blocker = try store.applyBlocker() { plan.remarks.blockers.append(blocker) }
+        do { try call?.authorize(planner.editor, since: identities) } catch {
+            plan.remarks.blockers.append(GrantEditor.message(of: error))
+        }
+        let warnings =
+            try peopleWarnings(planner, in: account, services)
+            + repositoryWarnings(planner, allowed: node.providerNames + store.providerSettings().map(\.settings.name))
+        var seen: Set<String> = []
+        plan.remarks.warnings += warnings.filter { seen.insert($0).inserted }
+        return plan
+    }
+
+    /// Checks the file's grants once, and every other grant whose approval they might bypass.
+    private func peopleWarnings(_ planner: GrantPlanner, in account: AccountID, _ services: Services) throws -> [String]
+    {
+        let editor = planner.editor
+        guard let settings = editor.signIn else { return [] }
+        let sessions = try services.state.store.signIns(at: services.now(), limit: GrantWarnings.signInCountMax) {
+            $0.role.account == account
+        }
+        var check = GrantWarnings(editor.identities, settings, signedIn: sessions.map(\.person), at: editor.now)
+        return editor.identities.allGrants.filter { $0.approval != nil || $0.managedBy?.contains(name) == true }
+            .flatMap { check.warnings(about: $0) }
+    }
+
+    private func repositoryWarnings(_ planner: GrantPlanner, allowed: [String]) throws -> [String] {
+        try planner.plan.changes.compactMap { try $0.new?.item.repositoryTrust() }.flatMap { trust -> [String] in
+            let hasKeys = planner.editor.identities.openIDProvider(ofIssuer: trust.issuerURL)?.keySet != nil
+            if hasKeys || allowed.contains(trust.issuer) { return trust.warnings }
+            return trust.warnings + ["jobs are refused until an operator adds \(trust.issuerURL) to 'providers'"]
+        }
+    }
+}
+
+extension StateStore {
+    /// Returns why nothing can be applied yet. An earlier release would drop the record of which file manages an item.
+    func applyBlocker() throws -> String? {
+        let place =
+            try level() < .v0_11
+            ? "on all nodes" : downstreamClusters(below: .v0_11).first.map { "in the region \($0)" }
+        return place.map { "applying a file needs release 0.11.0 \($0); finish the upgrade" }
+    }
+}

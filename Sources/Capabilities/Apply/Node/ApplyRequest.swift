@@ -1,0 +1,98 @@
+internal import API
+internal import AuditRecords
+internal import IAM
+internal import Identities
+internal import Notifications
+internal import Operator
+internal import Processes
+internal import Providers
+internal import SignIn
+internal import State
+
+/// The requests that `conclave apply` sends to a running node, besides those of the single commands.
+enum ApplyRequest: AdminRequest {
+    enum ItemKind: String, Codable { case provider, receiver }
+
+    /// The response is a ``NodeState``.
+    case describe
+    /// The response is a ``GrantPlan``.
+    case planGrants(account: String, GrantQuery, after: GrantQuery.NodeChanges)
+    case changeGrant(account: String, Change<DeclaredGrant>)
+    /// - Parameter name: A provider's issuer, or a receiver's name.
+    case setManagedBy([String], ItemKind, name: String)
+
+    static var jsonWrapperKey: String? { "apply" }
+    var timeoutSeconds: Int { 60 }
+
+    var auditFields: AuditFields? {
+        var fields: AuditFields
+        switch self {
+        case .describe: return nil
+        case .planGrants(let account, _, _):
+            fields = AuditFields(.read, operation: PlanAccessGrants.name)
+            fields.add(.account, account)
+        case .changeGrant(let account, let change):
+            fields = AuditFields(.write, operation: ApplyAccessGrant.name)
+            fields.add(.account, account)
+            fields.add(change.auditFields)
+        case .setManagedBy(let files, let kind, let name):
+            fields = AuditFields(
+                .write, ApplyAuditAction.setManagedBy, [kind.rawValue: name, "files": files.joined(separator: " ")])
+        }
+        return fields
+    }
+
+    func answer(on node: NodeContext) async throws -> AdminHandler.Response {
+        let services = try node.services()
+        try await services.stateHandle.catchUpUnlessStalled()
+        switch self {
+        case .describe: return AdminHandler.Response(json: try NodeState(node.store))
+        case .planGrants(let account, let query, let nodeChanges):
+            let id = try Self.accountID(account)
+            return AdminHandler.Response(
+                json: try await runBlocking { try query.answer(in: id, services, after: nodeChanges, call: nil) })
+        case .changeGrant(let account, let change):
+            try await Self.apply(change, in: try Self.accountID(account), services)
+        case .setManagedBy(let files, let kind, let name):
+            let command: Command? =
+                kind == .provider ? .setManagedBy(files, ofProvider: name) : .setManagedBy(files, ofReceiver: name)
+            guard let command, ManagedBy.isValid(files) else { throw OperatorError("a name is invalid") }
+            guard try await services.stateHandle.proposeAndWait(command) == .done else {
+                throw OperatorError("the \(kind.rawValue) was removed meanwhile")
+            }
+        }
+        return AdminHandler.Response()
+    }
+
+    private static func apply(_ change: Change<DeclaredGrant>, in account: AccountID, _ services: Services) async throws
+    {
+        if let blocker = try services.state.store.applyBlocker() { throw OperatorError(blocker) }
+        let signIn = try services.state.store.signInSettings()
+        do {
+            try await AccountManager(services).changeIdentities(account) { identities throws(IdentityFailure) in
+                var editor = GrantEditor(
+                    identities: identities, signIn: signIn, now: services.now().millisecondsSince1970 / 1_000)
+                do { try editor.apply(change) } catch {
+                    throw IdentityFailure(.invalidInput, GrantEditor.message(of: error))
+                }
+                try editor.identities.checkGrowth(since: identities)
+                guard editor.identities.changesFitInLogEntry else {
+                    throw IdentityFailure(.limitExceeded, "the grantee's policies are too long; remove white space")
+                }
+                identities = editor.identities
+            }
+        } catch let failure as IdentityFailure { throw OperatorError(GrantEditor.message(of: failure)) }
+    }
+
+    private static func accountID(_ text: String) throws(OperatorError) -> AccountID {
+        guard let id = AccountID(text) else { throw OperatorError("'\(text)' is not the number of an account") }
+        return id
+    }
+}
+
+extension AccountIdentities {
+    fileprivate var changesFitInLogEntry: Bool {
+        var copy = self
+        return copy.takeChanges().allSatisfy { ChangeIdentities.Row(key: $0.key, content: $0.content).fitsInLogEntry }
+    }
+}

@@ -1,0 +1,122 @@
+import Explain
+import Identities
+import Testing
+
+@testable import Apply
+
+struct OwnershipTests {
+    private let team = "grants: [{team: ops, read: a/*}]"
+    private let role = "grants: [{role: app, read: a/*}]"
+    private var cluster: ModelCluster
+    private var grant: AccessGrant
+    private let policy: SecretGrant
+
+    init() throws {
+        cluster = try ModelCluster()
+        let pattern = try SecretPattern("a/*")
+        grant = AccessGrant(id: "by-hand", issuer: "a.example", grantee: .team("ops"), right: .read, pattern: pattern)
+        policy = SecretGrant(access: .read, pattern: pattern, partition: "aws", account: "123456789012")
+    }
+
+    private mutating func grantByHand() throws { _ = try cluster.identities.putGrant(grant, roleID: "AROAP", at: 0) }
+
+    @Test mutating func `only --prune with the same name and a present section removes`() throws {
+        try cluster.apply(team)
+        #expect(try cluster.plan("grants: []", prunes: false).actions == [])
+        #expect(try cluster.plan("grants: []", prunes: false).hasDifferences)
+        #expect(try !cluster.plan("grants: []", name: "other").hasDifferences)
+        #expect(try !cluster.plan("receivers: []").hasDifferences)
+        #expect(try cluster.plan("grants: []").actions == [.remove])
+    }
+
+    @Test mutating func `adoption keeps the grant's ID, and an edit by hand is reverted`() throws {
+        try grantByHand()
+        #expect(try cluster.apply(team).actions == [.adopt])
+        try grantByHand()
+        #expect(cluster.identities.grant(id: "by-hand")?.managedBy == ["main"])
+        grant.requiresSecondFactor = true
+        try grantByHand()
+        #expect(try cluster.plan(team, prunes: false).remarks.blockers.count == 1)
+        #expect(try cluster.apply(team).actions == [.change])
+    }
+
+    @Test mutating func `a grant that was revoked and given again by hand is drift`() throws {
+        try cluster.apply("grants: [{team: ops, read: a/*}, {role: app, read: a/*}]")
+        cluster.identities.removeGrants(to: [.team("ops")])
+        try grantByHand()
+        try cluster.identities.deleteInlinePolicy(policy.policyName, on: .role("app"))
+        try cluster.identities.putInlinePolicy(policy.policyName, policy.storedDocument, on: .role("app"))
+        let plan = try cluster.plan("grants: []")
+        #expect(plan.actions == [] && plan.remarks.drift.count == 2)
+    }
+
+    @Test mutating func `a shared grant keeps its terms, and goes with its last file`() throws {
+        try cluster.apply(team)
+        try cluster.apply(team, name: "other")
+        #expect(try cluster.plan("grants: [{team: ops, read: a/*, approvers: x}]").remarks.problems.count == 1)
+        #expect(try cluster.apply("grants: []").actions == [.release])
+        #expect(try cluster.apply("grants: []", name: "other").actions == [.remove])
+    }
+
+    @Test(arguments: [true, false])
+    mutating func `timed grants and edited policies are never touched`(isTimed: Bool) throws {
+        let text = isTimed ? team : role
+        try cluster.apply(text)
+        let stale = try cluster.plan("grants: []")
+        if isTimed {
+            grant.expiresAt = 2_000
+            try grantByHand()
+        } else {
+            let edited = policy.storedDocument.replacing("Allow", with: "Deny")
+            try cluster.identities.putInlinePolicy(policy.policyName, edited, on: .role("app"))
+        }
+        #expect(try cluster.plan(text).actions == [])
+        #expect(try cluster.plan(text).remarks.drift.count == 1)
+        #expect(try !cluster.plan("grants: []").hasDifferences)
+        #expect(throws: (any Error).self) { try cluster.perform(stale.steps[0]) }
+    }
+
+    @Test mutating func `grants are added before others go, unless the grantee is full`() throws {
+        func text(_ numbers: Range<Int>) -> String {
+            "grants: [{user: app, write: [\(numbers.map { "s\($0)" }.joined(separator: ", "))]}]"
+        }
+        try cluster.apply(text(0..<1))
+        #expect(try cluster.apply(text(1..<2)).actions == [.add, .remove])
+        try cluster.apply(text(10..<20))
+        #expect(try cluster.apply(text(20..<30)).actions.first == .remove)
+        #expect(try cluster.plan(text(20..<40)).remarks.problems.first?.message.contains("no room") == true)
+    }
+
+    @Test mutating func `a repository is pinned but never unpinned, and not by its own job`() throws {
+        let unpinned = "grants: [{github: a/b, branch: main, read: [a, b]}]"
+        try cluster.apply(unpinned)
+        let old = cluster.identities
+        let name = try #require(try cluster.grants[0].repositoryTrust()).roleName
+        try cluster.apply(unpinned.replacing("main", with: "main, repository-id: 7"))
+        #expect(cluster.grants.map(\.repositoryId) == ["7", "7"])
+        #expect(try cluster.plan(unpinned).remarks.problems.count == 2)
+        let job = LockoutGuard(person: nil, hasSecondFactor: false, ownerID: try old.role(name).identity.id)
+        #expect(job.isLockedOut(from: old, to: cluster.identities, at: 0))
+        try cluster.apply("grants: []")
+        #expect((try? cluster.identities.role(name)) == nil)
+    }
+
+    @Test(arguments: [
+        ("", true), ("{team: ops, admin: true, approvers: x}", true),
+        ("{team: ops, admin: true, require-mfa: true}", true),
+        ("{team: dev, admin: true}", true), ("{person: me, admin: true}", false),
+        ("{team: ops, admin: true, approvers: x}, {person: me, admin: true}", false),
+    ])
+    mutating func `an administrator keeps the right to apply at every step`(entries: String, locksOut: Bool) throws {
+        try cluster.apply("grants: [{team: ops, admin: true}]")
+        let person = PersonIdentity(issuer: "a.example", subject: "me", email: nil, teams: ["ops"])
+        let lockout = LockoutGuard(person: person, hasSecondFactor: false, ownerID: "AROAAPP")
+        var isRefused = false
+        for step in try cluster.plan("grants: [\(entries)]").steps {
+            let old = cluster.identities
+            try cluster.perform(step)
+            isRefused = isRefused || lockout.isLockedOut(from: old, to: cluster.identities, at: 0)
+        }
+        #expect(isRefused == locksOut)
+    }
+}
