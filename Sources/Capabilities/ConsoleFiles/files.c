@@ -15,6 +15,9 @@ static const ConsoleFile files[] = {
     {"access/access.css", (Text){
         #embed "pages/access/access.css" suffix(, 0)
     }},
+    {"access/grant-iam.js", (Text){
+        #embed "pages/access/grant-iam.js" suffix(, 0)
+    }},
     {"access/grant-people.js", (Text){
         #embed "pages/access/grant-people.js" suffix(, 0)
     }},

@@ -3,16 +3,29 @@
 import { conclave } from "../api/services.js";
 import { h } from "../ui/dom.js";
 import { checkbox, checkField, field, input } from "../ui/forms.js";
+import { time } from "../ui/layout.js";
 import { DAY, durationSelect, HOUR } from "./terms.js";
 
-/** Creates the fields for a grant's terms. `read` returns them as members of PutAccessGrant. */
-export function termsEditor() {
+const LONGEST_CHOICES = [HOUR / 4, HOUR, 4 * HOUR, 8 * HOUR, DAY, 7 * DAY];
+const KEEP_EXPIRY = "keep";
+
+/** Creates the fields for a grant's terms, filled from the grant `old`. `read` returns them as members of PutAccessGrant. */
+export function termsEditor(old = {}) {
   const duration = durationSelect([0, HOUR, 8 * HOUR, DAY, 7 * DAY, 30 * DAY, 90 * DAY], 0);
-  const [secondFactor, onRequest, rotates, showsNames] = [checkbox(), checkbox({ onchange: draw }), checkbox(), checkbox()];
-  const [team, people, longest] = [input({}), input({}), durationSelect([HOUR / 4, HOUR, 4 * HOUR, 8 * HOUR, DAY, 7 * DAY], HOUR)];
+  if (old.ExpiresAt) {
+    duration.prepend(h("option", { value: KEEP_EXPIRY }, `Until ${time(old.ExpiresAt).textContent}, as before`));
+    duration.value = KEEP_EXPIRY;
+  }
+  const [secondFactor, rotates, showsNames] = [old.RequireMfa, old.RotateAfter, old.ShowNames].map((checked) => checkbox({ checked }));
+  const onRequest = checkbox({ checked: Boolean(old.Approvers), onchange: draw });
+  const { ApproverTeams: oldTeams = [old.Approvers], ApproverPeople: oldPeople = [], MaxDurationSeconds: oldLongest = HOUR } = old;
+  // Each team has its own field, since a team's name may contain commas.
+  const teams = (oldTeams.length ? oldTeams : [""]).map((value) => input({ value }));
+  const people = input({ value: oldPeople.join(", ") });
+  const longest = durationSelect([...LONGEST_CHOICES, oldLongest], oldLongest);
   const approval = h(
     "fieldset.stack.approval-terms",
-    h(".columns", field("Team that approves", team), field("Longest access", longest)),
+    h(".columns", teams.map((team, index) => field(index ? `Team ${index + 1} that approves` : "Team that approves", team)), field("Longest access", longest)),
     field("People who approve", people, "Besides the team, or instead of it. Addresses or subjects, separated by commas."),
     checkField("Show the matching names to grantees and approvers", showsNames),
     checkField("Rotate what was read when the access ends", rotates),
@@ -23,13 +36,15 @@ export function termsEditor() {
   }
 
   function readApproval() {
-    const [name, ApproverPeople] = [team.value.trim(), people.value.split(",").map((each) => each.trim()).filter(Boolean)];
-    if (!name && !ApproverPeople.length) throw new Error("Name a team or people who approve.");
-    const approvers = ApproverPeople.length ? { ApproverPeople, ApproverTeams: name ? [name] : undefined } : { Approvers: name };
+    const ApproverTeams = teams.map(({ value }) => (oldTeams.includes(value) ? value : value.trim())).filter(Boolean);
+    const ApproverPeople = people.value === oldPeople.join(", ") ? oldPeople : people.value.split(",").map((each) => each.trim()).filter(Boolean);
+    if (!ApproverTeams.length && !ApproverPeople.length) throw new Error("Name a team or people who approve.");
+    const approvers = ApproverPeople.length || ApproverTeams.length > 1 ? { ApproverPeople, ApproverTeams } : { Approvers: ApproverTeams[0] };
     return { ...approvers, MaxDurationSeconds: Number(longest.value), RotateAfter: rotates.checked, ShowNames: showsNames.checked };
   }
 
-  const read = () => ({ DurationSeconds: Number(duration.value) || undefined, RequireMfa: secondFactor.checked, ...(onRequest.checked && readApproval()) });
+  const readExpiry = () => (duration.value === KEEP_EXPIRY ? { KeepExpiry: true } : { DurationSeconds: Number(duration.value) || undefined });
+  const read = () => ({ ...readExpiry(), RequireMfa: secondFactor.checked, ...(onRequest.checked && readApproval()) });
 
   draw();
   const fields = [field("The grant lasts", duration), checkField("Require a second factor", secondFactor), checkField("Only on request", onRequest)];
@@ -51,7 +66,7 @@ export async function grantToPeople(members) {
   const { Grant, Replaced, Warnings } = await conclave("PutAccessGrant", members);
   const isUnused = members.Pattern && (await matchesNothing(members.Pattern));
   return [
-    Replaced && "This replaces the terms of the earlier grant.",
+    Replaced && !members.ReplacesGrantId && "This replaces the terms of the earlier grant.",
     isUnused && `Nothing that you can see matches ${members.Pattern}.`,
     members.ShowNames && !Grant.ShowNames && "It shows no names, because a node runs an older release.",
     ...Warnings,

@@ -1,20 +1,17 @@
-// The grant dialog. A grant to a role, user or group is a separate policy, so no existing statement is read and written
-// back.
+// The dialog that creates or edits a grant.
 
 import { fetchOffer } from "../api/oauth.js";
 import { missingRight } from "../api/rights.js";
-import { iam, unless } from "../api/services.js";
-import { ownARN } from "../api/session.js";
 import { ask, button } from "../ui/actions.js";
-import { fill, h } from "../ui/dom.js";
+import { fill, h, notice } from "../ui/dom.js";
 import { field, input, select, suggestions } from "../ui/forms.js";
 import { quiet } from "../ui/layout.js";
+import { addPolicyGrant, replacePolicyGrant } from "./grant-iam.js";
 import { grantToPeople, termsEditor } from "./grant-people.js";
-import { grantDocument, grantIn, grantName, PATTERN_HINT } from "./grant-policy.js";
+import { grantDocument, PATTERN_HINT } from "./grant-policy.js";
 import { lateSuggestions, listAll } from "./names.js";
 import { policyView } from "./policy-editor.js";
-import { managedText } from "./policy-card.js";
-import { RIGHTS } from "./terms.js";
+import { asPattern, RIGHTS } from "./terms.js";
 
 const HINTS = {
   Team: "A group of your identity provider, spelled as the provider sends it.",
@@ -26,47 +23,24 @@ const HINTS = {
 
 const isPeople = (kind) => kind === "Team" || kind === "Person";
 
-function needsFor(kind, arn) {
-  if (isPeople(kind)) return ["conclave:PutAccessGrant", "*"];
+export function needsFor(kind, arn) {
+  if (isPeople(kind)) return [["conclave:PutAccessGrant", "*"], ["iam:PutRolePolicy"], ["iam:UpdateAssumeRolePolicy"]];
   return [`Put${kind}Policy`, `Get${kind}Policy`, `ListAttached${kind}Policies`].map((name) => [`iam:${name}`, arn]);
 }
 
-/** Stores the grant as an inline policy, or as a managed policy once the inline quota is exhausted. */
-async function grant(kind, name, access, pattern) {
-  if (kind === "Role" && /\$\{aws:username\}/i.test(pattern)) {
-    throw new Error("Sessions of a role have no ${aws:username}. For the person who signs in, use ${aws:SourceIdentity}.");
-  }
-  const [PolicyDocument, PolicyName] = [grantDocument(access, pattern), await grantName(access, pattern)];
-  const [who, PolicyArn] = [{ [`${kind}Name`]: name }, ownARN("iam", "", `policy/${PolicyName}`)];
-  const requireUnchanged = (text) => {
-    const found = grantIn(text);
-    if (found?.access === access && found.pattern === pattern) return;
-    throw new Error(`Somebody has changed the policy ${PolicyName}, so nothing was granted. Remove that policy, and grant again.`);
-  };
-
-  const { AttachedPolicies = [] } = await iam(`ListAttached${kind}Policies`, who);
-  if (AttachedPolicies.some((policy) => policy.PolicyArn === PolicyArn)) return requireUnchanged(await managedText(PolicyArn));
-  const inline = await unless("NoSuchEntity", iam(`Get${kind}Policy`, { ...who, PolicyName }));
-  if (inline) return requireUnchanged(decodeURIComponent(inline.PolicyDocument));
-  if (await unless("LimitExceeded", iam(`Put${kind}Policy`, { ...who, PolicyName, PolicyDocument }))) return undefined;
-
-  const isNew = await unless("EntityAlreadyExists", iam("CreatePolicy", { PolicyName, PolicyDocument }));
-  if (!isNew) requireUnchanged(await managedText(PolicyArn));
-  return iam(`Attach${kind}Policy`, { ...who, PolicyArn }).catch(async (error) => {
-    // Cleanup is best effort: a leftover unattached policy grants nothing.
-    if (isNew) await iam("DeletePolicy", { PolicyArn }).catch(() => {});
-    if (error.code !== "LimitExceeded") throw error;
-    throw new Error(`${name} has no room for another policy. Remove some grants, and grant a pattern that covers them.`);
-  });
+/** Warns that a change by hand does not last if `conclave apply` owns the grant. */
+export function managedNotice({ ManagedBy }) {
+  const advice = h("p", "Change the file too, or the next ", h("code", "conclave apply"), " restores the grant as the file has it.");
+  return ManagedBy && notice("warn", `A file manages this grant: ${ManagedBy.join(", ")}.`, advice);
 }
 
 /**
  * Opens the grant dialog. `holder` has an optional `element`, and `read`, which returns the grantee's kind and name.
- * `patterns` are the suggestions; the first is prefilled.
+ * `patterns` are the suggestions; the first is prefilled. `old` is the listed grant to edit, if any.
  */
-function askForGrant(title, holder, patterns) {
-  const [access, pattern] = [select(RIGHTS), input({ required: true, value: patterns[0] })];
-  const [terms, preview, done] = [termsEditor(), h("div"), h("span")];
+function askForGrant(title, holder, patterns, old) {
+  const [access, pattern] = [select(RIGHTS, { value: old?.Right }), input({ required: true, value: patterns[0] })];
+  const [terms, preview, done] = [termsEditor(old), h("div"), h("span")];
   const patternField = field("Secrets", pattern, PATTERN_HINT);
   const policy = h("details", h("summary", "Show the policy"), preview);
 
@@ -79,18 +53,19 @@ function askForGrant(title, holder, patterns) {
     fill(patternField.lastChild, PATTERN_HINT, isForPeople && " For parameters, write ssm:/prod/shop/*.");
     policy.hidden = isForPeople;
     try {
-      fill(preview, policyView(grantDocument(access.value, pattern.value.trim())));
+      fill(preview, policyView(grantDocument(access.value, asPattern(pattern.value))));
     } catch (error) {
       fill(preview, quiet(error.message));
     }
   }
 
   async function change() {
-    const [[kind, name], Right, text] = [holder.read(), access.value, pattern.value.trim()];
+    const [[kind, name], Right, text] = [holder.read(), access.value, asPattern(pattern.value)];
     let notes = [];
-    if (isPeople(kind)) notes = await grantToPeople({ [kind]: name, Right, Pattern: Right === "admin" ? undefined : text, ...terms.read() });
-    else await grant(kind, name, Right, text);
-    fill(done, ["Access is granted.", ...notes].filter(Boolean).join(" "));
+    if (isPeople(kind)) notes = await grantToPeople({ [kind]: name, Right, Pattern: Right === "admin" ? undefined : text, ...terms.read(), ReplacesGrantId: old?.GrantId });
+    else if (old) await replacePolicyGrant(kind, name, old, { Right, Pattern: text });
+    else await addPolicyGrant(kind, name, Right, text);
+    fill(done, [old ? "The grant is saved." : "Access is granted.", ...notes].filter(Boolean).join(" "));
   }
 
   access.onchange = pattern.oninput = draw;
@@ -98,8 +73,12 @@ function askForGrant(title, holder, patterns) {
   draw();
   const accessField = field("Access", access, "A writer can also create and delete these secrets, but cannot change who may read them.");
   const content = [holder.element, accessField, patternField, suggestions(pattern, Promise.resolve(patterns)), terms.element, policy];
-  ask({ title, content, label: "Grant", change, done });
+  const ending = old?.Approvers && quiet("A change ends this grant's open requests and approved access.");
+  ask({ title, content: [old && managedNotice(old), content, ending], label: old ? "Save" : "Grant", change, done });
 }
+
+/** Opens the dialog for a listed grant. `holder` is the kind and name of whoever holds it. */
+export const editGrant = (grant, holder) => askForGrant(`Edit the grant to ${grant.Name}`, { read: () => holder }, [grant.Pattern ?? ""], grant);
 
 function holderChooser(kinds) {
   const [kind, place, hint] = [select(Object.fromEntries(kinds.map((each) => [each, each]))), h("div"), h("small")];

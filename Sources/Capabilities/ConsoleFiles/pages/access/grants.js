@@ -1,16 +1,24 @@
-// The table of all grants: who has which right to what, and until when.
+// The table of all grants, grouped by grantee: who has which right to what, and until when.
 
-import { all, conclave, iam } from "../api/services.js";
+import { all, conclave } from "../api/services.js";
 import { ask, button } from "../ui/actions.js";
 import { fill, h } from "../ui/dom.js";
-import { ago, badge, card, count, quiet, rowActions, table } from "../ui/layout.js";
+import { ago, badge, card, count, quiet, rowActions } from "../ui/layout.js";
 import { attempt } from "../ui/problem.js";
-import { grantButton } from "./grant.js";
+import { removePolicyGrant } from "./grant-iam.js";
+import { editGrant, grantButton, managedNotice, needsFor } from "./grant.js";
 import { identityLink } from "./names.js";
 import { matches, searchable } from "./search.js";
 import { accessText, durationText, RIGHTS, scopeOf } from "./terms.js";
 
-const KINDS = { team: "Team", person: "Person", domain: "Domain", role: "Role", user: "User", group: "Group" };
+const KINDS = { team: "Team", person: "Person", domain: "Domain", role: "Role", user: "User", group: "Group", repository: "Repository" };
+const PLATFORMS = { github: "GitHub", gitlab: "GitLab" };
+
+const isRepository = ({ Kind }) => Kind === "repository";
+/** Returns the kind and name of whoever holds a grant. A repository's grants are policies of its role. */
+const holderOf = (grant) => (isRepository(grant) ? ["Role", grant.Role] : [KINDS[grant.Kind], grant.Name]);
+/** Whether a row only reports on a role's policies, which are changed on the role's page. */
+const isAboutRole = (grant) => grant.Role && !isRepository(grant);
 
 function rightOf(grant) {
   const approval = grant.Approvers && `${grant.Approvers} approves up to ${durationText(grant.MaxDurationSeconds)}`;
@@ -18,6 +26,7 @@ function rightOf(grant) {
     grant.Approvers && badge("On request"),
     grant.ShowNames && badge("Names visible"),
     grant.RequireMfa && badge("Second factor"),
+    grant.ManagedBy?.map((file) => badge(`File: ${file}`)),
     grant.OtherIssuer && badge("No effect: other provider", "warn"),
     grant.Kind === "role" && grant.Name === "conclave-people" && badge("Everybody with a grant, no approval", "warn"),
   ];
@@ -30,51 +39,71 @@ function rightOf(grant) {
 
 function whatOf(grant) {
   if (grant.Allows) return [`The policy ${grant.PolicyName}`, grant.Allows.map((text) => h("small", text))];
-  return grant.Role ? ["The role ", identityLink("role", grant.Role)] : scopeOf(grant);
+  return isAboutRole(grant) ? ["The role ", identityLink("role", grant.Role)] : scopeOf(grant);
 }
 
 /** Removes a grant, and returns the grantee's other grants that overlap it, as far as they are known. */
-async function remove({ Kind, Name, Right, Pattern, PolicyName }) {
-  const kind = KINDS[Kind];
-  if (!PolicyName) return (await conclave("DeleteAccessGrant", { [kind]: Name, Right, Pattern })).Remaining;
-  const who = { [`${kind}Name`]: Name };
-  const attached = (await all(iam, `ListAttached${kind}Policies`, "AttachedPolicies", who)).find((each) => each.PolicyName === PolicyName);
-  await (attached ? iam(`Detach${kind}Policy`, { ...who, PolicyArn: attached.PolicyArn }) : iam(`Delete${kind}Policy`, { ...who, PolicyName }));
+async function remove(grant) {
+  const [[kind, name], { Right, Pattern, PolicyName }] = [holderOf(grant), grant];
+  if (!PolicyName) return (await conclave("DeleteAccessGrant", { [kind]: name, Right, Pattern })).Remaining;
+  await removePolicyGrant(kind, name, PolicyName);
   return [];
 }
 
+function revokeNeeds(grant) {
+  const [kind] = holderOf(grant);
+  return grant.PolicyName ? [[`iam:ListAttached${kind}Policies`], [`iam:Delete${kind}Policy`]] : [["conclave:DeleteAccessGrant", "*"], ["iam:DeleteRolePolicy"]];
+}
+
+/** The console writes policies only for secrets. Editing a grant of another provider would move it to the current one. */
+const isEditable = ({ PolicyName, Pattern, GrantId, OtherIssuer }) => (PolicyName ? Pattern && !Pattern.startsWith("ssm:") : GrantId && !OtherIssuer);
+
+function editButton(grant) {
+  const holder = holderOf(grant);
+  const needs = [...needsFor(holder[0]), ...revokeNeeds(grant)];
+  return isEditable(grant) && button("Edit", () => editGrant(grant, holder), { of: `${accessText(grant)} for ${grant.Name}`, tone: "plain", needs });
+}
+
 function revokeButton(grant) {
-  const kind = KINDS[grant.Kind];
   const done = h("span");
   async function change() {
     const remaining = await remove(grant);
     fill(done, "The grant is revoked.", remaining.length > 0 && ` ${grant.Name} still has a grant to ${remaining.map(accessText).join(", and to ")}.`);
   }
   const content = [
+    managedNotice(grant),
     h("p", `The right to ${accessText(grant)} ends at once${grant.Approvers ? ", with its open requests" : ""}.`),
     grant.OtherIssuer && h("p", "This also revokes the same grant for the current provider, if there is one."),
     quiet("Values that were read stay known until you change them."),
   ];
-  const needs = grant.PolicyName ? [[`iam:ListAttached${kind}Policies`], [`iam:Delete${kind}Policy`]] : ["conclave:DeleteAccessGrant", "*"];
   const question = { title: `Revoke the grant to ${grant.Name}?`, content, label: "Revoke", tone: "bad", change, done };
-  return button("Revoke", () => ask(question), { of: `${accessText(grant)} from ${grant.Name}`, tone: "bad", needs });
+  return button("Revoke", () => ask(question), { of: `${accessText(grant)} from ${grant.Name}`, tone: "plain", needs: revokeNeeds(grant) });
 }
 
-/** A row with a `Role` comes from one of that role's policies, and is changed on the role's page. */
-const COLUMNS = {
-  Who: ({ Kind, Name, PolicyName }) => [PolicyName ? identityLink(Kind, Name) : h("strong", Name), h("small", KINDS[Kind])],
-  What: whatOf,
-  Right: rightOf,
-  Until: ({ ExpiresAt }) => (ExpiresAt ? ["Ends ", ago(ExpiresAt)] : h("span.quiet", "No end")),
-  Actions: (grant) => !grant.Role && rowActions(revokeButton(grant)),
-};
+function groupTitle(grant) {
+  const { Kind, Name, PolicyName, Platform, Branch, Environment } = grant;
+  const about = [KINDS[Kind] ?? Kind, PLATFORMS[Platform], Branch && `branch ${Branch}`, Environment && `environment ${Environment}`];
+  return h(".row", h("strong", PolicyName && !isRepository(grant) ? identityLink(Kind, Name) : Name), h("small", about.filter(Boolean).join(" · ")));
+}
+
+function grantRow(grant) {
+  const until = grant.ExpiresAt ? h("td", "Ends ", ago(grant.ExpiresAt)) : h("td.quiet.endless", "No end");
+  return h("tr", h("td", whatOf(grant)), h("td", rightOf(grant)), until, h("td", !isAboutRole(grant) && rowActions(editButton(grant), revokeButton(grant))));
+}
+
+function grantTable(grants) {
+  const titles = ["What", "Right", "Until", h("span.unseen", "Actions")];
+  const group = (rows) => h("tbody", h("tr", h("th", { scope: "rowgroup", colspan: titles.length }, groupTitle(rows[0]))), rows.map(grantRow));
+  const groups = Map.groupBy(grants, (grant) => holderOf(grant).join(" "));
+  return h("table", h("thead", h("tr", titles.map((title) => h("th", { scope: "col" }, title)))), [...groups.values()].map(group));
+}
 
 async function list() {
   const grants = await all(conclave, "ListAccessGrants", "Grants");
   const whenEmpty = "No grants yet. A grant lets a team, a person or a program read or write a folder.";
   return searchable("Search grants", {
     find: (text) => grants.filter((grant) => matches(text, grant.Name, grant.Pattern, grant.Role, grant.Approvers, grant.Allows?.join(" "))),
-    draw: (rows, text) => h(".grants", table(rows, COLUMNS, text ? "No grant matches." : whenEmpty)),
+    draw: (rows, text) => h(".grants", rows.length ? grantTable(rows) : quiet(text ? "No grant matches." : whenEmpty)),
     total: (rows) => count(rows.length, "grant"),
     pageSize: 50,
   });

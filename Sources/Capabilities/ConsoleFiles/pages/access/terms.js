@@ -20,6 +20,9 @@ export function durationSelect(durations, value) {
   return select(Object.fromEntries(durations.map((seconds) => [seconds, seconds ? durationText(seconds) : "Until revoked"])), { value });
 }
 
+/** Accepts a folder in both spellings: prod/shop/ means prod/shop/*. */
+export const asPattern = (text) => text.trim().replace(/\/$/, "/*");
+
 /** Renders the secrets or parameters that a grant or a request covers. */
 export const scopeOf = ({ Pattern }) => (Pattern ? h("code", Pattern) : "Everything");
 

@@ -1,6 +1,6 @@
 // Requests access under a grant that needs approval.
 
-import { ADMIN_WARNING, approvalText, DAY, durationSelect, HOUR, RIGHTS } from "../access/terms.js";
+import { ADMIN_WARNING, approvalText, asPattern, DAY, durationSelect, HOUR, RIGHTS } from "../access/terms.js";
 import { missingRight } from "../api/rights.js";
 import { conclave } from "../api/services.js";
 import { session } from "../api/session.js";
@@ -42,7 +42,7 @@ export function askForAccess(grants, name, right = "read") {
 
   async function change() {
     const { Right, Approvers } = choices[access.value];
-    const members = { Right, Approvers, Pattern: name && pattern.value.trim(), Reason: reason.value.trim(), DurationSeconds: Number(duration.value) };
+    const members = { Right, Approvers, Pattern: name && asPattern(pattern.value), Reason: reason.value.trim(), DurationSeconds: Number(duration.value) };
     created = (await conclave("CreateAccessRequest", members)).Request;
   }
 

@@ -1,0 +1,124 @@
+"""Editing a grant loses none of its terms, and never gives more than the old or the new grant does."""
+
+from urllib.parse import parse_qs
+
+import pytest
+from looks import check_accessibility
+
+from support.grants import access, call, node_with_sign_in, put_grant
+from support.marks import LONG
+from support.operator import conclave
+from support.sign_in import MockProvider
+
+pytestmark = [LONG, pytest.mark.about("explain")]
+
+
+@pytest.fixture(scope="module")
+def provider(tmp_path_factory):
+    with MockProvider(tmp_path_factory.mktemp("provider")) as provider:
+        yield provider
+
+
+@pytest.fixture(scope="module")
+def node(tmp_path_factory, provider):
+    with node_with_sign_in(tmp_path_factory.mktemp("grants"), provider) as node:
+        yield node
+
+
+def open_grants(console):
+    console.load("access").expand("Use an access key")
+    return console.sign_in()
+
+
+def grants_of(node, name):
+    rows = [row for row in call(node, None, "ListAccessGrants")["Grants"] if row["Name"] == name]
+    return [{key: value for key, value in row.items() if key not in ("GrantId", "Warnings")} for row in rows]
+
+
+def patterns_of(node, name):
+    return [row["Pattern"] for row in grants_of(node, name)]
+
+
+def change_pattern(console, name, old, new):
+    console.press(f"Edit read {old} for {name}")
+    console.enter("Secrets", new)
+    console.press("Save")
+
+
+@pytest.fixture
+def program(node, name):
+    node.client(service="iam").create_user(UserName=name)
+    access(node, "grant", "--user", name, "--read", "prod/*")
+    return name
+
+
+def test_edit_keeps_every_term_and_refuses_to_undo_another_edit(console, node, name):
+    approvers = {"ApproverTeams": ["cn=leads,dc=example", "security"], "ApproverPeople": ["ann@example.org", "a,b"]}
+    flags = dict.fromkeys(("RequireMfa", "RotateAfter", "ShowNames"), True)
+    put_grant(node, Team=name, Pattern="prod/*", DurationSeconds=5000, MaxDurationSeconds=1234, **approvers, **flags)
+    (before,) = grants_of(node, name)
+    change_pattern(open_grants(console), name, "prod/*", "prod/shop/")
+    console.assert_text("The grant is saved.")
+    assert grants_of(node, name) == [{**before, "Pattern": "prod/shop/*"}]
+
+    console.press(f"Edit read prod/shop/* for {name}")
+    check_accessibility(console, "grant-edit")
+    call(node, None, "DeleteAccessGrant", Team=name, Right="read", Pattern="prod/shop/*")
+    console.press("Save")
+    console.assert_text("The grant has changed or ended meanwhile")
+    assert grants_of(node, name) == []
+
+
+@pytest.mark.parametrize(("pattern", "between"), [("prod/shop/*", ["prod/*", "prod/shop/*"]), ("dev/*", [])])
+def test_policies_overlap_only_if_one_covers_the_other(window, node, program, pattern, between):
+    console, states = open_grants(window()), []
+
+    def observe(route):
+        if parse_qs(route.request.post_data).get("Action") in (["PutUserPolicy"], ["DeleteUserPolicy"]):
+            states.append(patterns_of(node, program))
+        route.fallback()
+
+    console.page.route("**/*", observe)
+    change_pattern(console, program, "prod/*", pattern)
+    console.assert_text("The grant is saved.")
+    assert [*states, patterns_of(node, program)] == [["prod/*"], between, [pattern]]
+
+
+def test_failed_edit_restores_the_old_policy(window, node, program):
+    def refuse_new_policy(route):
+        if "secret:dev/" not in str(parse_qs(route.request.post_data).get("PolicyDocument")):
+            return route.fallback()
+        error = "<ErrorResponse><Error><Code>Throttling</Code><Message>Rate exceeded</Message></Error></ErrorResponse>"
+        return route.fulfill(status=400, body=error, content_type="text/xml")
+
+    console = open_grants(window())
+    console.page.route("**/*", refuse_new_policy)
+    change_pattern(console, program, "prod/*", "dev/*")
+    console.assert_text("Rate exceeded")
+    assert patterns_of(node, program) == ["prod/*"]
+
+
+def test_edit_says_that_a_file_manages_the_grant(window, node, name, tmp_path):
+    file = tmp_path / "access.yaml"
+    file.write_text(f"name: production\ngrants:\n  - {{team: {name}, read: prod/*}}\n")
+    applied = conclave("apply", file, "--yes", **node.client_environment())
+    assert applied.returncode == 0, applied.stderr
+    console = open_grants(window())
+    console.press(f"Edit read prod/* for {name}")
+    console.assert_text("A file manages this grant: production.")
+    console.tick("Require a second factor")
+    console.press("Save")
+    console.assert_text("The grant is saved.")
+    assert [(row["RequireMfa"], row["ManagedBy"]) for row in grants_of(node, name)] == [(True, ["production"])]
+
+
+def test_grant_to_a_repository_is_edited_and_revoked(window, node, provider):
+    repository = ("--gitlab", "acme/shop", "--issuer", f"https://{provider.host}", "--branch", "main")
+    access(node, "grant", *repository, "--read", "prod/*")
+    console = open_grants(window())
+    change_pattern(console, "acme/shop", "prod/*", "prod/shop/*")
+    console.assert_text("The grant is saved.", "acme/shopRepository · GitLab · branch main")
+    check_accessibility(console, "grants-of-all-kinds")
+    console.press("Revoke read prod/shop/* from acme/shop", "Revoke")
+    console.assert_text("The grant is revoked.")
+    assert grants_of(node, "acme/shop") == []
