@@ -150,6 +150,9 @@ static const ConsoleFile files[] = {
     {"audit/search.js", (Text){
         #embed "pages/audit/search.js" suffix(, 0)
     }},
+    {"audit/sentences.js", (Text){
+        #embed "pages/audit/sentences.js" suffix(, 0)
+    }},
     {"cluster/cluster.css", (Text){
         #embed "pages/cluster/cluster.css" suffix(, 0)
     }},
@@ -299,6 +302,9 @@ static const ConsoleFile files[] = {
     }},
     {"requests/requests.js", (Text){
         #embed "pages/requests/requests.js" suffix(, 0)
+    }},
+    {"requests/waiting.js", (Text){
+        #embed "pages/requests/waiting.js" suffix(, 0)
     }},
     {"rotation/check.js", (Text){
         #embed "pages/rotation/check.js" suffix(, 0)

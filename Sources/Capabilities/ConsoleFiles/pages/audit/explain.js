@@ -110,6 +110,9 @@ function decision(answer) {
 async function explain(record, opener) {
   const decide = (question) => inTurn(() => conclave("ExplainAccess", question)).then(decision);
   const undecided = (error) => [h("p", "The call cannot be decided again."), problem(error)];
+  // A refused web identity is no principal, so its record has the reason.
+  const { trustRefused } = record.additionalEventData;
+  if (trustRefused) return void tell(`Why ${record.eventName} was denied`, [trustRefused].flat().map((text) => h("p", text)));
   const answers = await Promise.all(questionsOf(record).map((question) => decide(question).catch(undecided)));
   if (!opener.isConnected) return;
   tell(

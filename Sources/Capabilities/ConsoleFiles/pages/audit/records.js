@@ -62,8 +62,11 @@ export function outcomeBadge({ outcome }) {
   return badge(inWords(outcome[0].toUpperCase() + outcome.slice(1).replace(/Exception$/, "")), isRefusal({ outcome }) ? "bad" : "warn");
 }
 
-/** Renders the first resource of a record, as a link if the call succeeded and the resource is in this account. */
-export function subject({ secrets, resources, outcome, eventName }) {
+/**
+ * Returns the `name` of a record's first resource, and the number of `others`. The name is a link if the call succeeded
+ * and the resource is in this account.
+ */
+export function resourceOf({ secrets, resources, outcome, eventName }) {
   const [first] = resources;
   const path = first?.ARN.split(":").slice(5).join(":");
   const parameter = first?.type === "AWS::SSM::Parameter" && path.replace(/^parameter(\/(?!.*\/))?/, "");
@@ -73,5 +76,13 @@ export function subject({ secrets, resources, outcome, eventName }) {
   const isGone = /^(DeleteParameters?|ExpireParameter|EndSecretVersionDelete)$/.test(eventName);
   const hasPage = area && outcome === "ok" && !isGone && isOwn(first?.accountId);
   const others = (secrets.length || resources.length) - 1;
-  return [hasPage ? link(name, area, name) : name, others > 0 && h("small", `and ${others} more`)];
+  return { name: hasPage ? link(name, area, name) : name, others };
+}
+
+/** Renders what a record is about: its resources, or the pattern and grantee of a grant. */
+export function subject(record) {
+  const { name, others } = resourceOf(record) ?? {};
+  if (name) return [name, others > 0 && h("small", `and ${others} more`)];
+  const { team, person, right, pattern } = record.requestParameters ?? {};
+  return right && [pattern ?? "Everything", h("small", right, (team || person) && ` for ${team ?? person}`)];
 }

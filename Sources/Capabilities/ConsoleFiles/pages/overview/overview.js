@@ -5,6 +5,7 @@ import { ownAccount, session } from "../api/session.js";
 import { findingList, subjectOf } from "../cluster/findings.js";
 import { backupState, faultsOf, isComplete, isFault, loadStatus, look, toneOf, total } from "../cluster/status.js";
 import { isOffered } from "../navigation.js";
+import { waitingCard, waitingRequests } from "../requests/waiting.js";
 import { button, tell } from "../ui/actions.js";
 import { h, notice } from "../ui/dom.js";
 import { address, ago, badge, card, heading, link, live, quiet } from "../ui/layout.js";
@@ -26,8 +27,8 @@ export async function overviewPage() {
     first = undefined;
     return data;
   };
-  const draw = ({ status, backups }) => parts(status.isRefused ? statusOf(own, status) : status, backups, { isEmpty, hasClusterPage });
-  const state = await live(next, draw, ({ status, loadedAt }) => !status.isRefused && now() - loadedAt > REFRESH_MILLISECONDS);
+  const draw = ({ status, backups, waiting }) => parts(status.isRefused ? statusOf(own, status) : status, backups, waiting, { isEmpty, hasClusterPage });
+  const state = await live(next, draw, ({ status, loadedAt }) => (!status.isRefused || session.isPerson) && now() - loadedAt > REFRESH_MILLISECONDS);
 
   const create = button("Store a new secret", () => (location.hash = address("new")), { tone: "primary", needs: ["secretsmanager:CreateSecret"] });
   const below = `Account ${ownAccount()} in ${session.region}.`;
@@ -35,11 +36,11 @@ export async function overviewPage() {
 }
 
 async function load() {
-  const status = await loadStatus();
-  return { status, backups: status.cluster && (await look("DescribeBackups")), loadedAt: now() };
+  const [status, waiting] = await Promise.all([loadStatus(), waitingRequests()]);
+  return { status, waiting, backups: status.cluster && (await look("DescribeBackups")), loadedAt: now() };
 }
 
-function parts(status, backups, { isEmpty, hasClusterPage }) {
+function parts(status, backups, waiting, { isEmpty, hasClusterPage }) {
   const expiring = status.findings.filter(({ code }) => code === "secret-expiring" || code === "parameter-expires-soon");
   const faults = status.findings.filter(isFault);
   const advice = status.findings.filter((finding) => !isFault(finding) && !expiring.includes(finding));
@@ -47,7 +48,8 @@ function parts(status, backups, { isEmpty, hasClusterPage }) {
     backups && tiles(status, faults, expiring, backups, hasClusterPage && "cluster"),
     h(
       ".stack.to-do",
-      card("Needs attention", [], faults.length ? findingList(faults) : nothingWrong(status), status.notice && h("small", status.notice)),
+      waitingCard(waiting),
+      card("Needs attention", [], faults.length ? findingList(faults) : nothingWrong(status, waiting.length ? "Nothing else" : "Nothing"), status.notice && h("small", status.notice)),
       advice.length > 0 && h(".advice", card("Advice", [], findingList(advice))),
     ),
     (expiring.length > 0 || !isEmpty) && expiringCard(expiring, status),
@@ -56,9 +58,9 @@ function parts(status, backups, { isEmpty, hasClusterPage }) {
 
 const isAllKnown = (status) => isComplete(status) && !status.notice;
 
-function nothingWrong(status) {
-  if (isAllKnown(status)) return notice("good", "Nothing needs attention.", h("p", "All nodes have reported, and none has found a fault."));
-  return notice("", status.isUnknown ? "The console cannot tell what needs attention." : "Nothing that you can see needs attention.");
+function nothingWrong(status, nothing) {
+  if (isAllKnown(status)) return notice("good", `${nothing} needs attention.`, h("p", "All nodes have reported, and none has found a fault."));
+  return notice("", status.isUnknown ? "The console cannot tell what needs attention." : `${nothing} that you can see needs attention.`);
 }
 
 function tiles(status, faults, expiring, backups, clusterPage) {
