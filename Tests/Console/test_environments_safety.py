@@ -6,7 +6,7 @@ from playwright.sync_api import expect
 
 from support.functions import policy
 from support.marks import LONG
-from test_environments import assert_row, create, edit, read_count, show, value_of
+from test_environments import assert_row, copy_to, create, edit, read_count, show, value_of
 
 pytestmark = LONG
 ALLOW_ALL = {"Effect": "Allow", "Action": "secretsmanager:*", "Resource": "*"}
@@ -27,7 +27,7 @@ def test_keeping_their_member_keeps_my_other_members(window, sm):
     edit(console, f"{name}#pool", "2")
     sm.put_secret_value(SecretId=name, SecretString='{"host": "theirs", "pool": 1, "__proto__": "x", "2": 1.50}')
     console.press("Review and save", "Save 1 secret")
-    expect(console.active_area.locator(".edit")).to_contain_text(["hostConflict", "poolChanged"])
+    expect(console.active_area.locator(".edit")).to_contain_text(["hostConflict", "poolOverwritten"])
     console.press(f"Keep theirs for {name}")
     expect(console.active_area.locator(".changes .notice")).to_have_count(0)
     console.press("Save 1 secret")
@@ -39,7 +39,8 @@ def test_member_is_added_to_a_secret_that_somebody_created_meanwhile(window, sm)
     folders = create(sm, {"db": ['{"pool": 1}']})
     name = f"{folders[1]}db"
     console = show(window(), folders)
-    console.press("Compare db", f"Fill from dev into {name}#pool")
+    console.press("Compare db")
+    copy_to(console, "db#pool", "dev", "staging")
     sm.create_secret(Name=name, SecretString='{"host": "theirs"}')
     console.press("Review and save", "Save 1 secret")
     console.assert_text("Saved 1 secret.")

@@ -172,6 +172,8 @@ def test_accessibility_and_layout(window):
     console.enter("Paste a .env file", "DB_USER=shop\nDB_URL=postgres://${HOST}/shop\nan example")
     check_accessibility(console, "new-env")
     console.enter("Paste a .env file", "DB_USER=shop\nDB_URL=postgres://db.example.org/shop")
+    expect(console.control("Review secrets")).to_be_visible()
+    console.active_area.get_by_role("radio", name="One JSON secret").check()
     console.press("Database login", "Generate password")
     console.enter("Name", "prod/shop/database")
     for fold in (

@@ -55,7 +55,7 @@ def test_a_team_is_granted_a_folder_and_loses_it(console, node, provider, team):
     start_grant(console, "Team", team.name, f"{team.name}/*")
     console.choose("The grant lasts", "8 hours")
     console.press("Grant")
-    expect(console.row(f"{team.name}/*")).to_contain_text(f"{team.name}Team{team.name}/*ReadEnds in 8 hours")
+    expect(console.row(f"{team.name}/*")).to_contain_text(f"{team.name}/*ReadEnds in 8 hours")
     client = sign_in(node, provider, team.dev).client()
     assert client.get_secret_value(SecretId=team.secret)["SecretString"] == team.value
 
@@ -87,7 +87,7 @@ def test_the_table_has_every_kind_of_grant(console, iam, team):
     console.choose("The grant lasts", "1 hour")
     console.press("Grant")
     console.assert_text("An administrator can make their access permanent")
-    expect(console.row("Everything").filter(has_text=team.approvers)).to_contain_text("Administer")
+    expect(console.row(f"{team.approvers}Team").locator("..")).to_contain_text("EverythingAdminister")
     check_accessibility(console, "grants")
 
     console.go("secrets", team.secret, "permissions")
@@ -189,6 +189,7 @@ def test_lists_and_locked_cells_offer_a_request(window, node, provider, sm, team
     dev.assert_no_text("signing")
     dev.press(f"Request {prod_folder}*", "Cancel")
     dev.follow("Environments")
+    dev.follow(team.name)
     dev.press(f"Request {prod_folder}db", "Cancel")
     dev.assert_no_text("signing")
 

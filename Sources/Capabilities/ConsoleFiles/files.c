@@ -189,11 +189,26 @@ static const ConsoleFile files[] = {
     {"drafts.js", (Text){
         #embed "pages/drafts.js" suffix(, 0)
     }},
+    {"environments/applications.js", (Text){
+        #embed "pages/environments/applications.js" suffix(, 0)
+    }},
+    {"environments/board.js", (Text){
+        #embed "pages/environments/board.js" suffix(, 0)
+    }},
     {"environments/changes.js", (Text){
         #embed "pages/environments/changes.js" suffix(, 0)
     }},
     {"environments/comparison.js", (Text){
         #embed "pages/environments/comparison.js" suffix(, 0)
+    }},
+    {"environments/copying.js", (Text){
+        #embed "pages/environments/copying.js" suffix(, 0)
+    }},
+    {"environments/credentials.js", (Text){
+        #embed "pages/environments/credentials.js" suffix(, 0)
+    }},
+    {"environments/discovery.js", (Text){
+        #embed "pages/environments/discovery.js" suffix(, 0)
     }},
     {"environments/editing.js", (Text){
         #embed "pages/environments/editing.js" suffix(, 0)
@@ -210,8 +225,14 @@ static const ConsoleFile files[] = {
     {"environments/grid.js", (Text){
         #embed "pages/environments/grid.js" suffix(, 0)
     }},
+    {"environments/reading.js", (Text){
+        #embed "pages/environments/reading.js" suffix(, 0)
+    }},
     {"environments/review.js", (Text){
         #embed "pages/environments/review.js" suffix(, 0)
+    }},
+    {"environments/stages.js", (Text){
+        #embed "pages/environments/stages.js" suffix(, 0)
     }},
     {"environments/values.js", (Text){
         #embed "pages/environments/values.js" suffix(, 0)

@@ -1,8 +1,8 @@
 // Stages changes to secrets in memory, and saves each with compare-and-set.
 //
 // A change has the secret's `name`, its description `secret` unless it is new, the stored value `base`, the new `value`,
-// and `edits`, their differences. `origins` maps the keys of copied parts to `{ label, secret }`. `conflicts` holds the
-// keys of the parts that somebody else has also changed.
+// and `edits`, their differences. `origins` maps the keys of copied parts to `{ label, secret, leftProduction }`.
+// `conflicts` holds the keys of the parts that somebody else has also changed.
 
 import { secrets, unless } from "../api/services.js";
 import { pendingVersion } from "../secrets/value.js";
@@ -36,8 +36,15 @@ async function update(changes, change) {
   const { value } = change;
   updateEdits(change);
   if (!change.edits.size) return void changes.delete(change.name);
-  const summary = await summarize(value);
+  const summary = await summarize(value, change.name);
   if (change.value === value) change.summary = summary;
+}
+
+/** Returns the origins that outlast `parts`. When a whole value is retyped, its untouched parts are still copies. */
+function keptOrigins(change, parts, origin) {
+  if (!parts.has(WHOLE)) return change.origins;
+  const typed = partsOf(parts.get(WHOLE), origin ? [] : [...change.edits.keys()]);
+  return [...typed].filter(([key, part]) => isSamePart(part, change.edits.get(key).after)).map(([key]) => [key, originOf(change, key)]);
 }
 
 /** Applies `parts` to the staged change of the same secret, or else to `fresh`. `origin` is undefined for typed parts. */
@@ -47,7 +54,8 @@ export async function stage(changes, fresh, parts, origin) {
   if (value && !value.isBinary && new TextEncoder().encode(value.text).length > VALUE_BYTES_MAX) {
     throw new Error("The value is too long: a secret holds 64 KB.");
   }
-  const origins = new Map([...(parts.has(WHOLE) ? [] : change.origins), ...[...parts.keys()].map((key) => [key, origin])]);
+  if (!origin && isSamePart(value, change.value)) return;
+  const origins = new Map([...keptOrigins(change, parts, origin), ...[...parts.keys()].map((key) => [key, origin])]);
   refuseCopyOverRotation({ ...change, origins, edits: differences(change.base, value) });
   changes.set(change.name, Object.assign(change, { value, origins }));
   await update(changes, change);
@@ -87,7 +95,7 @@ const valueMembers = ({ text, isBinary }) => ({ [isBinary ? "SecretBinary" : "Se
 
 async function noteStored(change, value, version) {
   change.base = { ...value, version };
-  summaries.set(change.secret.ARN, await summarize(change.base));
+  summaries.set(change.secret.ARN, await summarize(change.base, change.name));
 }
 
 /** Returns false if the name is taken. */

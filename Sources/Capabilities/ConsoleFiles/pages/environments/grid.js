@@ -11,7 +11,10 @@ import { badge, count, link } from "../ui/layout.js";
 import { hiddenValue, revealer } from "../ui/reveal.js";
 import { unstage } from "./changes.js";
 import { hasValue, isAbsent } from "./comparison.js";
-import { cellName, editCell, fillCell, fillMissing, messageOf, readCell } from "./editing.js";
+import { copyTo, fillMissing, sourcesOf } from "./copying.js";
+import { cellName, editCell, messageOf, readCell } from "./editing.js";
+import { environmentLabel } from "./folders.js";
+import { leavesProduction } from "./stages.js";
 import { WHOLE } from "./values.js";
 
 const MASK_LENGTH = 8;
@@ -28,13 +31,9 @@ const LABELS = {
   denied: ({ slot }) => locked("May not read", `You need the right ${slot.deniedRight}.`),
   failed: ({ slot }) => h("div", badge("Could not be read", "warn"), h("small", messageOf(slot.error))),
   plain: () => h("span.quiet", "Not JSON"),
+  inFolder: () => h("span.quiet", "Uses separate secrets"),
+  inSecret: () => h("span.quiet", "Uses one JSON secret"),
 };
-
-/** Returns the column from which a cell is filled: the nearest one with a value, preferably to its left. */
-function sourceColumn({ cells }, column) {
-  const left = cells.findLastIndex((cell, index) => index < column && hasValue(cell));
-  return left >= 0 ? left : cells.findIndex((cell, index) => index > column && hasValue(cell));
-}
 
 /** The arrow keys move the focus along a row, and to the same button in the row above or below. */
 function moveFocus(event) {
@@ -88,27 +87,23 @@ export function newGrid(board) {
     const equals = board.labels.filter((_, index) => row.cells[index] !== cell && row.cells[index].digest === cell.digest);
     const meaning = equals.length ? `Equal to ${equals.join(", ")}` : "Differs from the other values that were read";
     const index = row.digests.indexOf(cell.digest);
-    return h(`span.letter.${row.isDifferent ? `letter-${index}` : ""}`, { role: "img", "aria-label": meaning, title: meaning }, "ABCDE"[index]);
+    return h(`span.letter.${cell.isShared ? "warn" : ""}`, { role: "img", "aria-label": meaning, title: meaning }, "ABCDE"[index]);
   }
 
   function changeButtons(row, column) {
     const cell = row.cells[column];
     if (cell.slot.whyReadOnly || !(hasValue(cell) || isAbsent(cell))) return [];
-    const [of, from] = [cellName(cell), sourceColumn(row, column)];
-    const isPointless = from < 0 || (cell.digest && cell.digest === row.cells[from].digest);
-    const isFillable = !isPointless && !(cell.slot.secret?.RotationEnabled && hasValue(cell));
+    const of = cellName(cell);
     const undo = () => unstage(board.changes, cell.slot.name, [cell.key]).then(board.afterStaging);
-    const arrow = from < column ? "right" : "left";
-    const filler = () => iconButton(arrow, `Fill from ${board.labels[from]}`, () => fillCell(board, row, from, column), { of: `into ${of}` });
     return [
       iconButton(hasValue(cell) ? "edit" : "add", hasValue(cell) ? "Edit" : "Add", () => editCell(board, row, column), { of }),
-      cell.isStaged ? iconButton("undo", "Undo", undo, { of }) : isFillable && filler(),
+      cell.isStaged && iconButton("undo", "Undo", undo, { of }),
     ];
   }
 
   function marks({ slot: { secret }, key, isStaged }) {
     const isWhole = key === WHOLE && secret && !secret.DeletedDate;
-    if (isStaged) return badge("Staged", "warn");
+    if (isStaged) return badge("Staged", "staged");
     if (isWhole && isReplica(secret)) return badge("Replica");
     return isWhole && secret.RotationEnabled && h("span.quiet.rotates", { role: "img", "aria-label": "Rotates", title: "Rotates" }, icon("rotates"));
   }
@@ -124,14 +119,18 @@ export function newGrid(board) {
     const copier = shown && iconButton("copy", "Copy", () => copy(read(cell).then((part) => part.text)), { of: cellName(cell) });
     const content = shown ? [letter(row, cell), shown.place] : LABELS[cell.state](cell);
     const buttons = h(".icon-buttons", shown && shown.toggle, copier, changeButtons(row, column));
-    return h(`td.${cell.isStaged ? "staged" : ""}`, { "data-label": board.labels[column] }, h(".cell", h(".cell-value", content, marks(cell), requestButton(cell)), buttons));
+    return h(`td.${cell.isStaged ? "staged" : ""}.${cell.slot.isProduction ? "in-production" : ""}`, { "data-label": board.labels[column] }, h(".cell", h(".cell-value", content, marks(cell), requestButton(cell)), buttons));
   }
 
   function verdict(row) {
-    if (row.isUnread) return button("Compare", () => board.compare([row.entry]), { tone: "plain", of: rowName(row) });
+    if (row.isUnread) return button("Compare", () => board.compare([row.entry]), { tone: "plain", of: rowName(row), title: "Counts as reading these values" });
+    if (row.isShared) return badge("Shared credential", "warn");
     if (row.isMissing) return badge("Missing", "bad");
-    if (row.isDifferent) return badge("≠ Different", "different");
-    return row.isEqual ? badge("= Equal") : row.isUnknown && h("small", "Unknown");
+    return h("small", row.isDifferent ? "≠ Different" : row.isEqual ? "= Equal" : row.isUnknown && "Unknown");
+  }
+
+  function copyButton(row) {
+    return sourcesOf(row).length > 0 && button("Copy to…", () => copyTo(board, row, rowName(row)), { tone: "plain.copy-to", of: rowName(row) });
   }
 
   function revealRow(row) {
@@ -150,7 +149,7 @@ export function newGrid(board) {
       { "data-name": rowName(row), onclick: () => board.pin(row.entry) },
       h("th", { scope: "row" }, h(".cell", title, h(".icon-buttons", all))),
       row.cells.map((_, column) => valueCell(row, column)),
-      h("td.verdict", h(".row", verdict(row))),
+      h("td.verdict", h(".row", verdict(row), copyButton(row))),
     );
   }
 
@@ -164,8 +163,12 @@ export function newGrid(board) {
     };
     const gaps = matching.filter(isGap);
     const label = `Fill ${count(gaps.length, "gap")} from ${board.labels[from]}`;
-    const filler = gaps.length > 0 && button(label, () => fillMissing(board, gaps, from, column), { tone: "plain", of: `into ${board.folders[column]}` });
-    return h("th", { scope: "col" }, link(board.folders[column], "secrets", { folder: board.folders[column] }), filler);
+    // Values leave production only one at a time.
+    const isOffered = gaps.length > 0 && !leavesProduction(board.folders[from], board.folders[column]);
+    const filler = isOffered && button(label, () => fillMissing(board, gaps, from, column), { tone: "plain", of: `into ${board.folders[column]}` });
+    const folder = board.folders[column];
+    const [name, target] = board.columns[column].layout === "secret" ? [folder.slice(0, -1), folder.slice(0, -1)] : [folder, { folder }];
+    return h("th", { scope: "col" }, link(environmentLabel(folder, name), "secrets", target), filler);
   }
 
   function restoreFocus({ row, column, label }) {

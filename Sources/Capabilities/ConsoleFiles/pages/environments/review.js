@@ -3,7 +3,7 @@
 import { failureReason } from "../secrets/bulk.js";
 import { valueText } from "../secrets/list-value.js";
 import { button, openDialog, say } from "../ui/actions.js";
-import { fill, h } from "../ui/dom.js";
+import { fill, h, notice } from "../ui/dom.js";
 import { form, submitButton } from "../ui/forms.js";
 import { iconButton } from "../ui/icons.js";
 import { badge, count, inPages, quiet } from "../ui/layout.js";
@@ -13,6 +13,7 @@ import { originOf, save, unstage } from "./changes.js";
 import { membersOf, WHOLE } from "./values.js";
 
 const PAGE_SIZE = 50;
+const NAMES_SHOWN = 3;
 
 /** Names JSON's types by their first characters. */
 const TYPE_NAMES = { '"': "a string", "{": "an object", "[": "a list", t: "a boolean", f: "a boolean", n: "null" };
@@ -29,6 +30,22 @@ function memberWarnings({ base, edits }) {
     if (typeName(before) !== typeName(after)) return `“${key}” is ${typeName(before)}, and becomes ${typeName(after)}.`;
     return !after.text && `“${key}” has a value, and becomes empty.`;
   });
+}
+
+const overwrites = (change) => [...change.edits.values()].some(({ before }) => before);
+const leftProduction = (change) => [...change.edits].some(([key, { after }]) => after && originOf(change, key)?.leftProduction);
+
+/** The sections of the review, most urgent first. */
+const SECTIONS = ["Not saved", "Overwrites", "Additions"];
+const sectionOf = (change) => (change.error ? 0 : overwrites(change) ? 1 : 2);
+const byUrgency = (one, other) => sectionOf(one) - sectionOf(other) || leftProduction(other) - leftProduction(one) || (one.name < other.name ? -1 : 1);
+
+/** Warns above the list, since the changes themselves may be scrolled out of view. */
+function productionNotice(changes) {
+  const names = changes.filter(leftProduction).map(({ name }) => name);
+  const more = names.length > NAMES_SHOWN ? ` or ${names.length - NAMES_SHOWN} more` : "";
+  const readers = `Everybody who can read ${names.slice(0, NAMES_SHOWN).join(" or ")}${more} will know a value of production.`;
+  return names.length > 0 && notice("warn", names.length > 1 ? "Values leave production." : "A value leaves production.", h("p", readers));
 }
 
 function warnings(change) {
@@ -50,9 +67,9 @@ function editLine(change, key, { before, after }, discard) {
   const build = () => h(".columns.list-value", side("Before", before), side("After", after));
   const { place, toggle } = revealer("Reveal", h("span", { hidden: true }), build, { of, isCompact: true });
   const conflict = change.conflicts.has(key) && badge("Conflict", "bad");
-  const kind = !after ? badge("Removed", "bad") : before ? badge("Changed", "warn") : badge(change.secret ? "Added" : "New", "good");
+  const kind = !after ? badge("Removed", "bad") : before ? badge("Overwritten", "warn") : badge(change.secret ? "Added" : "New");
   const origin = originOf(change, key);
-  const title = h("div", key === WHOLE ? h("strong", change.name) : h("code", key), origin && h("small", `From ${origin.label}`));
+  const title = h("div", key === WHOLE ? h("strong", change.name) : h("code", key), origin && h("small", `From ${origin.label}`, after && origin.leftProduction && [" ", badge("Leaves production", "warn")]));
   return [h(".edit", title, conflict || kind, h(".icon-buttons", toggle, iconButton("undo", "Discard", () => discard(change, [key]), { of }))), place];
 }
 
@@ -61,7 +78,7 @@ function editLine(change, key, { before, after }, discard) {
  * after a discard, and with the number of saved secrets after each attempt to save.
  */
 export async function review(changes, onChange, note) {
-  const [list, savedList, progress] = [h("div"), h("div"), h("small", { role: "status" })];
+  const [list, savedList, progress] = [h(".stack"), h("div"), h("small", { role: "status" })];
   const submitter = submitButton("Save");
   const saved = [];
   let dialog;
@@ -88,14 +105,16 @@ export async function review(changes, onChange, note) {
     h(
       "li",
       !change.edits.has(WHOLE) && h("strong", change.name),
-      [...change.edits].map(([key, edit]) => editLine(change, key, edit, discard)),
+      [...change.edits].sort(([, one], [, other]) => !one.before - !other.before).map(([key, edit]) => editLine(change, key, edit, discard)),
       warnings(change).map((text) => h("p.notice.warn", text)),
       change.error && failure(change),
     );
 
   async function draw() {
-    const sorted = [...changes.values()].sort((one, other) => Boolean(other.error) - Boolean(one.error) || (one.name < other.name ? -1 : 1));
-    fill(list, await inPages(sorted, PAGE_SIZE, (some) => h("ul.changes", some.map(item))));
+    const sorted = [...changes.values()].sort(byUrgency);
+    const sections = Map.groupBy(sorted, sectionOf);
+    const section = ([index, some]) => [h("h3", SECTIONS[index], " ", h("span.quiet", count(sections.get(index).length, "secret"))), h("ul", some.map(item))];
+    fill(list, productionNotice(sorted), await inPages(sorted, PAGE_SIZE, (some) => h(".changes", [...Map.groupBy(some, sectionOf)].map(section))));
     fill(submitter, `Save ${count(changes.size, "secret")}`);
     const names = h("ul.chosen", { tabindex: 0, "aria-label": "Saved secrets" }, saved.map((name) => h("li", name)));
     fill(savedList, saved.length > 0 && [h("h3", "Saved"), names]);

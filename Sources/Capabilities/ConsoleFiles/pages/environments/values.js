@@ -5,6 +5,7 @@ import { session } from "../api/session.js";
 import { merged } from "../secrets/dotenv-editor.js";
 import { canonical, toPairs, withPairs } from "../secrets/members.js";
 import { fetchValue } from "../secrets/value.js";
+import { isCredential } from "./credentials.js";
 
 /** No member has this key, since `toPairs` rejects an empty one. */
 export const WHOLE = "";
@@ -44,18 +45,22 @@ export const partOf = (value, key) => partsOf(value, [key]).get(key);
 const identity = (part) => [part?.text, Boolean(part?.isBinary), Boolean(part?.isJSON)];
 export const isSamePart = (one, other) => identity(one).every((each, index) => each === identity(other)[index]);
 
-/** Returns `digests`, a map from WHOLE and each member's key to a digest. JSON of equal meaning has equal digests. */
-export async function summarize(value) {
+/**
+ * Returns `digests`, a map from WHOLE and each member's key to a digest, and `credentials`, the keys whose parts look
+ * like credentials. JSON of equal meaning has equal digests.
+ */
+export async function summarize(value, name) {
   const members = membersOf(value);
   const meaning = (part, mayBeJSON) => identity(mayBeJSON ? { ...part, text: canonical(part.text) } : part);
   const digests = await Promise.all([...(members ?? [])].map(async ([key, part]) => [key, await digest(...meaning(part, part.isJSON))]));
   const whole = meaning(value, !value.isBinary);
-  return { version: value.version, isObject: Boolean(members), digests: new Map([[WHOLE, await digest(...whole)], ...digests]) };
+  const credentials = new Set([...(members ?? [[WHOLE, value]])].filter(([key, part]) => isCredential(key || name, part)).map(([key]) => key));
+  return { version: value.version, isObject: Boolean(members), credentials, digests: new Map([[WHOLE, await digest(...whole)], ...digests]) };
 }
 
 export async function readValue(secret) {
   const value = await fetchValue(secret);
-  summaries.set(secret.ARN, await summarize(value));
+  summaries.set(secret.ARN, await summarize(value, secret.Name));
   return value;
 }
 

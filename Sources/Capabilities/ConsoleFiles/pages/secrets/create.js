@@ -29,7 +29,7 @@ export async function createPage() {
   const name = input({ required: true, maxlength: 512, value: asked().name, placeholder: "prod/shop/db" });
   const layout = layoutChooser(false, showLayout);
   layout.element.hidden = true;
-  const value = valueEditor("", { more: { "Database login": loginEditor }, onDotenv: () => (layout.element.hidden = false) });
+  const value = valueEditor("", { more: { "Database login": loginEditor }, onDotenv: offerLayouts });
   const description = input({ maxlength: 2048 });
   const [tags, key, replicas] = [pairsEditor("tag", []), keyChooser(), replicasEditor()];
   const policy = policyEditor("Policy", "", { use: "resource" });
@@ -41,6 +41,12 @@ export async function createPage() {
     if (Name.endsWith("/") && !layout.isSeparate()) throw new Error("The name ends with a slash, as a folder does. Add the secret's own name.");
     const all = { Name, Description: description.value, KmsKeyId: key.read(), Tags: tags.read(), AddReplicaRegions: replicas.read() };
     return Object.fromEntries(Object.entries(all).filter(([, member]) => member?.length));
+  }
+
+  /** A .env file becomes one secret per variable, unless the user has already named a single secret. */
+  function offerLayouts() {
+    if (layout.element.hidden) layout.choose(asFolder(name.value) === name.value);
+    layout.element.hidden = false;
   }
 
   function showLayout(isSeparate) {

@@ -42,14 +42,15 @@ export function rowsOf({ secrets, folders }, search, selection) {
     const description = secret.Description && h("small.clamped", secret.Description);
     return [h(".entry", selection.box(secret), h("div", name, description)), values.get(secret)?.place];
   };
-  const element = table([...(folders ?? []), ...secrets], {
-    Name: (row) => (row.ARN ? secretCell(row) : folderCell(row)),
+  const details = {
     Tags: tagChips,
     State: badges,
     "Last changed": (row) => row.ARN && ago(row.LastChangedDate),
     "Last retrieved": (row) => row.ARN && (day(row.LastAccessedDate) ?? "Never"),
     Actions: (row) => values.get(row)?.buttons,
-  });
+  };
+  const columns = { Name: (row) => (row.ARN ? secretCell(row) : folderCell(row)), ...(secrets.length > 0 && details) };
+  const element = table([...(folders ?? []), ...secrets], columns);
   const showCounts = (counted) => counted.forEach((folder) => counts.has(folder.Name) && fill(counts.get(folder.Name), secretCount(folder)));
   return { element, showCounts };
 }
