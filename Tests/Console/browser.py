@@ -222,11 +222,11 @@ class Console:
     def assert_no_text(self, text: str) -> None:
         expect(self.active_area).not_to_contain_text(text)
 
-    def assert_disabled(self, name: str, right: str, role: str = "button") -> None:
-        """Asserts that the control is disabled for lack of `right`. For a restricted caller it is also hidden."""
+    def assert_not_offered(self, name: str, right: str, role: str = "button") -> None:
+        """Asserts that the control is hidden for lack of `right`."""
         control = self.active_area.get_by_role(role, name=name, exact=True, include_hidden=True)
-        expect(control).to_have_attribute("aria-disabled", "true")
-        expect(control).to_have_attribute("title", f"You need the right {right}.")
+        expect(control).to_have_attribute("data-lacks", right)
+        expect(control).to_be_hidden()
 
     def row(self, text: str) -> Locator:
         return self.active_area.get_by_role("row").filter(has_text=text)

@@ -162,7 +162,7 @@ def test_user_list_searches_substrings_and_loads_details_only_for_the_visible_pa
     console.assert_text("No user matches.")
 
 
-def test_disabled_buttons_name_the_missing_permission(console, iam, user, name):
+def test_buttons_without_their_permission_are_not_offered(console, iam, user, name):
     key = user(
         document(
             ["iam:Get*", "iam:ListUsers", "iam:ListRoles", "iam:List*Policies", "iam:ListAccessKeys"], Resource="*"
@@ -171,7 +171,7 @@ def test_disabled_buttons_name_the_missing_permission(console, iam, user, name):
     me = key["UserName"]
     key_id = key["AccessKeyId"]
     iam.create_role(RoleName=name, AssumeRolePolicyDocument=document("sts:AssumeRole", Principal={"AWS": ACCOUNT}))
-    console.load("access", "users", q=me).sign_in(key).assert_disabled("Create user", "iam:CreateUser")
+    console.load("access", "users", q=me).sign_in(key).assert_not_offered("Create user", "iam:CreateUser")
     expect(console.row(me)).to_contain_text("Needs iam:ListGroupsForUser")
     console.follow(me)
     for label, action in {
@@ -186,12 +186,12 @@ def test_disabled_buttons_name_the_missing_permission(console, iam, user, name):
         f"Delete {key_id}": "DeleteAccessKey",
         "Check": "SimulatePrincipalPolicy",
     }.items():
-        console.assert_disabled(label, f"iam:{action}")
+        console.assert_not_offered(label, f"iam:{action}")
     console.press("Open work")
-    console.assert_disabled("Save", "iam:PutUserPolicy")
-    console.press("Cancel")
+    expect(console.active_area.get_by_role("button")).to_have_text(["Close"])
+    console.press("Close")
     console.go("access", "roles", name)
-    console.assert_disabled("Edit trust policy", "iam:UpdateAssumeRolePolicy")
+    console.assert_not_offered("Edit trust policy", "iam:UpdateAssumeRolePolicy")
 
 
 @pytest.fixture
@@ -241,7 +241,7 @@ def test_form_grants_a_role_to_a_group_and_sessions_can_be_ended(console, node, 
     auditor = sign_in_by_key(
         window().load("access", "sessions"), user(document("conclave:ListSignInSessions", Resource="*"))
     )
-    auditor.assert_disabled(f"End sessions of {bob}", "conclave:EndSignInSessions")
+    auditor.assert_not_offered(f"End sessions of {bob}", "conclave:EndSignInSessions")
 
     console.go("access", "sessions", q=name)
     console.assert_text("3 sessions", "Second factor", "command line from 127.0.0.1", ann)

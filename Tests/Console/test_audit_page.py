@@ -231,7 +231,7 @@ def test_activity_tab_adapts_to_the_callers_permissions(console, window, user, r
     limited = window(by_keyboard=console.by_keyboard).load("secrets", sample_records.card, "activity").sign_in(key)
     limited.assert_text("Filters and the chart need the right conclave:SearchAuditRecords", "Hidden: ")
     actions(limited).to_have_text(["GetSecretValue", "CreateSecret"])
-    limited.assert_disabled(f"Explain GetSecretValue by {sample_records.ann}", "conclave:ExplainAccess")
+    limited.assert_not_offered(f"Explain GetSecretValue by {sample_records.ann}", "conclave:ExplainAccess")
     limited.press("Export CSV")
     assert [row["outcome"] for row in csv.DictReader(io.StringIO(download_export(limited)[1]))] == ["denied", "ok"]
     limited.press("Close")

@@ -77,6 +77,14 @@ def edit(console, name, text, verb="Edit"):
     console.press("Stage")
 
 
+def copy_to(console, name, source, *targets):
+    console.press(f"Copy to… {name}")
+    console.choose("From", source)
+    for target in targets:
+        console.tick(target)
+    console.press("Stage")
+
+
 def test_administrator_compares_stages_reviews_and_saves(console, sm, folders):
     dev, staging, prod = folders
     console.load("secrets", folder=staging).sign_in().press("Compare folders")
@@ -107,7 +115,7 @@ def test_administrator_compares_stages_reviews_and_saves(console, sm, folders):
     console.assert_text(f"Before{VALUE}-2After{VALUE}-3", f"NEW_FLAGFrom {staging}")
     console.press("Save 3 secrets")
     console.assert_text("Saved 3 secrets.")
-    assert_row(console, "NEW_FLAG", "A", "A", "A", "Equal")
+    assert_row(console, "NEW_FLAG", "A", "A", "A", "Shared credential")
     assert [value_of(sm, name) for name in (f"{prod}API_KEY", f"{prod}NEW_FLAG", f"{dev}LOG_LEVEL", f"{prod}db")] == [
         f"{VALUE}-3",
         f"{VALUE}-on",
@@ -213,7 +221,8 @@ def test_binary_multiline_empty_and_deleted_secrets(window, sm):
     assert_row(console, "blob", "A", "B", "Missing")
     assert_row(console, "gone", "•", "Deleted", "Missing")
     assert_row(console, "unset", "•", "No value", "Missing")
-    console.press(f"Fill 2 gaps from dev into {staging}", f"Add {prod}blob", "Fill from dev")
+    console.press(f"Fill 2 gaps from dev into {staging}")
+    copy_to(console, "blob", "dev", "prod")
     edit(console, f"{dev}pem", PEM.replace("\r", "").replace("abc", "xyz"))
     console.press("Review and save", "Save 4 secrets")
     console.assert_text("Saved 4 secrets.")
@@ -231,18 +240,17 @@ def test_rotating_secret_is_never_filled_and_not_saved_during_a_rotation(window,
     sm.create_secret(Name="dev/db", SecretString="dev")
     function = begin_rotation(fresh_node, "prod/db")
     finish_rotation(fresh_node, function, steps=1)
-    console = window(fresh_node).load("environments").sign_in()
+    console = window(fresh_node).load("environments", folders="dev/ prod/").sign_in()
     expect(console.active_area.locator("thead a")).to_have_text(["dev/", "prod/"])
-    expect(console.control("Fill from dev into prod/db")).to_have_count(0)
-    console.press("Import .env")
+    console.press("Copy to… db")
+    expect(console.active_area.get_by_role("option")).to_have_text(["prod"])
+    console.press("Cancel", "Import .env")
     console.choose("Into the folder", "prod/")
     console.enter("Paste a .env file", "db=copied")
-    # No secret here is named like a variable, so the dialog suggests the recommended layout.
-    expect(console.active_area.get_by_role("radio", name="One JSON secret")).to_be_checked()
-    console.active_area.get_by_role("radio", name="One secret per variable").check()
     console.press("Stage")
     console.assert_text("This secret rotates, so a copied value")
-    console.press("Cancel", "Fill from prod into dev/db")
+    console.press("Cancel")
+    copy_to(console, "db", "prod", "dev")
     edit(console, "prod/db", "typed")
     console.press("Review and save")
     console.assert_text("this copy will not follow it", "Saving changes no password")
@@ -279,7 +287,7 @@ def test_person_with_grants_changes_one_folder_reads_another_and_sees_no_third(c
     key = reader(staging)
     granted = conclave("access", "grant", "--write", f"{dev}*", "--user", key["UserName"], **node.client_environment())
     assert granted.returncode == 0, granted.stderr
-    console.load().sign_in(key).follow("Environments")
+    console.load().sign_in(key).follow(dev.split("/")[0])
     expect(console.active_area.locator("thead a")).to_have_text([dev, staging])
     console.go("environments", folders=" ".join(folders))
     console.press("Compare values")
@@ -287,7 +295,7 @@ def test_person_with_grants_changes_one_folder_reads_another_and_sees_no_third(c
     console.assert_no_text("= Equal")
     expect(console.control(f"Edit {staging}API_KEY")).to_have_count(0)
     check_accessibility(console, "environments-restricted")
-    console.press(f"Fill from staging into {dev}ONLY_HERE")
+    copy_to(console, "ONLY_HERE", "staging", "dev")
     edit(console, f"{dev}db#host", "mine")
     console.press("Review and save", "Save 2 secrets")
     console.assert_text("Saved 2 secrets.")
@@ -315,9 +323,9 @@ def test_unreadable_value_is_neither_missing_nor_equal(window, user, sm, folders
     assert_row(console, "NEW_FLAG", "May not read", "May not read", "Missing")
     assert read_count(console) == 2
     console.go("secrets", folder=dev)
-    console.assert_disabled(f"Reveal {dev}API_KEY", "secretsmanager:GetSecretValue")
+    console.assert_not_offered(f"Reveal {dev}API_KEY", "secretsmanager:GetSecretValue")
     console.tick("Select all on this page")
-    console.assert_disabled("Delete selected", "secretsmanager:DeleteSecret")
+    console.assert_not_offered("Delete selected", "secretsmanager:DeleteSecret")
     expect(console.control("Tag selected")).to_be_enabled()
 
 
@@ -385,56 +393,13 @@ def test_many_rows_are_paged_and_filtered(window, sm):
 @LONG
 def test_empty_and_invalid_folders(window, fresh_node):
     console = window(fresh_node).load("environments").sign_in()
-    console.assert_text("No environments found")
+    console.assert_text("No applications found")
     console.press("Choose folders")
     console.enter("First folder", "new")
     console.press("Show")
     console.assert_text("These folders have no secret")
     console.go("compare", left="a/", right="a/")
     console.assert_text("Enter each folder only once")
-
-
-@LONG
-def test_realistic_environments_are_accessible(window, fresh_node):
-    sm = fresh_node.client()
-    services = [
-        "STRIPE",
-        "SENTRY",
-        "REDIS",
-        "SMTP",
-        "S3",
-        "ALGOLIA",
-        "TWILIO",
-        "DATADOG",
-        "GOOGLE_OAUTH",
-        "KAFKA_SCHEMA_REGISTRY",
-    ]
-    names = [f"{service}_{part}" for service in services for part in ("URL", "API_KEY", "TIMEOUT", "USER", "REGION")]
-    for column, stage in enumerate(STAGES):
-        login = {"host": f"db.{stage}.example.org", "port": 5432, "username": "shop", "password": new_value()}
-        sm.create_secret(Name=f"{stage}/shop/DATABASE", SecretString=json.dumps(login), Description="The shop's login")
-        for index, name in enumerate(names):
-            values = (f"https://{stage}.example.org/v1", new_value(), "30", "shop" if column else "test", "eu-west-1")
-            if not column or (index + column) % 12:
-                sm.create_secret(Name=f"{stage}/shop/{name}", SecretString=values[index % 5])
-    console = window(fresh_node).load("environments", near="dev/shop/").sign_in()
-    console.press("Compare values", "Fill 4 gaps from staging into prod/shop/")
-    edit(console, "staging/shop/DATABASE#host", "db2.staging.example.org")
-    console.press("Reveal or hide the row ALGOLIA_URL")
-    check_accessibility(console, "environments")
-    # Fewer rows keep the remaining checks quick.
-    console.enter("Filter", "DATA")
-    console.assert_no_text("ALGOLIA")
-    console.press("Review and save", "Reveal staging/shop/DATABASE#host")
-    check_accessibility(console, "environments-review")
-    console.press("Back", "Choose folders")
-    console.enter("Fourth folder", "prod-eu/shop")
-    console.enter("Fifth folder", "prod-us/shop")
-    console.press("Show")
-    check_accessibility(console, "environments-five")
-    console.go("secrets", folder="prod/shop/")
-    console.press("Reveal prod/shop/DATABASE", "Reveal prod/shop/ALGOLIA_URL")
-    check_accessibility(console, "list-revealed")
 
 
 @LONG

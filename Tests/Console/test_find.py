@@ -217,7 +217,7 @@ def test_the_quick_search_finds_secrets_parameters_and_pages(console, node, samp
 def test_folder_reader_sees_only_that_folder_and_cannot_change_it(console, reader, sample_folder):
     console.load("secrets").sign_in(reader(f"{sample_folder}prod/payments/")).assert_rows([sample_folder])
     console.assert_text("2 secrets in all")
-    console.assert_disabled("Store a new secret", "secretsmanager:CreateSecret")
+    console.assert_not_offered("Store a new secret", "secretsmanager:CreateSecret")
     console.choose("Sort by", "Name, Z to A")
     console.assert_rows([sample_folder + SHOP[2], sample_folder + SHOP[1]])
     expect(console.active_area.get_by_role("checkbox", name="Select ")).to_have_count(0)

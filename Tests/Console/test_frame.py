@@ -29,15 +29,14 @@ def test_every_area_opens(console):
 
 
 @LONG
-def test_disabled_button_names_the_permission_and_does_nothing(window, sm, user, name):
+def test_unusable_button_is_hidden_and_a_form_names_the_permission(window, sm, user, name):
     sm.create_secret(Name=f"{name}/a", SecretString="x")
     key = user(document(["secretsmanager:DescribeSecret", "secretsmanager:GetSecretValue", "iam:List*"], Resource="*"))
     console = window(by_keyboard=True).load("secrets", f"{name}/a").sign_in(key)
-    console.assert_disabled("Delete secret", "secretsmanager:DeleteSecret")
-    console.press("Delete secret")
-    console.assert_text("You need the right secretsmanager:DeleteSecret.")
-    expect(console.page.locator("dialog")).to_have_count(0)
+    console.assert_not_offered("Delete secret", "secretsmanager:DeleteSecret")
     expect(console.control("Retrieve value")).to_be_enabled()
+    console.go("new")
+    console.assert_text("“Store secret” needs the right secretsmanager:CreateSecret.")
 
 
 def test_back_keeps_a_draft_until_it_is_submitted_or_discarded(console, name):
@@ -191,6 +190,6 @@ def test_area_opened_during_an_outage_loads_when_the_node_returns(window, fresh_
 @LONG
 def test_a_secret_outside_the_folder_cannot_be_retrieved(window, sm, reader, name):
     sm.create_secret(Name=f"{name}-other/a", SecretString="x")
-    window().load("secrets", f"{name}-other/a").sign_in(reader(f"{name}/")).assert_disabled(
+    window().load("secrets", f"{name}-other/a").sign_in(reader(f"{name}/")).assert_not_offered(
         "Retrieve value", "secretsmanager:GetSecretValue"
     )

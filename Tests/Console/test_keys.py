@@ -121,7 +121,7 @@ def test_disabled_buttons_name_the_missing_permission(window, node, user):
         .load("keys")
         .sign_in(user(document(["kms:List*", "kms:Describe*", "kms:Get*", "kms:DisableKey"], Resource="*")))
     )
-    console.assert_disabled("Create key", "kms:CreateKey")
+    console.assert_not_offered("Create key", "kms:CreateKey")
     console.go("keys", key)
     rights = {
         "Schedule deletion": "ScheduleKeyDeletion",
@@ -131,12 +131,12 @@ def test_disabled_buttons_name_the_missing_permission(window, node, user):
         "Edit key policy": "PutKeyPolicy",
     }
     for label, right in rights.items():
-        console.assert_disabled(label, f"kms:{right}")
+        console.assert_not_offered(label, f"kms:{right}")
     console.press("Disable", "Disable")
-    console.assert_disabled("Enable", "kms:EnableKey")
+    console.assert_not_offered("Enable", "kms:EnableKey")
     kms.schedule_key_deletion(KeyId=key)
     console.go("keys", key)
-    console.assert_disabled("Cancel deletion", "kms:CancelKeyDeletion")
+    console.assert_not_offered("Cancel deletion", "kms:CancelKeyDeletion")
 
 
 @LONG

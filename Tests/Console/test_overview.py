@@ -142,9 +142,7 @@ def test_expiry_and_recent_changes_load_without_scanning_secrets(window):
             "staging/runner-1/tlsin 23 days",
         ]
     )
-    expect(card(console, "Recent changes").locator("li").filter(has_text="PutSecretValue")).to_contain_text(
-        re.compile("signing-key.*root")
-    )
+    expect(card(console, "Recent changes")).to_contain_text("root changed the value of prod/shop/signing-key")
     assert calls(console).count("ListSecrets") == 1 and not {"SearchSecrets", "DescribeSecret", "GetSecretValue"} & set(
         calls(console)
     )
@@ -161,7 +159,7 @@ def test_folder_reader_sees_findings_and_changes_for_that_folder(console, reader
     expect(card(console, "Recent changes").locator("a").first).to_have_text("prod/shop/signing-key")
     expect(console.page.locator("main .good")).to_have_count(0)
     console.assert_no_text("prod/mail")
-    console.assert_disabled("Store a new secret", "secretsmanager:CreateSecret")
+    console.assert_not_offered("Store a new secret", "secretsmanager:CreateSecret")
     # The page makes no call that would be denied, so a visit adds no denials to the audit trail.
     assert not {"GetStatus", "ListSecrets", "LookupEvents"} & set(calls(console))
     console.follow("prod/shop/")

@@ -230,19 +230,19 @@ def test_path_reader_can_read_only_that_path(console, node, ssm, path, person):
     value = put(ssm, f"{path}/app/password", Type="SecureString")
     put(ssm, f"{path}/other/password")
     console.load("parameters").sign_in(person(statement("Allow", "GetParameter", arn(node, f"{path}/app/*"))))
-    console.assert_disabled("Store a new parameter", "ssm:PutParameter")
+    console.assert_not_offered("Store a new parameter", "ssm:PutParameter")
     for only in f"{path[1:]}/", "app/", "password":
         console.assert_rows([only])
         console.follow(only)
-    console.assert_disabled("Edit value", "ssm:PutParameter")
-    console.assert_disabled("Delete parameter", "ssm:DeleteParameter")
+    console.assert_not_offered("Edit value", "ssm:PutParameter")
+    console.assert_not_offered("Delete parameter", "ssm:DeleteParameter")
     console.press("Retrieve value")
     console.assert_text(value)
     expect(console.control("History", "link")).to_have_count(0)
     console.go("parameters", f"{path}/app/password", "history")
     console.assert_text("ask an administrator of your account for ssm:GetParameterHistory")
     console.go("parameters", f"{path}/other/password")
-    console.assert_disabled("Retrieve value", "ssm:GetParameter")
+    console.assert_not_offered("Retrieve value", "ssm:GetParameter")
 
 
 @LONG

@@ -159,7 +159,8 @@ def test_delete_resource_policy_permission_suffices_to_remove_a_policy(window, s
     console = window().load("secrets", secret, "permissions").sign_in(user(document(rights, Resource=arn)))
     console.enter("Policy", "")
     console.press("Save policy")
-    console.assert_disabled("Save policy", "secretsmanager:PutResourcePolicy")
+    console.assert_text("This secret has no resource policy.")
+    console.assert_no_text("Save policy")
     assert "ResourcePolicy" not in sm.get_resource_policy(SecretId=secret)
 
 
@@ -180,4 +181,4 @@ def test_the_root_can_remove_a_policy_that_denies_everything(window, sm, name):
 def test_folder_reader_sees_the_permissions_that_the_tab_needs(console, reader, name, secret):
     console.load("secrets", secret, "permissions").sign_in(reader(f"{name}/"))
     console.assert_text("for conclave:ListSecretAccess", "for secretsmanager:GetResourcePolicy")
-    console.assert_disabled("Grant access", "iam:PutRolePolicy")
+    console.assert_not_offered("Grant access", "iam:PutRolePolicy")

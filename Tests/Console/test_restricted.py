@@ -16,7 +16,7 @@ from support.operator import conclave
 # Every visible link within the console, and every visible button that is not part of a form.
 LINKS = 'a[href^="#/"]:visible'
 BUTTONS = "main button[type=button]:visible:enabled"
-REFUSALS = ("not allowed", "You need the right", "cannot be shown", "state unknown")
+REFUSALS = ("not allowed", "You need the right", "needs the right", "cannot be shown", "state unknown")
 
 
 def menu(console):
@@ -45,7 +45,6 @@ def walk(console):
     def inspect():
         text = console.active_area.inner_text()
         assert not [refusal for refusal in REFUSALS if refusal in text], (page.url, text)
-        assert page.locator("[aria-disabled=true]:visible").count() == 0, page.url
         waiting.update(page.locator(LINKS).evaluate_all("links => links.map(link => link.hash)"))
         waiting.add(f"#{urlsplit(page.url).fragment}")
 
@@ -96,7 +95,7 @@ def test_writer_is_offered_only_the_bulk_actions_and_details_of_the_grant(window
     console = window().load("secrets", folder=f"{name}/").sign_in(iam.create_access_key(UserName=name)["AccessKey"])
     console.tick("Select all on this page")
     for label, right in (("Tag", "TagResource"), ("Replicate", "ReplicateSecretToRegions")):
-        console.assert_disabled(f"{label} selected", f"secretsmanager:{right}")
+        console.assert_not_offered(f"{label} selected", f"secretsmanager:{right}")
     expect(console.control("Delete selected")).to_be_enabled()
 
     console.go("secrets", f"{name}/api")

@@ -145,10 +145,10 @@ def test_missing_permissions_are_named(console, window, reader, user, node, name
     console.load("secrets", f"{name}/db", "rotation").sign_in(reader(f"{name}/"))
     console.assert_text("Every 30 days", "Rotation failing")
     console.assert_no_text(MARKUP)
-    console.assert_disabled("Rotate now", "secretsmanager:RotateSecret")
-    console.assert_disabled("Turn off", "secretsmanager:CancelRotateSecret")
+    console.assert_not_offered("Rotate now", "secretsmanager:RotateSecret")
+    console.assert_not_offered("Turn off", "secretsmanager:CancelRotateSecret")
     console.go("rotation", "setup", secret=f"{name}/db", kind="generated")
-    console.assert_disabled("Create the function", "lambda:GetFunctionConfiguration")
+    console.assert_not_offered("Create the function", "lambda:GetFunctionConfiguration")
     for view, right in (
         ((), "conclave:ListRotations"),
         (("functions",), "lambda:ListFunctions"),
@@ -156,13 +156,13 @@ def test_missing_permissions_are_named(console, window, reader, user, node, name
     ):
         console.go("rotation", *view)
         console.assert_text(right)
-    console.assert_disabled("Set up rotation", "secretsmanager:RotateSecret")
+    console.assert_not_offered("Set up rotation", "secretsmanager:RotateSecret")
 
     watcher = user(document(["secretsmanager:DescribeSecret", "conclave:DescribeRotation"], Resource="*"))
     other = window().load("secrets", f"{name}/db", "rotation").sign_in(watcher)
-    other.assert_disabled("Retry now", "conclave:RetryRotation")
-    other.assert_disabled("Abandon", "conclave:AbandonRotation")
-    other.assert_disabled("Check the login", "conclave:TestRotation")
+    other.assert_not_offered("Retry now", "conclave:RetryRotation")
+    other.assert_not_offered("Abandon", "conclave:AbandonRotation")
+    other.assert_not_offered("Check the login", "conclave:TestRotation")
 
 
 @LONG

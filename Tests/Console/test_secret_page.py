@@ -68,12 +68,12 @@ def test_read_only_user_sees_the_permission_that_each_change_needs(window, sm, r
     }.items():
         console.go("secrets", f"{name}/db", tab)
         for button, action in buttons.items():
-            console.assert_disabled(button, f"secretsmanager:{action}")
+            console.assert_not_offered(button, f"secretsmanager:{action}")
     sm.delete_secret(SecretId=f"{name}/db")
     console.go("secrets", f"{name}/db")
-    console.assert_disabled("Restore secret", "secretsmanager:RestoreSecret")
+    console.assert_not_offered("Restore secret", "secretsmanager:RestoreSecret")
     console.go("new")
-    console.assert_disabled("Store secret", "secretsmanager:CreateSecret")
+    console.assert_not_offered("Store secret", "secretsmanager:CreateSecret")
 
 
 @LONG

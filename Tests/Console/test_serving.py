@@ -1,5 +1,7 @@
 """The console's static files as a node serves them, tested without a browser."""
 
+import re
+
 from support.node import REPOSITORY
 
 PAGES = REPOSITORY / "Sources/Capabilities/ConsoleFiles/pages"
@@ -21,6 +23,18 @@ def test_every_file_is_served_unchanged_with_a_strict_csp(node):
         set(rules.values()) == {"'none'", "'self'", "'script'"}
         and rules["default-src"] == rules["frame-ancestors"] == "'none'"
     )
+
+
+def imports_of(file):
+    """Returns the files that a module imports, statically or on demand."""
+    paths = re.findall(r"""(?:\bfrom |\bimport[ (])["'`](\.[^"'`]*)""", file.read_text())
+    return {(file.parent / path).resolve().relative_to(PAGES.resolve()) for path in paths}
+
+
+def test_shared_modules_import_no_page():
+    for folder, allowed in ("ui", {"ui", "api"}), ("api", {"api"}):
+        imports = [(file.name, each) for file in (PAGES / folder).glob("*.js") for each in imports_of(file)]
+        assert imports and [(name, each) for name, each in imports if each.parts[0] not in allowed] == []
 
 
 def test_nothing_else_is_served(node):

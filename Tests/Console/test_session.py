@@ -176,9 +176,9 @@ def test_user_with_one_secret_can_read_it_and_sees_missing_permissions(window, s
     console.enter("Name or ARN", name)
     console.press("Open", "Retrieve value")
     console.assert_text(value, "for secretsmanager:DescribeSecret")
-    console.assert_disabled("Edit value", "secretsmanager:PutSecretValue")
+    console.assert_not_offered("Edit value", "secretsmanager:PutSecretValue")
     console.go("secrets", "another")
-    console.assert_disabled("Copy value", "secretsmanager:GetSecretValue")
+    console.assert_not_offered("Copy value", "secretsmanager:GetSecretValue")
     for page, right in (
         (("access", "users"), "iam:ListUsers"),
         (("access", "users", key["UserName"]), "iam:ListAccessKeys"),

@@ -6,12 +6,13 @@ import { ownAccount, session, signOut } from "./api/session.js";
 import { isShared } from "./api/store.js";
 import { outageNotice } from "./cluster/outage.js";
 import * as drafts from "./drafts.js";
-import { isRestricted, offeredDestinations } from "./navigation.js";
+import { offeredDestinations, runsCluster } from "./navigation.js";
+import { waitingRequests } from "./requests/waiting.js";
 import { button } from "./ui/actions.js";
 import { callerName } from "./ui/callers.js";
 import { brand, fill, h, windowTitle } from "./ui/dom.js";
-import { address, heading, link, tabs } from "./ui/layout.js";
-import { problem } from "./ui/problem.js";
+import { address, count, heading, link, tabs } from "./ui/layout.js";
+import { problem, setRequestHandler } from "./ui/problem.js";
 import { say, toast } from "./ui/toast.js";
 
 /**
@@ -61,6 +62,7 @@ export function open() {
   const top = h("header.top", skip, brand(), cluster, finder, menuToggle, tabs("Main", menu), h(".who", who, button("Sign out", signOut)));
   top.onclick = ({ target }) => target.closest("a, .finder") && foldMenu(true);
   foldMenu(true);
+  drawRequestCount(0);
   for (const entry of Object.values(menu)) entry.hidden = true;
   document.body.replaceChildren(top, outage, main, toast);
   fill(outage, outageNotice());
@@ -103,18 +105,28 @@ async function build(area, parts) {
 }
 
 /** Shows the menu entries that have an offered destination, and links each to its first one. */
-function drawMenu(offered, restricted) {
+function drawMenu(offered) {
   for (const [area, entry] of Object.entries(menu)) {
     const first = offered.find(({ path }) => path[0] === area);
     entry.hidden = !first;
     if (first) entry.href = address(...first.path);
   }
-  document.body.classList.toggle("restricted", restricted);
 }
 
-/** A restricted caller starts in the folder of their secrets, and everybody else on the overview. */
+/** Shows on the menu how many requests wait for the caller's answer. */
+function drawRequestCount(number) {
+  for (const entry of [menu.requests, menuToggle]) {
+    entry.ariaDescription = number ? `${count(number, "request")} to answer` : null;
+    if (number) entry.dataset.count = number;
+    else delete entry.dataset.count;
+  }
+}
+
+/** Operators start on the overview. Others start on their applications, or without any, in the folder of their secrets. */
 async function homeAddress() {
-  if (!(await isRestricted())) return address("overview");
+  if (await runsCluster()) return address("overview");
+  const found = await load("environments/discovery.js").then((discovery) => discovery.findApplications()).catch(() => undefined);
+  if (found?.applications.length) return address("environments");
   const folder = await load("overview/own.js").then((own) => own.commonFolder(), () => "");
   return address("secrets", { folder });
 }
@@ -131,7 +143,8 @@ async function show({ discardsInput } = {}) {
   const request = ++lastRequest;
   main.ariaBusy = "true";
   forgetRights();
-  const rights = Promise.all([offeredDestinations(), isRestricted()]);
+  const rights = offeredDestinations();
+  if (session.isPerson) waitingRequests().then((waiting) => request === lastRequest && drawRequestCount(waiting.filter(({ CanApprove }) => CanApprove).length));
   if (!segments()[0]) {
     const home = await homeAddress();
     if (request !== lastRequest) return;
@@ -139,11 +152,11 @@ async function show({ discardsInput } = {}) {
   }
   const [area, ...parts] = segments();
   const content = drafts.pageAt(location.hash, discard) ?? (await build(area, parts));
-  const [[offered, restricted]] = await Promise.all([rights, rightsKnown()]);
+  const [offered] = await Promise.all([rights, rightsKnown()]);
   if (request !== lastRequest) return;
   main.ariaBusy = null;
   // An unreachable node reports no missing permissions, so the menu stays as it was.
-  if (!session.outage?.isSilent || menu.secrets.hidden) drawMenu(offered, restricted);
+  if (!session.outage?.isSilent || menu.secrets.hidden) drawMenu(offered);
   if (!discardsInput && drafts.holdPage(main, discard)) return;
 
   drafts.turnPage(main, location.hash);
@@ -157,6 +170,7 @@ async function show({ discardsInput } = {}) {
   title.focus();
 }
 
+setRequestHandler(async (name, right) => (await load("requests/request-form.js")).requestRefused(name, right));
 addEventListener("refresh", () => drafts.holdPage(main, discard) || show());
 addEventListener("hashchange", ({ oldURL }) => {
   drafts.leave(new URL(oldURL).hash);

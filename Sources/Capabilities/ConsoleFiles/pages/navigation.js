@@ -9,32 +9,31 @@ const PARAMETER_ACTIONS = ["GetParameter", "GetParameters", "GetParametersByPath
 
 /**
  * `path` is the URL's segments. A destination is offered if the caller may have any permission in `anyOf`. `keywords`
- * help the quick search. A caller is restricted unless some destination with `isAdministrative` is offered.
+ * help the quick search.
  */
 function destinations() {
   const page = (title, path, keywords, ...anyOf) => ({ title, path: path.split("/"), keywords, anyOf });
-  const administrative = (...members) => ({ ...page(...members), isAdministrative: true });
   const user = session.arn?.match(/:user.*\/(.+)$/)?.[1];
   return [
     page("Overview", "overview", "home status findings"),
     page("Secrets", "secrets", ""),
     page("Store a new secret", "new", "create add", ["secretsmanager:CreateSecret"]),
-    page("Environments", "environments", "compare folders diff staging promote"),
+    page("Environments", "environments", "applications compare folders diff staging promote"),
     page("Parameters", "parameters", "ssm", ...PARAMETER_ACTIONS.map((action) => [`ssm:${action}`])),
-    administrative("Rotations", "rotation", "", ["conclave:ListRotations", "*"]),
-    administrative("Functions", "rotation/functions", "lambda", ["lambda:ListFunctions", "*"]),
-    administrative("Runners", "rotation/runners", "", ["conclave:ListRunners", "*"]),
-    administrative("Grants", "access", "access teams people", ["conclave:ListAccessGrants", "*"]),
-    administrative("Users", "access/users", "access iam", ["iam:ListUsers"]),
-    administrative("Groups", "access/groups", "access iam", ["iam:ListGroups"]),
-    administrative("Roles", "access/roles", "access iam", ["iam:ListRoles"]),
-    administrative("Policies", "access/policies", "access iam policy", ["iam:ListPolicies"]),
-    administrative("Signed in", "access/sessions", "people sessions", ["conclave:ListSignInSessions", "*"]),
+    page("Rotations", "rotation", "", ["conclave:ListRotations", "*"]),
+    page("Functions", "rotation/functions", "lambda", ["lambda:ListFunctions", "*"]),
+    page("Runners", "rotation/runners", "", ["conclave:ListRunners", "*"]),
+    page("Grants", "access", "access teams people", ["conclave:ListAccessGrants", "*"]),
+    page("Users", "access/users", "access iam", ["iam:ListUsers"]),
+    page("Groups", "access/groups", "access iam", ["iam:ListGroups"]),
+    page("Roles", "access/roles", "access iam", ["iam:ListRoles"]),
+    page("Policies", "access/policies", "access iam policy", ["iam:ListPolicies"]),
+    page("Signed in", "access/sessions", "people sessions", ["conclave:ListSignInSessions", "*"]),
     user && page("My keys and policies", `access/users/${user}`, "", ["iam:GetUser", session.arn], ["iam:ListAccessKeys", session.arn]),
     page("Requests", "requests", "access approve whoami", ...(session.isPerson ? [] : [["conclave:ListAccessGrants", "*"]])),
-    administrative("Audit", "audit", "trail activity log", ["conclave:SearchAuditRecords", "*"]),
-    administrative("Keys", "keys", "kms", ["kms:ListKeys", "*"]),
-    administrative("Cluster", "cluster", "nodes regions backups snapshots seals", ["conclave:DescribeCluster", "*"]),
+    page("Audit", "audit", "trail activity log", ["conclave:SearchAuditRecords", "*"]),
+    page("Keys", "keys", "kms", ["kms:ListKeys", "*"]),
+    page("Cluster", "cluster", "nodes regions backups snapshots seals", ["conclave:DescribeCluster", "*"]),
   ].filter(Boolean);
 }
 
@@ -45,11 +44,7 @@ async function withVerdicts() {
 export const offeredDestinations = async () => (await withVerdicts()).filter(({ isOffered }) => isOffered);
 export const isOffered = async (area) => (await offeredDestinations()).some(({ path }) => path[0] === area);
 
-/** Whether the caller can only work with secrets and parameters, and administers nothing. */
-export async function isRestricted() {
-  const [offered, seesStatus] = await Promise.all([offeredDestinations(), mayUseAny([["conclave:GetStatus", "*"]])]);
-  return !seesStatus && !offered.some(({ isAdministrative }) => isAdministrative);
-}
+export const runsCluster = () => mayUseAny([["conclave:GetStatus", "*"], ["conclave:DescribeCluster", "*"]]);
 
 /** Renders the tab bar of an area. `current` is the URL's second segment; its tab is shown in any case. */
 export async function areaTabs(label, area, current) {

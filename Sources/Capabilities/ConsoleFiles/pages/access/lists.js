@@ -9,7 +9,7 @@ import { address, ago, card, heading, link, table } from "../ui/layout.js";
 import { attempt } from "../ui/problem.js";
 import { grantsCard } from "./grants.js";
 import { identityPage } from "./identity.js";
-import { listAll } from "./names.js";
+import { identityLink, listAll, policyLink } from "./names.js";
 import { managedPolicyPage } from "./policies.js";
 import { required } from "./policy-card.js";
 import { policyEditor } from "./policy-editor.js";
@@ -49,7 +49,7 @@ const idOf = (kind, thing) => (kind.one === "Policy" ? thing.Arn : nameOf(kind, 
 async function list(kind) {
   const things = await listAll(kind.many);
   const columns = {
-    Name: (thing) => link(nameOf(kind, thing), "access", kind.path, idOf(kind, thing)),
+    Name: (thing) => (kind.one === "Policy" ? policyLink(thing.PolicyName, thing.Arn) : identityLink(kind.one, nameOf(kind, thing))),
     ARN: (thing) => h("code", thing.Arn),
     Created: (thing) => ago(thing.CreateDate),
   };

@@ -1,14 +1,22 @@
 // Helpers for the IAM identities of the caller's account: ARNs, links and lists.
 
+import { missingRight } from "../api/rights.js";
 import { all, iam } from "../api/services.js";
 import { accountOf, ownAccount } from "../api/session.js";
-import { h } from "../ui/dom.js";
+import { fill, h } from "../ui/dom.js";
 import { suggestions } from "../ui/forms.js";
 import { link } from "../ui/layout.js";
 import { inTurns } from "../ui/turns.js";
 
 /** Returns a link to an identity's page. `kind` is user, group or role (case-insensitive). */
 export const identityLink = (kind, name) => link(name, "access", `${kind.toLowerCase()}s`, name);
+
+/** Returns a link to a managed policy, which becomes plain text if the caller may not read the policy. */
+export function policyLink(name, arn) {
+  const place = h("span", link(name, "access", "policies", arn));
+  missingRight([["iam:GetPolicy", arn], ["iam:GetPolicyVersion", arn]]).then((action) => action && fill(place, name));
+  return place;
+}
 
 /** Renders a user or role of this account as a link, and any other principal as text. */
 export function principalName(arn) {

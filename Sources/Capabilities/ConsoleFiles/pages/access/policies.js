@@ -1,16 +1,17 @@
 // The policies of a user, group or role, and the page of a managed policy.
 
+import { missingRight } from "../api/rights.js";
 import { all, iam, ifAllowed } from "../api/services.js";
 import { accountOf } from "../api/session.js";
-import { ask, button } from "../ui/actions.js";
+import { ask, button, tell } from "../ui/actions.js";
 import { h } from "../ui/dom.js";
 import { field, input, suggestions } from "../ui/forms.js";
 import { address, card, heading, inPages, link, rowActions, table, time } from "../ui/layout.js";
 import { attempt, problem } from "../ui/problem.js";
 import { grantHolderButton } from "./grant.js";
-import { identityLink, listAll, mapInTurns } from "./names.js";
+import { identityLink, listAll, mapInTurns, policyLink } from "./names.js";
 import { documentCard, editDocument, managedText, required } from "./policy-card.js";
-import { policyEditor } from "./policy-editor.js";
+import { policyEditor, policyView } from "./policy-editor.js";
 import { summary } from "./policy-summary.js";
 
 /** Each policy on a page costs one or two calls. */
@@ -58,7 +59,11 @@ function actions(policy) {
   if (PolicyArn) return remove("Detach", { PolicyArn });
   const save = (PolicyDocument) => onPolicy(holder, "Put", { PolicyName, PolicyDocument });
   const editing = { use: "identity", reload: () => textOf(policy), needs: rightTo(holder, "Put") };
-  const open = async () => editDocument(PolicyName, await textOf(policy), save, editing);
+  async function open() {
+    const text = await textOf(policy);
+    if (await missingRight(editing.needs)) tell(PolicyName, policyView(text));
+    else editDocument(PolicyName, text, save, editing);
+  }
   return [button("Open", open, { of: PolicyName, needs: rightTo(holder, "Get") }), remove("Delete", { PolicyName })];
 }
 
@@ -67,7 +72,7 @@ export async function policiesCard(holder, groups) {
   const origin = (policy) => policy.holder !== holder && [", through the group ", identityLink("Group", policy.holder.name)];
   const columns = {
     Name: (policy) => [
-      policy.PolicyArn ? link(policy.PolicyName, "access", "policies", policy.PolicyArn) : policy.PolicyName,
+      policy.PolicyArn ? policyLink(policy.PolicyName, policy.PolicyArn) : policy.PolicyName,
       h("small", policy.PolicyArn ? "Attached" : "Inline", origin(policy)),
     ],
     Effect: ({ effect }) => effect,

@@ -42,7 +42,7 @@ export function simulatorCard({ secret, editor, principal }) {
 
   const about = secret && quiet("By the caller's own policies and the text above, saved or not.");
   const question = form(fields, submitButton("Check", "", ["iam:SimulatePrincipalPolicy", principal]), check);
-  return card("Is this allowed?", [], about, h("div", { role: "search", "aria-label": "Check a right" }, question), result);
+  return h(".if-allowed", card("Is this allowed?", [], about, h("div", { role: "search", "aria-label": "Check a right" }, question), result));
 }
 
 async function simulate(principal, action, secret, policy) {

@@ -1,5 +1,5 @@
 // Finds the permissions that the caller definitely lacks. This is only a hint: the node authorizes every real call, so
-// buttons stay enabled if the check fails.
+// buttons stay visible if the check fails.
 
 import { conclave } from "./services.js";
 

@@ -2,16 +2,16 @@
 
 import { grantSecretButton } from "../access/grant.js";
 import { requireSame } from "../access/policy-card.js";
-import { policyEditor } from "../access/policy-editor.js";
+import { policyEditor, policyView } from "../access/policy-editor.js";
 import { simulatorCard } from "../access/simulator.js";
 import { whoCan } from "../access/who-can.js";
-import { missingRight } from "../api/rights.js";
+import { mayUseAny, missingRight } from "../api/rights.js";
 import { ifAllowed, secrets } from "../api/services.js";
 import { accountOf, ownAccount } from "../api/session.js";
 import { button, changed } from "../ui/actions.js";
 import { fill, h, notice } from "../ui/dom.js";
 import { form, submitButton } from "../ui/forms.js";
-import { card } from "../ui/layout.js";
+import { card, quiet } from "../ui/layout.js";
 import { attempt, problem } from "../ui/problem.js";
 
 /** Validates a policy on the cluster, and throws any validation errors. */
@@ -71,6 +71,10 @@ async function policyCards(secret) {
   const right = (action) => [`secretsmanager:${action}`, secret.Name && SecretId];
   const needs = [right("ValidateResourcePolicy"), right("PutResourcePolicy")];
   const mayRemove = stored && !(await missingRight(right("DeleteResourcePolicy")));
+  // The simulator tries out unsaved text, so its users also get the editor.
+  if (!mayRemove && !(await mayUseAny([right("PutResourcePolicy"), ["iam:SimulatePrincipalPolicy"]]))) {
+    return card("Resource policy", [], stored ? policyView(stored) : quiet("This secret has no resource policy."));
+  }
   const buttons = [
     secret.isEditable && submitButton("Save policy", "", !mayRemove && right("PutResourcePolicy")),
     button("Validate", showVerdict, { needs }),

@@ -11,7 +11,7 @@ export { say };
 
 /**
  * Creates a button. `of` names its target, so that screen readers can distinguish buttons with the same label. `needs`
- * lists the permissions without which it is disabled. Errors thrown by `action` are shown in a dialog.
+ * lists the permissions without which it is hidden. Errors thrown by `action` are shown in a dialog.
  */
 export function button(label, action, { tone = "", of, needs, ...attributes } = {}) {
   const element = h(`button.${tone}`, { type: "button", "aria-label": of && `${label} ${of}`, ...attributes }, label);

@@ -30,11 +30,16 @@ function missingRight({ message, action }) {
   return [!action.endsWith("GetSecretValue") && [h("code", "kms:GenerateDataKey"), " and "], h("code", "kms:Decrypt"), " on the secret's key"];
 }
 
+let requestAccess;
+
+/** Sets the async function that opens the request dialog. It receives the refused name and right. */
+export const setRequestHandler = (handler) => (requestAccess = handler);
+
 /** Returns a button if the node's refusal says that an approved request would lift it. */
 function requestButton({ message }) {
   const [, name, write] = message.match(/conclave access request '([^']+)'( --write)?/) ?? [];
-  if (!name) return undefined;
-  const open = async () => (await import("../requests/request-form.js")).requestRefused(name, write && "write");
+  if (!name || !requestAccess) return undefined;
+  const open = () => requestAccess(name, write && "write");
   const element = h("button", { type: "button", onclick: () => open().catch((error) => element.replaceWith(problem(error))) }, "Request access");
   return element;
 }

@@ -1,12 +1,11 @@
-// Disables controls that the caller lacks permission for. They stay in the tab order, so keyboard users can also find
-// out why. For a restricted caller, frame.css hides them instead.
+// Marks the controls that the caller lacks permission for, which frame.css hides.
 
 import { missingRight } from "../api/rights.js";
-import { say } from "./toast.js";
+import { h } from "./dom.js";
 
 /**
- * Disables the control if the caller lacks a permission. `needs` is optional, and has the format that `missingRight`
- * takes.
+ * Hides the control if the caller lacks a permission. A form says instead why it cannot be sent. `needs` is optional,
+ * and has the format that `missingRight` takes.
  */
 export function guarded(control, needs) {
   if (!needs) return control;
@@ -14,18 +13,11 @@ export function guarded(control, needs) {
   missingRight(needs).then((action) => {
     delete control.dataset.checking;
     if (!action) return;
-    control.ariaDisabled = "true";
-    control.title = control.dataset.lacks = `You need the right ${action}.`;
+    control.dataset.lacks = action;
+    if (control.type !== "submit") return;
+    // The Enter key would still submit a form whose button is only hidden.
+    control.disabled = true;
+    control.after(h("small", `“${control.textContent}” needs the right ${action}.`));
   });
   return control;
 }
-
-function explain(event) {
-  const control = event.target.closest?.("[data-lacks]");
-  if (!control) return;
-  event.preventDefault();
-  event.stopPropagation();
-  say(control.dataset.lacks);
-}
-
-for (const type of ["click", "focusin"]) addEventListener(type, explain, { capture: true });
