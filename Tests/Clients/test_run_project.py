@@ -69,7 +69,7 @@ def test_flags_replace_or_extend_the_file(node, sm, project):
 def test_no_source_sets_a_protected_variable(node, sm, name, project):
     path = new_path()
     for variable in ("BASH_ENV", "HOST"):
-        put(node.client(service="ssm"), f"{path}/{variable}", "planted")
+        put(node.client(service="ssm"), f"{path}/{variable}", Value="planted")
     store(sm, "planted", f"{name}/AWS_ENDPOINT_URL")
     members = store(sm, {"PATH": "planted", "node_options": "planted"})
     project.write_text(project.read_text().replace("]", f", 'ssm:{path}/']\n    secrets: {members}"))
