@@ -45,17 +45,17 @@ PLAIN_ENDINGS = tuple(
 PLAIN = set(
     """accept-timeline admin-secret approver-person approvers as audit audit-on-failure audit-sink audit-syslog ca-path
     concurrency config connection-variables connections-max context count dialect directory disable domain email
-    endpoint env event-loops exec file format from from-address from-namespace function group handler helper issuer join
-    keep kind kms-key label length limit listen log-level memory-size mfa-acr mfa-amr mode mount name names node nodes
-    nulls only-node output own-endpoint owner person plan processes-max profile python reason region reload-command
-    repair-from requests-per-second-max resource role role-session-name s3-addressing-style s3-server-side-encryption
-    scope seal seal-secret short-schedules team template threshold tls-names to token-owner user watchers-max
-    environment proxy-protocol-from with""".split()
+    endpoint env environment event-loops exec file format from from-address from-namespace function group handler helper
+    host issuer join keep kind kms-key label length limit listen log-level memory-size mfa-acr mfa-amr mode mount name
+    names next node nodes nulls only-node output own-endpoint owner person plan processes-max profile
+    proxy-protocol-from python reason region reload-command repair-from requests-per-second-max resource role
+    role-session-name s3-addressing-style s3-server-side-encryption scope seal seal-secret share-count share-threshold
+    short-schedules team template threshold tls-names to token-owner user watchers-max with""".split()
 )
 # Where an additive option names one thing: a destination, the root of a source, or the subject of a question.
 SINGLE = re.compile(
     r"import \w+ --(prefix|secret)|import vault --folder|access explain --(action|principal|request-id)"
-    r"|(apply|dev|operator init|region standby \w+) --account"
+    r"|(apply|dev|setup|operator init|region standby \w+) --account"
 )
 
 CONSENT_FLAGS = {"dry-run", "yes", "accept-data-loss"}
@@ -118,8 +118,13 @@ def test_only_confirmation_asks_for_consent():
         return {name for name, text in sources if re.search(pattern, text)} - {"Confirmation"}
 
     assert not files_with(r"var (yes|acceptDataLoss)\b") | files_with(r'customLong\("(yes|accept-data-loss)"')
-    # These read a value, a sign-in code or a socket, or ask about a mistake in the input.
-    assert files_with(r"readLine\((\)|stripping)") == {"HiddenPrompt", "AuthorizationCodeFlow", "ValkeyConnection"}
+    # These read a value, a setting, a sign-in code or a socket, or ask about a mistake in the input.
+    assert files_with(r"readLine\((\)|stripping)") == {
+        "HiddenPrompt",
+        "AuthorizationCodeFlow",
+        "ValkeyConnection",
+        "SetupQuestions",
+    }
     assert files_with(r"YesNoQuestion\.ask") == {"SecretEdit", "AssignmentLikeName"}
     # Only the five released previews exit with status 0 without consent. Never extend this list.
     previews = [name for name, text in sources for _ in re.findall(r"\.(runOrPreview|warnIfImplicitPreview)\(", text)]

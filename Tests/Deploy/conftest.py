@@ -45,13 +45,13 @@ def debian(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 
 @pytest.fixture
-def make_machine(debian: Path, tmp_path: Path) -> Iterator[Callable[[], Machine]]:
+def make_machine(debian: Path, tmp_path: Path) -> Iterator[Callable[..., Machine]]:
     made: list[Machine] = []
     numbers = itertools.count()
 
-    def make() -> Machine:
+    def make(template: Path = debian) -> Machine:
         root = tmp_path / f"machine-{next(numbers)}"
-        run("cp", "--archive", "--reflink=auto", debian, root)
+        run("cp", "--archive", "--reflink=auto", template, root)
         made.append(Machine(root))
         return made[-1]
 

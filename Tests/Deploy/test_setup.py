@@ -32,7 +32,7 @@ CREATE = f"--create --region eu-test-1 {addresses(1)}"
 
 
 @pytest.fixture(scope="module")
-def debian(debian: Path, files: Path, package: Path, tmp_path_factory: pytest.TempPathFactory) -> Path:
+def installed(debian: Path, files: Path, package: Path, tmp_path_factory: pytest.TempPathFactory) -> Path:
     """Installs both packages once, for all machines of this file."""
     root = tmp_path_factory.mktemp("installed") / "root"
     run("cp", "--archive", "--reflink=auto", debian, root)
@@ -42,16 +42,16 @@ def debian(debian: Path, files: Path, package: Path, tmp_path_factory: pytest.Te
 
 
 @pytest.fixture
-def first(make_machine) -> Machine:
-    machine = make_machine()
+def first(make_machine, installed) -> Machine:
+    machine = make_machine(installed)
     machine.boot()
     return machine
 
 
 @pytest.fixture
-def another(make_machine, first):
+def another(make_machine, installed, first):
     def boot() -> Machine:
-        machine = make_machine()
+        machine = make_machine(installed)
         machine.boot(beside=first)
         return machine
 
@@ -170,8 +170,8 @@ def test_tokens_lead_to_three_nodes_and_a_runner_and_replace_a_wiped_node(first,
     assert [node["id"] for node in operate(first, "cluster members")["nodes"]] == [2, 3, 4]
 
 
-def test_refusals_and_dry_runs_change_nothing(make_machine):
-    machine = make_machine()
+def test_refusals_and_dry_runs_change_nothing(make_machine, installed):
+    machine = make_machine(installed)
     assert "needs a running systemd" in refusal(machine, CREATE)
     machine.boot()
     assert "with sudo" in shell(machine, f"sudo -u conclave conclave setup {CREATE}", check=False).stdout
@@ -215,7 +215,10 @@ def test_run_that_is_killed_at_each_step_continues(first):
         setup = shlex.quote(f"echo $$; exec conclave setup {flags} 2>&1 >/dev/full")
         summary = shlex.quote(step.splitlines()[0])
         shell(first, f"sh -c {setup} | (read pid; grep -qF {summary} && kill -9 $pid || true)")
-    assert "cannot show the result" in refusal(first, f"{flags} >/dev/full")
+    said = refusal(first, f"{flags} >/dev/full")
+    assert "cannot show the result" in said
+    for command in re.findall(r"sudo .* --disable .*", said):
+        shell(first, command)
     assert_keys_work(first, set_up(first, flags))
     operate(first, "operator snapshot schedule --every 6h --keep 2")
     wait_for(lambda: list((first.root / "srv").rglob("*.snapshot")), 60, "a backup")

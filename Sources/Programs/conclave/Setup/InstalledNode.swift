@@ -45,6 +45,11 @@ struct InstalledNode {
         try service.conclave(arguments + ["--data-dir=\(directory.path)"])
     }
 
+    /// Returns a command for the operator to run on this node.
+    func commandLine(_ words: String) -> String {
+        "sudo -u conclave conclave \(words) --data-dir \(directory.path.asShellWord)"
+    }
+
     func members() throws -> Members {
         try JSONText.value(Members.self, from: AdminClient(directory: directory).status().json)
     }
@@ -66,8 +71,7 @@ struct InstalledNode {
             guard service.isActive else { throw service.failure("has stopped") }
             if .now > unsealDeadline, AdminClient(directory: directory).isNodeSealed {
                 throw CommandFailure(
-                    description: "the node is sealed; open it with: sudo -u conclave conclave operator open --shares "
-                        + "--data-dir \(directory.path.asShellWord)")
+                    description: "the node is sealed; open it with: " + commandLine("operator open --shares"))
             }
             try await Task.sleep(for: .milliseconds(250))
         }
@@ -106,6 +110,12 @@ struct InstalledNode {
     /// Creates a new cluster's root key and shares. Removes the shares of an interrupted run, which nobody may hold.
     func makeFirstKeys(_ founding: SetupProgress.Founding) throws -> SetupResult.Keys {
         struct Seal: Decodable { let name: String }
+        // A run may be killed before it records its key. Such a key cannot be told from one of the operator's.
+        for key in try accounts().first(where: { $0.account == founding.account })?.rootKeys ?? [] where key.isActive {
+            MachineChecks.warn(
+                "the root key \(key.id) is active too; unless you created it, nobody has its secret, so run: "
+                    + commandLine("operator account root-key \(founding.account) --disable \(key.id)"))
+        }
         let rootKey = try makeRootKey(account: founding.account)
         let seals = try JSONText.value([Seal].self, from: run("operator", "seal", "list", "--format=json"))
         if seals.contains(where: { $0.name == Self.sealName }) { try run("operator", "seal", "remove", Self.sealName) }

@@ -14,7 +14,7 @@ enum MachineChecks {
     /// Room for the audit trails of three nodes, and for the state.
     private static let advisedFreeGiB = 4
 
-    static func warn(_ text: String) { FileHandles.printToStandardError("Warning: \(text).") }
+    static func warn(_ text: String) { FileHandles.printToStandardError("Warning: \(text)") }
 
     static func checkClock() {
         let answer = try? SystemdService.run(["timedatectl", "show", "--property=NTPSynchronized", "--value"])

@@ -62,8 +62,8 @@ struct NodeSetup {
         let members = try node.members()
         if let predecessor = members.predecessor {
             MachineChecks.warn(
-                "the lost node \(predecessor.id) had this address; remove it with: sudo -u conclave conclave cluster replace "
-                    + "--node \(predecessor.id) --with \(members.node) --data-dir \(directory.path.asShellWord)")
+                "the lost node \(predecessor.id) had this address; remove it with: "
+                    + node.commandLine("cluster replace --node \(predecessor.id) --with \(members.node)"))
         }
         try result.show(
             options.format, members: members, caFile: node.caFile, sealKeyFile: isUnfinished ? sealKeyFile : nil)

@@ -78,7 +78,7 @@ struct SetupCommand: AsyncParsableCommand {
     @Option(help: "Output: text or json.")
     var format = OutputFormat.text
 
-    @OptionGroup(title: "Settings for conclave.yaml") var settings: SetupSettingFlags
+    @OptionGroup var settings: SetupSettingFlags
 
     /// Set in the child process that joins as the service's user.
     @Flag(name: .customLong("join-step"), help: .private)
