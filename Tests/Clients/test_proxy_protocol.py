@@ -18,7 +18,7 @@ from support.debian import unpack_packages
 from support.findings import findings_with_code, wait_for_finding
 from support.marks import LONG
 from support.metrics import metrics
-from support.node import Node, new_name, with_options
+from support.node import Node, new_name, new_token, with_options
 from support.parameters import User, statement
 from support.waiting import wait_for
 from support.wire import Connection
@@ -46,7 +46,8 @@ def proxied(tmp_path_factory):
 
 def recorded_address(node: Node, connection) -> str:
     name = new_name()
-    assert connection.exchange(node.sign("CreateSecret", {"Name": name}).render()).status == 200
+    request = node.sign("CreateSecret", {"Name": name, "ClientRequestToken": new_token()})
+    assert connection.exchange(request.render()).status == 200
     return wait_for(lambda: records(node, "--secret", name), 60, "the record")[0]["sourceIPAddress"]
 
 
