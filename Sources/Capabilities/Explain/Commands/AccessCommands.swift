@@ -24,7 +24,7 @@ struct AccessCommands: AsyncParsableCommand {
                 The command decides as the cluster does for a real call, and changes nothing.
 
                 Example:
-                  conclave access explain --principal app --action GetSecretValue --resource app/db
+                  conclave access explain --principal app --action GetSecretValue --resource prod/shop/DB_PASSWORD
                 """)
         @OptionGroup var options: AdminQueryOptions
         @Option(

@@ -25,7 +25,7 @@ struct JobTemplate {
 
     private var gitHubLines: [String?] {
         // These characters are operators in GitHub's branch filters.
-        let filter = trust.branch?.unicodeScalars.map { "+!]".unicodeScalars.contains($0) ? "\\\($0)" : "\($0)" }
+        let filter = trust.branch?.unicodeScalars.map { "+!".unicodeScalars.contains($0) ? "\\\($0)" : "\($0)" }
             .joined()
         let head: [String?] = [
             "on:",
