@@ -20,8 +20,7 @@ class LAN:
         self.own_address = self.addresses[names[0]].rpartition(".")[0] + ".254"
 
     def boot(self, machine: Machine, name: str) -> None:
-        with (machine.root / "etc/hosts").open("a") as hosts:
-            hosts.writelines(f"{address} {host}\n" for host, address in self.addresses.items())
+        machine.append("/etc/hosts", "".join(f"{address} {host}\n" for host, address in self.addresses.items()))
         machine.boot(namespace=self._namespaces[name])
 
 

@@ -160,6 +160,13 @@ class Machine:
             finally:
                 enter_network_namespace(here)
 
+    def append(self, file: str, text: str) -> None:
+        """Appends to a file on the machine, which is created if necessary."""
+        path = self.root / file.lstrip("/")
+        path.parent.mkdir(parents=True, exist_ok=True)
+        with path.open("a") as opened:
+            opened.write(text)
+
     def files(self) -> set[str]:
         return {str(path.relative_to(self.root)) for path in self.root.rglob("*")}
 
