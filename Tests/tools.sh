@@ -39,7 +39,7 @@ missing_tools() {
     ! is_chosen deploy || has_program debootstrap || echo debootstrap
     ! is_chosen deploy || has_program systemd-nspawn || echo systemd-container
     ! is_chosen real kubernetes || has_program iptables || echo iptables
-    ! is_chosen clients compatibility real kubernetes chaos || fault_packages
+    ! is_chosen clients compatibility real deploy kubernetes chaos || fault_packages
 }
 
 # Installs PostgreSQL with automatic cluster creation temporarily disabled, so that no server starts.

@@ -16,7 +16,7 @@ from botocore.exceptions import ClientError, ConnectionError, HTTPClientError, S
 
 from harness.sessions import new_client
 from support.manual import blocks
-from support.packaged import PRODUCTION, Machine, Site
+from support.packaged import MANUAL_SETUP, PRODUCTION, Machine, Site
 from support.undo import moment
 from support.waiting import wait_for
 
@@ -64,7 +64,7 @@ def make_cluster(tmp_path: Path) -> Iterator[Callable[..., ProductionCluster]]:
         sites.append(site := Site(tmp_path / str(len(sites))))
         first = site.first_node(region)
         nodes = [first, *(site.add_node(number, first) for number in range(2, count + 1))]
-        copy_key, add_shares, _ = blocks(PRODUCTION, "2. Copy the seal keys")
+        copy_key, add_shares, _ = blocks(MANUAL_SETUP, "2. Copy the seal keys")
         first.run(copy_key)
         shares = re.findall(r"conclave-share\S+", first.run(add_shares))
         if region == "us-east-1":
@@ -122,7 +122,7 @@ def audit_copies_on(node: Machine) -> bytes:
 def test_recovery_from_the_loss_of_all_nodes(make_cluster: Callable[..., ProductionCluster]) -> None:
     cluster = make_cluster()
     (lost,) = cluster.nodes
-    allow_backups, schedule, drill = blocks(PRODUCTION, "5. Schedule backups")
+    allow_backups, schedule, drill = blocks(MANUAL_SETUP, "5. Schedule backups")
     lost.run(allow_backups)
     lost.wait_until("ok").run(schedule)
     lost.wait_until_succeeds(drill)
@@ -196,11 +196,11 @@ def test_recovery_from_an_attack_with_a_stolen_access_key(make_cluster: Callable
     iam.attach_user_policy(UserName="shop", PolicyArn="arn:aws:iam::aws:policy/SecretsManagerReadWrite")
     stolen = iam.create_access_key(UserName="shop")["AccessKey"]
     thief = client_for(node, key=(stolen["AccessKeyId"], stolen["SecretAccessKey"]))
-    create_key, settings, start = blocks(PRODUCTION, "4. Start a runner")
+    create_key, settings, start = blocks(MANUAL_SETUP, "4. Start a runner")
     client.run(create_key)
     client.append("/etc/conclave-runner/runner.env", settings)
     client.run(start)
-    client.run(blocks(PRODUCTION, "7. Add the first application")[2])
+    client.run(blocks(PRODUCTION, "Store a first secret")[2].replace("prod/shop/API_TOKEN", "shop/token"))
     wait_for(lambda: read_token(client_for(node)) != "kept", 60, "the first rotation", every=0.1)
 
     posted = read_token(thief)

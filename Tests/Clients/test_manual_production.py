@@ -1,8 +1,7 @@
-"""Runs the commands of the production guide as printed."""
+"""Runs the manual setup and the end of the production guide as printed. Tests/Deploy runs the whole guide."""
 
 from __future__ import annotations
 
-import json
 import re
 import urllib.request
 from pathlib import Path
@@ -12,7 +11,7 @@ import yaml
 
 from support.manual import blocks
 from support.node import REPOSITORY
-from support.packaged import PRODUCTION, Site
+from support.packaged import MANUAL_SETUP, PRODUCTION, Site
 from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("kernel", "seals", "backups", "audit", "runner")
@@ -26,19 +25,19 @@ def test_production_guide_yields_a_healthy_cluster(tmp_path: Path, request: pyte
     nodes = [first, site.add_node(2, first), site.add_node(3, first)]
     assert first.run_json("cluster status")["tolerated_losses"] == 1
 
-    copy_key, add_shares, test_shares = blocks(PRODUCTION, "2. Copy the seal keys")
+    copy_key, add_shares, test_shares = blocks(MANUAL_SETUP, "2. Copy the seal keys")
     for node in nodes:
         node.run(copy_key)
     shares = re.findall(r"conclave-share\S+", first.run(add_shares))
     first.run(test_shares, typed="\n".join(shares[:3]))
 
     client = site.client(first)
-    create_key, settings, start = blocks(PRODUCTION, "4. Start a runner")
+    create_key, settings, start = blocks(MANUAL_SETUP, "4. Start a runner")
     client.run(create_key)
     client.append("/etc/conclave-runner/runner.env", settings)
     client.run(start)
 
-    allow_directory, schedule, drill = blocks(PRODUCTION, "5. Schedule backups")
+    allow_directory, schedule, drill = blocks(MANUAL_SETUP, "5. Schedule backups")
     for node in nodes:
         node.run(allow_directory)
         node.wait_until("ok").wait_until_healthy()
@@ -48,7 +47,7 @@ def test_production_guide_yields_a_healthy_cluster(tmp_path: Path, request: pyte
     snapshot = max(site.shared.glob("*.snapshot"))
     nodes[2].run(f"conclave operator snapshot inspect /mnt/conclave/{snapshot.name} --seal-key-file seal.key.copy")
 
-    (settings,) = blocks(PRODUCTION, "6. Set up alerts")
+    settings = blocks("docs/run/watch.md", "Prometheus")[0]
     prometheus = yaml.safe_load(client.local(settings))
     (rules,) = prometheus["rule_files"]
     (job,) = prometheus["scrape_configs"]
@@ -58,18 +57,12 @@ def test_production_guide_yields_a_healthy_cluster(tmp_path: Path, request: pyte
         with direct.open(f"http://{target}/metrics", timeout=10) as answer:
             assert b"conclave_raft_voters 3" in answer.read()
 
-    create, read, rotate = blocks(PRODUCTION, "7. Add the first application")
-    key = re.search(r'"AccessKeyId": "(.+?)".*"SecretAccessKey": "(.+?)"', client.run(create), flags=re.S).groups()
-
-    def value() -> str:
-        return json.loads(client.run_with_key(read, *key))["SecretString"]
-
-    assert value() == "first-value"
+    _, store, rotate, audit = blocks(PRODUCTION, "Store a first secret")
+    assert "first-value" in client.run(store)
     client.run(rotate)
-    wait_for(lambda: value() != "first-value", 60, "the runner to rotate the secret", every=0.5)
+    read = store.splitlines()[-1]
+    wait_for(lambda: "first-value" not in client.run(read), 60, "the runner to rotate the secret", every=0.5)
+    assert "GetSecretValue" in nodes[1].run(audit)
 
-    (audit,) = blocks(PRODUCTION, "8. Check the audit trail")
-    assert "user/shop" in nodes[1].run(audit)
-
-    (status,) = blocks(PRODUCTION, "9. Check the cluster")
+    (status,) = blocks(PRODUCTION, "6. Check the cluster")
     first.wait_until_succeeds(status)

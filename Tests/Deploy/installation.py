@@ -7,6 +7,7 @@ from support import manual
 from support.waiting import wait_for
 
 START_SECONDS = 30
+MANUAL_SETUP = "docs/reference/manual-setup.md"
 PRODUCTION = "docs/run/production.md"
 
 

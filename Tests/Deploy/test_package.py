@@ -11,7 +11,7 @@ from typing import Callable
 
 import boto3
 
-from installation import PRODUCTION, START_SECONDS, blocks, output_of, wait_until_serving
+from installation import MANUAL_SETUP, START_SECONDS, blocks, output_of, wait_until_serving
 from machine import ENVIRONMENT, Machine, run
 from support.contents import all_secrets, as_json
 from support.node import ACCESS_KEY_ID, REGION, executable
@@ -40,7 +40,6 @@ def test_manual_leads_to_a_first_secret_and_purge_keeps_data_unless_confirmed(
     install, *others = commands.splitlines()
     assert install == "sudo apt install ./conclave_*.deb"
     output = machine.run("sh", "-c", "\n".join(["set -e", *others])).stdout
-    wait_until_serving(machine)
 
     def run_client(script: str) -> str:
         # The keys that replace the manual's "..." come from the environment, so that a failure never prints them.
@@ -79,8 +78,8 @@ def test_manual_leads_to_a_first_secret_and_purge_keeps_data_unless_confirmed(
 
 
 def test_another_machine_joins_as_the_manual_says(make_machine: Callable[[], Machine], package: Path) -> None:
-    settings, make_cluster = blocks("1. Start three nodes", PRODUCTION)
-    make_token, take_token, settings_to_join, start = blocks("Add a node", PRODUCTION)
+    settings, make_cluster = blocks("1. Start three nodes", MANUAL_SETUP)
+    make_token, take_token, settings_to_join, start = blocks("Add a node", MANUAL_SETUP)
     first = make_machine()
     second = make_machine()
 
@@ -97,11 +96,11 @@ def test_another_machine_joins_as_the_manual_says(make_machine: Callable[[], Mac
     prepare(first, 1, settings)
     first.boot()
     first.run("sh", "-ec", make_cluster)
-    wait_until_serving(first)
+    token = first.run("sh", "-ec", make_token).stdout
 
     prepare(second, 2, settings.replace("node-1", "node-2") + settings_to_join)
     second.boot(beside=first)
-    second.run("sh", "-ec", take_token, typed=first.run("sh", "-ec", make_token).stdout)
+    second.run("sh", "-ec", take_token, typed=token)
     second.run("sh", "-ec", start)
     wait_until_serving(second)
     wait_for(

@@ -16,7 +16,7 @@ from typing import Callable
 import pytest
 
 from image_files import unpack_image
-from installation import PRODUCTION, blocks, output_of, wait_until_serving
+from installation import MANUAL_SETUP, blocks, output_of, wait_until_serving
 from machine import ENVIRONMENT, Machine, run
 from support.databases import Database, MariaDB, PostgreSQL, running_database
 from support.functions import zip_archive
@@ -86,7 +86,7 @@ def test_the_manual_leads_to_a_service_that_rotates(
         "AWS_CA_BUNDLE": str(home / "conclave-ca.pem"),
         **{f"AWS_{name.upper()}": json.loads(output)[name] for name in ("access_key_id", "secret_access_key")},
     }
-    make_key, _, start = blocks("4. Start a runner", PRODUCTION)
+    make_key, _, start = blocks("4. Start a runner", MANUAL_SETUP)
     with machine.network(), running_database(PostgreSQL) as database:
         (machine.root / "etc/databases.pem").write_bytes(database.authority.file.read_bytes())
         machine.run("sed", "-i", "s,^OPTIONS=,&--trust-file /etc/databases.pem,", "/etc/conclave-runner/runner.env")

@@ -50,9 +50,11 @@ class Receiver(socketserver.ThreadingTCPServer):
     allow_reuse_address = True
     daemon_threads = True
 
-    def __init__(self, folder: Path, certificate: tuple[Path, Path], ca_file: Path, port: int = 0) -> None:
-        super().__init__(("127.0.0.1", port), socketserver.BaseRequestHandler)
-        self.host = f"127.0.0.1:{self.server_address[1]}"
+    def __init__(
+        self, folder: Path, certificate: tuple[Path, Path], ca_file: Path, port: int = 0, address: str = "127.0.0.1"
+    ) -> None:
+        super().__init__((address, port), socketserver.BaseRequestHandler)
+        self.host = f"{address}:{self.server_address[1]}"
         self.path = f"/hook?token={new_value().encode().hex()}"
         self.url_file = folder / f"url-{self.server_address[1]}"
         self.ca_file = ca_file
@@ -106,14 +108,18 @@ class Receiver(socketserver.ThreadingTCPServer):
 
 @contextmanager
 def running_receiver(
-    folder: Path, certificate: tuple[Path, Path] | None = None, ca_file: Path | None = None, port: int = 0
+    folder: Path,
+    certificate: tuple[Path, Path] | None = None,
+    ca_file: Path | None = None,
+    port: int = 0,
+    address: str = "127.0.0.1",
 ) -> Iterator[Receiver]:
     """Without a certificate, the receiver gets one from a new CA."""
     folder.mkdir(exist_ok=True)
     if certificate is None or ca_file is None:
         authority = Authority(folder)
-        certificate, ca_file = authority.issue(), authority.file
-    with Receiver(folder, certificate, ca_file, port) as receiver:
+        certificate, ca_file = authority.issue(hosts=f"IP:{address},DNS:localhost"), authority.file
+    with Receiver(folder, certificate, ca_file, port, address) as receiver:
         threading.Thread(target=receiver.serve_forever, args=(0.05,), daemon=True).start()
         try:
             yield receiver

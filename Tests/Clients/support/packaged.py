@@ -20,6 +20,7 @@ from support.manual import Terminal, blocks
 from support.node import REPOSITORY, START_SECONDS, STOP_SECONDS
 from support.waiting import wait_for
 
+MANUAL_SETUP = "docs/reference/manual-setup.md"
 PRODUCTION = "docs/run/production.md"
 DEPLOY = REPOSITORY / "Deploy"
 SUDO = """#!/bin/bash
@@ -47,7 +48,7 @@ class Site:
 
     def first_node(self, region: str = "us-east-1") -> Machine:
         node = self.machine(1).with_addresses()
-        printed = node.run(blocks(PRODUCTION, "1. Start three nodes")[1].replace("us-east-1", region))
+        printed = node.run(blocks(MANUAL_SETUP, "1. Start three nodes")[1].replace("us-east-1", region))
         self.root_key = (
             re.search(r"access_key_id +(.+)", printed)[1],
             re.search(r"secret_access_key +(.+)", printed)[1],
@@ -55,7 +56,7 @@ class Site:
         return node.wait_until("ok")
 
     def add_node(self, number: int, member: Machine) -> Machine:
-        create_token, store_token, settings, start = blocks(PRODUCTION, "Add a node")
+        create_token, store_token, settings, start = blocks(MANUAL_SETUP, "Add a node")
         node = self.machine(number).with_addresses()
         node.run(store_token, typed=member.run(create_token))
         node.append("/etc/conclave/conclave.yaml", settings.replace("node-1", f"node-{member.number}"))
@@ -64,7 +65,7 @@ class Site:
 
     def client(self, node: Machine, region: str = "us-east-1") -> Machine:
         """Returns a client machine with the root access key in its shell."""
-        export, connect = blocks(PRODUCTION, "3. Connect a client")
+        export, connect = blocks(MANUAL_SETUP, "3. Connect a client")
         client = self.machine(9)
         node.run(export)
         shutil.copy(node.home / "conclave-ca.pem", client.home)
@@ -113,7 +114,7 @@ class Machine:
     def with_addresses(self) -> Machine:
         self.append(
             "/etc/conclave/conclave.yaml",
-            blocks(PRODUCTION, "1. Start three nodes")[0].replace("node-1", f"node-{self.number}"),
+            blocks(MANUAL_SETUP, "1. Start three nodes")[0].replace("node-1", f"node-{self.number}"),
         )
         return self
 

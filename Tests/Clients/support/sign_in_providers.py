@@ -82,14 +82,14 @@ class Provider(ThreadingHTTPServer):
     client_id = "conclave"
     request_queue_size = 128
 
-    def __init__(self, folder: Path, port: int = 0) -> None:
-        super().__init__(("127.0.0.1", port), _Handler)
+    def __init__(self, folder: Path, port: int = 0, address: str = "127.0.0.1") -> None:
+        super().__init__((address, port), _Handler)
         folder = Path(folder) / f"provider-{self.server_port}"
         folder.mkdir(parents=True)
         authority = Authority(folder)
         self._tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-        self._tls.load_cert_chain(*authority.issue())
-        self.host = f"127.0.0.1:{self.server_port}"
+        self._tls.load_cert_chain(*authority.issue(hosts=f"IP:{address},DNS:localhost"))
+        self.host = f"{address}:{self.server_port}"
         self.url = f"https://{self.host}"
         self.ca_file = authority.file
         # Includes characters that must be escaped in a form.
@@ -163,8 +163,8 @@ class ScriptedProvider(Provider):
         b'aria-label="sub"><button>Authorize</button></form>'
     )
 
-    def __init__(self, folder: Path, port: int = 0) -> None:
-        super().__init__(folder, port)
+    def __init__(self, folder: Path, port: int = 0, address: str = "127.0.0.1") -> None:
+        super().__init__(folder, port, address)
         self.key = SigningKey()
         self.people: dict[str, dict] = {}
         # Every code and token issued so far.
