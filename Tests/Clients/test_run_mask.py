@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import random
 import signal
 import subprocess
@@ -58,6 +59,19 @@ def test_names_values_that_are_too_short(node, sm):
 def test_unusual_writers_and_readers(node, masked, script, redirection, status, output):
     done = in_shell(node, masked, script, redirection)
     assert (done.returncode, done.stdout) == (status, output), done.stderr
+
+
+def test_ctrl_c_ends_the_program_and_its_last_output_is_masked(node, masked):
+    script = """trap 'echo "bye $A"; trap - INT; kill -INT $$' INT; echo ready; while sleep 0.05; do :; done"""
+    words = ["setsid", "--ctty", "env", "--default-signal", executable(), "run", *masked, "--", "sh", "-c", script]
+    controller, device = os.openpty()
+    process = subprocess.Popen(words, env=node.client_environment(), stdin=device, stdout=device, stderr=device)
+    os.close(device)
+    with process, open(controller, "r+b", buffering=0) as terminal:
+        assert terminal.readline() == b"ready\r\n"
+        terminal.write(b"\x03")
+        assert process.wait(30) == -signal.SIGINT
+        assert terminal.readline().endswith(b"bye ***\r\n")
 
 
 @LONG

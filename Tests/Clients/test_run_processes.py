@@ -147,8 +147,13 @@ while True:
 
 @pytest.mark.parametrize(
     "mode, wrapper",
-    [([], []), (["--restart"], []), (["--restart"], ["sh", "-c", 'trap : INT USR1; "$@"; exit', "sh"])],
-    ids=["exec", "restart", "wrapper"],
+    [
+        ([], []),
+        (["--restart"], []),
+        (["--restart"], ["sh", "-c", 'trap : INT USR1; "$@"; exit', "sh"]),
+        (["--mask"], []),
+    ],
+    ids=["exec", "restart", "wrapper", "mask"],
 )
 def test_program_owns_the_terminal(node: Node, env_option: list, mode: list, wrapper: list) -> None:
     controller, device = os.openpty()
@@ -163,7 +168,7 @@ def test_program_owns_the_terminal(node: Node, env_option: list, mode: list, wra
             "--",
             *wrapper,
             sys.executable,
-            "-ISc",
+            "-ISuc",
             TERMINAL_SCRIPT,
         ],
         env=node.client_environment(),

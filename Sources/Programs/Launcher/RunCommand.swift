@@ -123,7 +123,9 @@ package struct RunCommand: AsyncParsableCommand {
         let restartDelay = Duration.seconds(
             try options.read("restart-delay-seconds", SettingParser.seconds(in: 0...3_600)) ?? 2)
         let jitter = Duration.seconds(
-            try restartJitter.map { try DurationText.seconds($0, option: "--restart-jitter", max: 86_400) } ?? 0)
+            try restartJitter.map {
+                try DurationText.seconds($0, option: "--restart-jitter", max: RunLimits.jitterSecondsMax)
+            } ?? 0)
         let pollInterval = Duration.seconds(
             try options.read("refresh-seconds", SettingParser.seconds(in: 1...86_400)) ?? 60)
         let source = try identity.settingsSource()

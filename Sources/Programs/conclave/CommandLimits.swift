@@ -1,8 +1,10 @@
 internal import Agent
 internal import Import
+internal import Launcher
 internal import Operator
 internal import Processes
 internal import Runner
+internal import SecretReader
 
 /// The limits of the commands and the runner, for docs/reference/limits.md.
 enum CommandLimits {
@@ -22,6 +24,10 @@ enum CommandLimits {
                 .bytes(ImportFile.byteCountMax, "A file to import"),
                 .count(ImportedSecret.historyMax, "Older versions that --history imports"),
                 .bytes(Template.byteCountMax, "The result of a template"),
+                .count(ProjectFile.listCountMax, "Environments in a project file, and folders or secrets in each"),
+                .bytes(RunLimits.maskedByteCountMin, "The shortest value that --mask hides"),
+                .bytes(RunLimits.replacedByteCountMax, "Replaced values that --mask still hides after a restart"),
+                .seconds(RunLimits.jitterSecondsMax, "The delay of --restart-jitter"),
             ]),
     ]
 }

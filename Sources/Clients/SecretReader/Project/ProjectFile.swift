@@ -58,7 +58,7 @@ extension ProjectFile {
     private typealias Entry = (key: String, line: Int, value: YAMLValue)
 
     /// Bounds a list, which aliases could repeat in every environment.
-    private static let listCountMax = 100
+    package static let listCountMax = 100
 
     private func entries(of mapping: YAMLValue?) throws(CommandFailure) -> [Entry] {
         try (mapping?.pairs ?? []).map { pair throws(CommandFailure) in

@@ -4,8 +4,7 @@ internal import SecretReader
 
 /// The forms in which a program is likely to print a value.
 enum MaskPatterns {
-    /// Masking shorter text, like `1` or `on`, would ruin a log, and the gaps would reveal the text anyway.
-    static let byteCountMin = 4
+    private static let byteCountMin = RunLimits.maskedByteCountMin
 
     /// Returns the value, its lines, its form inside a JSON string, and the same for each member of a JSON value.
     static func patterns(for value: SecretBytes) -> [SecretBytes] {

@@ -7,9 +7,6 @@ internal import Threads
 
 /// The program's standard output and standard error under `--mask`. Each start of the program gets new pipes.
 struct MaskedOutput {
-    /// Bounds the values from before a restart, which the program may still print from a cache or a log.
-    private static let replacedByteCountMax = 1 << 20
-
     private let logger: Logger
     private var relays: [(relay: OutputRelay, thread: WorkerThread)] = []
     private var variables: SecretVariables?
@@ -51,7 +48,7 @@ struct MaskedOutput {
             replacedValues += variables.names(differingIn: newVariables).compactMap { variables.values[$0] }
         }
         var byteCount = replacedValues.reduce(0) { $0 + $1.count }
-        while byteCount > Self.replacedByteCountMax { byteCount -= replacedValues.removeFirst().count }
+        while byteCount > RunLimits.replacedByteCountMax { byteCount -= replacedValues.removeFirst().count }
         variables = newVariables
     }
 

@@ -1,0 +1,8 @@
+/// The limits of `conclave run`.
+package enum RunLimits {
+    /// Masking shorter text, like `1` or `on`, would ruin a log, and the gaps would reveal the text anyway.
+    package static let maskedByteCountMin = 4
+    /// Bounds the masked values from before a restart, which the program may still print from a cache or a log.
+    package static let replacedByteCountMax = 1 << 20
+    package static let jitterSecondsMax: Int64 = 86_400
+}
