@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import os
+import re
+import shlex
 
 import pytest
 
@@ -55,6 +57,22 @@ def test_import_writes_the_file_only_on_request(node, file, name):
     assert "prod (line 5), dev (line 7)" in startup_error(node, "--environment", "staging")
 
 
+def test_empty_values_are_left_out_of_a_folder(node, file, name):
+    options = ["--prefix", f"dev/{name}/", "--write-project-file"]
+    assert import_env(node, file, "DSN=", *options).returncode == 1 and not file.exists()
+    done = import_env(node, file, 'A=1\nDSN=\nKEY=""\n', *options)
+    assert done.returncode == 0 and "Warning: DSN, KEY: left out" in done.stderr
+    variables = program_variables(node, KEY="")[0]
+    assert [variables.get(variable) for variable in ("A", "DSN", "KEY")] == ["1", None, ""]
+
+
+def test_advised_option_for_a_protected_variable_keeps_the_others(node, file, name):
+    done = import_env(node, file, "A=\nNODE_OPTIONS=x", "--secret", f"dev/{name}", "--write-project-file")
+    advice = re.search(r"conclave run(.*) -- PROGRAM.*NODE_OPTIONS:(.*)", done.stderr, re.S)
+    variables = program_variables(node, *shlex.split(advice[1] + advice[2]))[0]
+    assert (variables.get("A"), variables["NODE_OPTIONS"]) == ("", "x")
+
+
 @LONG
 def test_flags_replace_or_extend_the_file(node, sm, project):
     other = store(sm, {"stage": "flag"})
@@ -103,7 +121,10 @@ def test_file_of_another_owner_must_be_named(node, project, foreign):
     if foreign != "file":
         project.symlink_to(project.rename("target"))
     os.chown(project, 12345, -1, follow_symlinks=foreign == "target")
-    assert "belongs to user 12345" in startup_error(node)
+    error = startup_error(node)
+    assert "belongs to user 12345" in error and f"give --project-file {project}" in error
+    done = import_env(node, project, "A=1", "--prefix", "test/shop/", "--write-project-file")
+    assert done.returncode == 1 and "import without --write-project-file" in done.stderr
     assert "stage" in program_variables(node, "--project-file", project)[0]
 
 

@@ -22,7 +22,8 @@ struct FileReader {
             policy: skipsPlaceholders ? .skip : isForced ? .store : .refuse, fileGuard: fileGuard, warnings: warnings)
     }
 
-    func environment(_ text: SecretBytes, dialect: EnvironmentDialect?) throws(InvalidValue)
+    /// - Parameter skipsEmpty: Whether to leave out empty values with a warning, unless the file has no others.
+    func environment(_ text: SecretBytes, dialect: EnvironmentDialect?, skipsEmpty: Bool = false) throws(InvalidValue)
         -> (items: [ImportItem], entries: [EnvironmentReader.Entry])
     {
         var entries: [EnvironmentReader.Entry] = []
@@ -42,6 +43,14 @@ struct FileReader {
             for warning in try fileGuard.checkIsNotProperties(text, entries: entries) {
                 FileHandles.printToStandardError("Warning: " + warning)
             }
+        }
+        if skipsEmpty, !entries.allSatisfy(\.hasEmptyValue) {
+            for name in entries.filter(\.hasEmptyValue).compactMap(\.name) {
+                warnings.add(
+                    "left out, since a secret cannot be empty; if the program needs an empty variable, write NAME= "
+                        + "before 'conclave run'", at: name)
+            }
+            entries.removeAll(where: \.hasEmptyValue)
         }
         let items = entries.map { ImportItem($0, prefix: keyPrefix, allowsEncrypted: fileGuard.allowsEncrypted) }
         return (combined(items, noun: "variables"), entries)
@@ -117,4 +126,8 @@ struct FileReader {
             "is empty, and the value of a secret has at least one character; --secret NAME keeps empty values")
         return items.map { $0.fileValue?.bytes.count == 0 ? ImportItem(name: $0.name, .failure(error)) : $0 }
     }
+}
+
+extension EnvironmentReader.Entry {
+    var hasEmptyValue: Bool { (try? value.get())?.count == 0 }
 }

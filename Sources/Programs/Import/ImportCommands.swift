@@ -278,7 +278,11 @@ package struct ImportCommands: AsyncParsableCommand {
         @OptionGroup var file: FileOptions
         @Option(help: "Read the file as this tool does.")
         var dialect: EnvironmentDialect?
-        @Flag(help: "Add the environment to .conclave.yaml in this directory, so that 'conclave run' needs no options.")
+        @Flag(
+            help: """
+                Add the environment to .conclave.yaml in this directory, so that 'conclave run' needs no options. \
+                Without --secret, empty values are left out.
+                """)
         var writeProjectFile = false
         @OptionGroup var target: TargetOptions
 
@@ -290,7 +294,7 @@ package struct ImportCommands: AsyncParsableCommand {
 
         func run() async throws {
             let (items, entries) = try file.read(as: .env) { reader, text throws(InvalidValue) in
-                try reader.environment(text, dialect: dialect)
+                try reader.environment(text, dialect: dialect, skipsEmpty: writeProjectFile && file.secret == nil)
             }
             for warning in entries.compactMap(\.warning) { FileHandles.printToStandardError("Warning: " + warning) }
             let secretName = file.secret.map { file.prefix + $0 }
@@ -298,7 +302,7 @@ package struct ImportCommands: AsyncParsableCommand {
             if writeProjectFile {
                 project = try ProjectFileUpdate(
                     adding: secretName ?? file.prefix, as: secretName == nil ? .folders : .secrets,
-                    to: try ProjectFile.readOwned(at: ProjectFile.name))
+                    to: try ProjectFile.readOwned(at: ProjectFile.name, advice: "import without --write-project-file"))
             }
             let advice = RunAdvice(
                 entries, secret: secretName, prefix: file.prefix, arguments: CommandLine.arguments, project: project)

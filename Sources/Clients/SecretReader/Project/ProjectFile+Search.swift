@@ -9,7 +9,9 @@ extension ProjectFile {
         let home = EnvironmentVariables.text("HOME").flatMap(resolvedPath)
         var directory = start == "/" ? "" : start
         while true {
-            if let file = try readOwned(at: "\(directory)/\(name)") { return file }
+            let path = "\(directory)/\(name)"
+            let advice = "if you trust it, give --project-file \(path.asShellWord)"
+            if let file = try readOwned(at: path, advice: advice) { return file }
             guard directory != home, access(directory + "/.git", F_OK) != 0,
                 let slash = directory.utf8.lastIndex(of: UInt8(ascii: "/"))
             else { return nil }
@@ -19,13 +21,15 @@ extension ProjectFile {
 
     /// Reads a file that the user has not named, or returns nil if there is none. Refuses one that another user may
     /// have planted, as in `/tmp`. Root is no exception.
-    package static func readOwned(at path: String) throws(CommandFailure) -> ProjectFile? {
+    ///
+    /// - Parameter advice: The remedy with which such a refusal ends.
+    package static func readOwned(at path: String, advice: String) throws(CommandFailure) -> ProjectFile? {
         var status = stat()
         guard lstat(path, &status) == 0 else {
             if errno == ENOENT { return nil }
             throw CommandFailure(attempt: "look for '\(path)'")
         }
-        try checkOwner(status, path)
+        try checkOwner(status, path, advice: advice)
         // Without O_NONBLOCK, opening a FIFO would wait for a writer.
         let flags = O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOCTTY
         let descriptor = open(path, status.st_mode & S_IFMT == S_IFLNK ? flags : flags | O_NOFOLLOW)
@@ -34,19 +38,17 @@ extension ProjectFile {
         guard fstat(descriptor, &status) == 0, status.st_mode & S_IFMT == S_IFREG else {
             throw CommandFailure(description: "'\(path)' is not a regular file; remove it")
         }
-        try checkOwner(status, path)
+        try checkOwner(status, path, advice: advice)
         guard status.st_mode & S_IWOTH == 0 else {
-            throw CommandFailure(description: "every user can write '\(path)'; run chmod o-w on it, or \(trustAdvice)")
+            throw CommandFailure(description: "every user can write '\(path)'; run chmod o-w on it, or \(advice)")
         }
         return try ProjectFile(text: try TextFile.read(descriptor: descriptor, path: path), path: path)
     }
 
-    private static let trustAdvice = "if you trust it, name it with 'conclave run --project-file'"
-
-    private static func checkOwner(_ status: stat, _ path: String) throws(CommandFailure) {
+    private static func checkOwner(_ status: stat, _ path: String, advice: String) throws(CommandFailure) {
         guard status.st_uid != geteuid() else { return }
         throw CommandFailure(
-            description: "'\(path)' belongs to user \(status.st_uid), and you are user \(geteuid()); \(trustAdvice)")
+            description: "'\(path)' belongs to user \(status.st_uid), and you are user \(geteuid()); \(advice)")
     }
 
     private static func resolvedPath(_ path: String) -> String? {

@@ -46,8 +46,12 @@ struct ProjectFileUpdate {
         isChanged = true
     }
 
-    /// The options with which `conclave run` selects the environment.
-    var runArguments: [String] { file.defaultName == environment ? [] : ["--environment", environment] }
+    /// Returns the options with which `conclave run` selects the environment.
+    ///
+    /// - Parameter allowingEnv: Whether the user may add `--env`, which without `--environment` replaces the file.
+    func runArguments(allowingEnv: Bool) -> [String] {
+        file.defaultName == environment && !allowingEnv ? [] : ["--environment", environment]
+    }
 
     /// Keeps an existing file's mode, and a symbolic link to it.
     func write() throws {

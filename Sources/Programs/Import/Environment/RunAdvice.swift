@@ -35,7 +35,8 @@ struct RunAdvice: Encodable {
         guard !variables.isEmpty, secret != nil || prefix.hasSuffix("/") else { return nil }
         self.project = project
         let selection =
-            project?.runArguments ?? (secret.map { ["--secret", $0] } ?? ["--prefix", prefix])
+            project?.runArguments(allowingEnv: variables.contains(where: VariableName.isProtected))
+            ?? (secret.map { ["--secret", $0] } ?? ["--prefix", prefix])
             + ["--names", "keep", "--override", "--connection-variables", "drop"]
         let words = ["conclave", "run"] + Self.connectionOptions(in: arguments) + selection + ["--", "PROGRAM"]
         command = words.map(\.asShellWord).joined(separator: " ")
@@ -48,7 +49,7 @@ struct RunAdvice: Encodable {
             guard let name = VariableName.preserved(from: variable), name != variable else { continue }
             notes.append("It sets \(variable) as \(name).")
         }
-        if secret == nil, entries.contains(where: { (try? $0.value.get())?.count == 0 }) {
+        if secret == nil, entries.contains(where: \.hasEmptyValue) {
             notes.append("To keep empty values, import the file as one secret with --secret NAME.")
         }
         if project == nil {
