@@ -43,11 +43,11 @@ PLAIN_ENDINGS = tuple(
     -url""".split()
 )
 PLAIN = set(
-    """accept-timeline admin-secret approver-person approvers as audit audit-on-failure audit-sink audit-syslog ca-path
-    concurrency config connection-variables connections-max context count dialect directory disable domain email
-    endpoint env environment event-loops exec file format from from-address from-namespace function group handler helper
-    host issuer join keep kind kms-key label length limit listen log-level memory-size mfa-acr mfa-amr mode mount name
-    names next node nodes nulls only-node output own-endpoint owner person plan processes-max profile
+    """accept-timeline admin-secret approver-person approvers as audit audit-on-failure audit-sink audit-syslog branch
+    ca-path concurrency config connection-variables connections-max context count dialect directory disable domain email
+    endpoint env environment event-loops exec file format from from-address from-namespace function github gitlab group
+    handler helper host issuer join keep kind kms-key label length limit listen log-level memory-size mfa-acr mfa-amr
+    mode mount name names next node nodes nulls only-node output own-endpoint owner person plan processes-max profile
     proxy-protocol-from python reason region reload-command repair-from requests-per-second-max resource role
     role-session-name s3-addressing-style s3-server-side-encryption scope seal seal-secret share-count share-threshold
     short-schedules team template threshold tls-names to token-owner user watchers-max with""".split()
