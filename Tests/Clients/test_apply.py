@@ -9,11 +9,13 @@ import json
 import os
 import re
 import shlex
+import shutil
 import subprocess
 from pathlib import Path
 
 import pytest
 
+from support.admin import admin_output
 from support.audit import records
 from support.functions import policy
 from support.grants import DENIED, Person, access, call, new_folder, node_with_sign_in, put_grant
@@ -21,10 +23,11 @@ from support.keys import user
 from support.marks import LONG
 from support.node import executable, new_name, plain_environment
 from support.operator import conclave
-from support.regions import ARRIVES_SECONDS, AWAY, Regions
+from support.regions import ARRIVES_SECONDS, Regions
 from support.release import previous_executable
 from support.sign_in import ScriptedProvider, enable
 from support.sign_in_roles import provider  # noqa: F401
+from support.standby import share_accounts
 from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("apply")
@@ -173,6 +176,7 @@ def test_each_change_needs_the_rights_of_the_single_calls(node):
     assert DENIED in str(call(node, user(node).credentials, "PlanAccessGrants", name="a"))
 
 
+@LONG
 def test_a_change_during_the_prompt_cancels_the_plan(node, write):
     team = new_name("team")
     controller, terminal = os.openpty()
@@ -219,8 +223,6 @@ def test_one_file_sets_up_a_new_node_and_changes_its_issuer(own_node, provider, 
         assert "'client-secret'" in on_node(node, file, "--yes", status=2)
         assert "whsec_" in on_node(node, file, *arguments)
         Person(node, provider, "ops")
-        node.kill()
-        node.start(same_port=True)
         file.write_text(on_node(node, "--export", "--name", json.loads(file.read_text())["name"]))
         assert provider.secret_file.read_text().strip() not in file.read_text()
         on_node(node, file, "--dry-run")
@@ -241,6 +243,23 @@ def test_one_file_sets_up_a_new_node_and_changes_its_issuer(own_node, provider, 
         on_node(node, file, *arguments, "--allow-new-issuer")
         Person(node, other, "ops")
         on_node(node, file, "--dry-run")
+
+
+@LONG
+def test_ownership_survives_new_keys_and_a_restore(own_node, provider, secrets, write, tmp_path):
+    file = write(
+        providers=[issuer_of(provider)],
+        receivers=[{"name": "ops", "kind": "slack"}],
+        grants=[{"github": "a/b", "branch": "main", "read": "a"}],
+    )
+    on_node(own_node, file, "--yes", "--secrets-dir", secrets)
+    admin_output(own_node, "operator", "rotate-keys")
+    admin_output(own_node, "operator", "snapshot", "save", tmp_path / "snapshot")
+    own_node.stop()
+    key = shutil.move(own_node.data / "seal.key", tmp_path)
+    shutil.rmtree(own_node.data)
+    admin_output(own_node, "operator", "snapshot", "restore", tmp_path / "snapshot", "--seal-key-file", key)
+    on_node(own_node.start(options=["--seal-key-file", key]), file, "--dry-run", "--secrets-dir", secrets)
 
 
 @LONG
@@ -268,8 +287,7 @@ def test_ownership_follows_a_shared_account(tmp_path, provider, write):
             enable(node, provider)
         file = write(grants=[{"team": "ops", "read": "a"}, {"user": "app", "read": "a"}])
         on_node(home, file, "--yes")
-        share = ("region", "accounts", "share", AWAY, "--data-dir", home.data)
-        wait_for(lambda: conclave(*share).returncode == 0, ARRIVES_SECONDS, "the account to be shared")
+        share_accounts(regions)
         check = ("apply", file, "--dry-run", "--data-dir", away.data)
         wait_for(lambda: conclave(*check).returncode == 0, ARRIVES_SECONDS, "the grants to arrive")
         assert "change it there" in on_node(away, write(grants=[]), "--yes", "--prune", status=2)

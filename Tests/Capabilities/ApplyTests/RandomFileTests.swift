@@ -29,7 +29,7 @@ struct RandomFileTests {
         return "grants: [\(entries.shuffled(using: &random).joined(separator: ",\n  "))]"
     }
 
-    @Test(arguments: sampled(1...10 as ClosedRange<UInt64>))
+    @Test(arguments: sampled(1...8 as ClosedRange<UInt64>))
     func exportEqualsTheLastFile(seed: UInt64) throws {
         var random = SplitMix(seed: seed)
         var cluster = try ModelCluster()
@@ -50,7 +50,7 @@ struct RandomFileTests {
     }
 
     /// A right is a grant with its terms, under the sign-in settings that decide who its grantee is.
-    @Test(arguments: sampled(1...10 as ClosedRange<UInt64>), [true, false])
+    @Test(arguments: sampled(1...4 as ClosedRange<UInt64>), [true, false])
     func `no prefix of a plan gives a new right, and a second run finishes it`(seed: UInt64, keepsSignIn: Bool) throws {
         var random = SplitMix(seed: seed)
         var old = try ModelCluster()

@@ -81,7 +81,9 @@ struct GrantPlanner {
 
     private mutating func checkTerms(of change: GrantChange, prunes: Bool) {
         guard let old = change.old?.item, !change.changesOnlyOwners else { return }
-        if old.approval != nil { plan.remarks.warnings.append("the requests and approvals under \(old.label) end") }
+        if old.approval != nil {
+            plan.remarks.warnings.append("\(old.label) loses its open requests and approved access")
+        }
         guard change.new?.item.dropsSafeguard(of: old) == true else { return }
         let text = "\(old.label) loses its approval or second factor"
         if prunes { plan.remarks.warnings.append(text) } else { plan.remarks.blockers.append("\(text); add --prune") }
