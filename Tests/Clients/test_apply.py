@@ -75,6 +75,10 @@ def on_node(node, *arguments, status=0):
     return apply(node, *arguments, "--data-dir", node.data, status=status, AWS_SECRET_ACCESS_KEY="")
 
 
+def plan(node, credentials, **query):
+    return call(node, credentials, "PlanAccessGrants", query=json.dumps(query))
+
+
 def issuer_of(provider):
     return {"issuer": provider.url, "ca": provider.ca_file.read_text()}
 
@@ -132,8 +136,8 @@ def test_caller_keeps_the_right_to_apply(node, provider, write):
     person = Person(node, provider, team)
     file = write(grants=[{"team": team, "read": "a"}])
     assert "your own right" in apply(node, file, "--yes", "--prune", status=2, **person.environment)
-    plan = person.call("PlanAccessGrants", name=json.loads(file.read_text())["name"], grants=[], prune=True)
-    (removal,) = plan["changes"]
+    answer = plan(node, person.credentials, name=json.loads(file.read_text())["name"], grants=[], prune=True)
+    (removal,) = answer["changes"]
     assert "your own right" in str(person.call("ApplyAccessGrant", **removal))
     apply(node, write(grants=[{"person": person.email, "admin": True}]), "--yes", "--prune", **person.environment)
     done = access(node, "offboard", person.email, "--dry-run")
@@ -148,7 +152,7 @@ def test_each_change_needs_the_rights_of_the_single_calls(node):
     name = caller.arn.split("/")[-1]
 
     def run(grants, actions):
-        changes = call(node, None, "PlanAccessGrants", name=name, grants=grants, prune=True)["changes"]
+        changes = plan(node, None, name=name, grants=grants, prune=True)["changes"]
         for action in actions.split():
             deny = policy({"Effect": "Deny", "Action": action, "Resource": "*"})
             iam.put_user_policy(UserName=name, PolicyName="deny", PolicyDocument=deny)
@@ -171,9 +175,9 @@ def test_each_change_needs_the_rights_of_the_single_calls(node):
     run([], "iam:DeleteRolePolicy iam:DeleteRole")
 
     reader = user(node, "conclave:ListAccessGrants").credentials
-    assert call(node, reader, "PlanAccessGrants", name="a", grants=[inline])["remarks"]["blockers"]
-    assert "unknown" in str(call(node, reader, "PlanAccessGrants", name="a", grants=[inline | {"until": 1}]))
-    assert DENIED in str(call(node, user(node).credentials, "PlanAccessGrants", name="a"))
+    assert plan(node, reader, name="a", grants=[inline])["remarks"]["blockers"]
+    assert "unknown" in str(plan(node, reader, name="a", grants=[inline | {"until": 1}]))
+    assert DENIED in str(plan(node, user(node).credentials, name="a"))
 
 
 @LONG
@@ -205,6 +209,16 @@ def test_resaved_files_give_the_same_plan_and_bad_ones_change_nothing(node, tmp_
         file.write_text(bad)
         assert message in apply(node, file, "--yes", "--prune", status=2)
     assert "équipe" not in access(node, "list").stdout
+
+
+@LONG
+def test_the_largest_file_is_planned_and_a_larger_one_is_refused(node, write):
+    def file(count):
+        return write(grants=[{"team": "large", "read": [f"prod/application-{number}/*" for number in range(count)]}])
+
+    for run in (apply, on_node):
+        assert "Changes: 9000." in run(node, file(9_000), "--dry-run", status=1)
+    assert "too many grants" in apply(node, file(10_000), "--dry-run", status=2)
 
 
 @LONG

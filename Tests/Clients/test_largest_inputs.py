@@ -71,7 +71,7 @@ CONCLAVE_INPUTS = {
         ("PutAccessGrant", "DeleteAccessGrant"),
         lambda stock: {"Team": "a" * 255, "Right": "write", "Pattern": "*?" * 256},
     ),
-    "PlanAccessGrants": lambda stock: {"name": "a" * 64, "grants": [LARGEST_GRANT] * 1_000},
+    "PlanAccessGrants": lambda stock: {"query": json.dumps({"name": "a", "grants": [LARGEST_GRANT] * 1_000})},
     "ApplyAccessGrant": lambda stock: {"new": {"item": LARGEST_GRANT, "managed_by": ["a" * 64] * 16}},
     "ListAccessGrants": lambda stock: {"NextToken": "A" * 8_192},
     "ListRequestableAccess": lambda stock: {"Name": "*?" * 256},

@@ -44,7 +44,7 @@ struct ApplyClient {
     }
 
     func plan(_ query: GrantQuery, after changes: GrantQuery.NodeChanges = .init()) async throws -> GrantPlan {
-        let answer = try await send(query, to: PlanAccessGrants.name) {
+        let answer = try await send(PlanAccessGrants.Input(query), to: PlanAccessGrants.name) {
             .planGrants(account: $0, query, after: changes)
         }
         return try JSONText.value(GrantPlan.self, from: answer)

@@ -9,7 +9,8 @@ enum ApplyLimits {
             "Applied files",
             [
                 .count(Quota.grants.max, "Grants of one file"),
-                .bytes(GrantQuery.grantsByteCountMax, "Grants of one file as JSON, at about 80 to 150 bytes each"),
+                .bytes(
+                    GrantQuery.grantsByteCountMax, "Grants of one file in a request, at about 100 to 180 bytes each"),
                 .count(ManagedBy.countMax, "Files that declare the same item"),
             ])
     ]

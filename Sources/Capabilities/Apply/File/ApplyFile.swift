@@ -57,7 +57,7 @@ extension ApplyFile {
                 grants.append(grant)
                 grantLines.append(entry.line)
                 // Counted for each grant, since lists and aliases multiply the file's size.
-                byteCount += JSONText.bytes(grant).count + 1
+                byteCount += JSONText.bytes(String(decoding: JSONText.bytes(grant), as: UTF8.self)).count
                 guard grants.count <= Quota.grants.max, byteCount <= GrantQuery.grantsByteCountMax else {
                     throw entry.failure("too many grants for one file; move the rest to a file with another name")
                 }

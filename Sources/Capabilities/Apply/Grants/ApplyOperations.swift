@@ -27,13 +27,20 @@ enum PlanAccessGrants: Operation {
     static let isReadOnly = true
     static let isAuditedAsRead = true
 
-    typealias Input = CodableInput<GrantQuery>
+    struct Input: InputStructure, Encodable {
+        /// A ``GrantQuery`` as JSON text. A large file has more values than a request may have on an event loop.
+        let query: String
+
+        init(_ query: GrantQuery) { self.query = String(decoding: JSONText.bytes(query), as: UTF8.self) }
+
+        init(reading members: inout Members) { query = members.required("query", StringShape(1...1 << 20)) }
+    }
 
     static func resource(of input: Input, _ call: Call) -> Resource { .any }
 
     static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<[UInt8]> {
         try call.readOffloaded { _ -> [UInt8]? in
-            guard let query = input.decode(), ManagedBy.isValid([query.name]),
+            guard let query = StrictJSON.decode(GrantQuery.self, from: input.query), ManagedBy.isValid([query.name]),
                 query.grants?.count ?? 0 <= Quota.grants.max
             else { return nil }
             return JSONText.bytes(try query.answer(in: call.account, call.services, after: .init(), call: call))
@@ -52,7 +59,19 @@ enum ApplyAccessGrant: Operation {
     static let cost = CostClass.light
     private static let inputByteCountMax = 32 << 10
 
-    typealias Input = CodableInput<Change<DeclaredGrant>>
+    /// The members of a ``Change``.
+    struct Input: InputStructure {
+        let json: String
+
+        init(reading members: inout Members) {
+            json = JSONWriter.text { json in
+                for member in members.all {
+                    json.name(member.name)
+                    member.value.write(to: &json)
+                }
+            }
+        }
+    }
 
     static func resource(of input: Input, _ call: Call) throws(APIError) -> Resource {
         guard !call.principal.isBarredFromIAM else { throw .barredFromIAM }
@@ -86,7 +105,9 @@ enum ApplyAccessGrant: Operation {
     }
 
     private static func change(in input: Input) throws(APIError) -> Change<DeclaredGrant> {
-        guard let change = input.decode(byteCountMax: inputByteCountMax) else { throw .malformedApplyInput }
+        guard input.json.utf8.count <= inputByteCountMax,
+            let change = StrictJSON.decode(Change<DeclaredGrant>.self, from: input.json)
+        else { throw .malformedApplyInput }
         return change
     }
 }
@@ -100,26 +121,20 @@ extension Change<DeclaredGrant> {
     }
 }
 
-/// An input in snake case that the admin socket takes too.
-struct CodableInput<Value: Codable & SendableMetatype>: InputStructure {
-    private let members: [JSONMember]
-
-    init(reading reader: inout Members) { members = reader.all }
-
+/// Decodes the inputs in snake case that the admin socket takes too.
+private enum StrictJSON {
     /// Returns nil also for an unknown member, which might be a later release's restriction of a grant.
-    func decode(byteCountMax: Int = .max) -> Value? {
-        let text = JSONWriter.text { json in
-            for member in members {
-                json.name(member.name)
-                member.value.write(to: &json)
-            }
-        }
-        guard text.utf8.count <= byteCountMax,
-            let value = try? JSONText.value(Value.self, from: SecretBytes(utf8: text))
+    static func decode<Value: Codable>(_ type: Value.Type, from text: String) -> Value? {
+        guard let count = valueCount(ofText: Array(text.utf8)),
+            let value = try? JSONText.value(type, from: SecretBytes(utf8: text))
         else { return nil }
-        let known = JSONText.bytes(value)
-        let knownCount = (try? JSONReader.read(known.span.bytes)).map(Self.valueCount)
-        return knownCount == Self.valueCount(in: .object(members)) ? value : nil
+        return valueCount(ofText: JSONText.bytes(value)) == count ? value : nil
+    }
+
+    private static func valueCount(ofText text: [UInt8]) -> Int? {
+        var limits = JSONLimits()
+        limits.values = text.count
+        return (try? JSONReader.read(text.span.bytes, limits: limits)).map(valueCount(in:))
     }
 
     private static func valueCount(in json: JSONValue) -> Int {

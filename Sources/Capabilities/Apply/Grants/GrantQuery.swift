@@ -7,7 +7,7 @@ internal import State
 
 /// Asks a node for a ``GrantPlan``.
 struct GrantQuery: Codable, Sendable {
-    /// The size of ``grants`` as JSON. It leaves room for the rest of a request of 1 MiB.
+    /// The size of ``grants`` as quoted JSON. It leaves room for the rest of a request of 1 MiB.
     static let grantsByteCountMax = 900 << 10
 
     /// What the same file changes on the node before it adds grants.
