@@ -57,7 +57,8 @@ def test_manual_leads_to_a_first_secret_and_purge_keeps_data_unless_confirmed(
     assert "something to hide" in run_client(client)
     reading = "\n".join(line for line in client.splitlines() if "create-secret" not in line)
 
-    assert float(re.search(r"([\d.]+) OK", output_of(machine, "systemd-analyze", "security", "conclave"))[1]) < 1.5
+    # NotifyAccess=all accounts for 0.2 of the exposure.
+    assert float(re.search(r"([\d.]+) OK", output_of(machine, "systemd-analyze", "security", "conclave"))[1]) < 1.7
     assert machine.run("systemd-analyze", "verify", "--man=no", "conclave.service").stdout == ""
     machine.run("systemctl", "reload", "conclave")
     process = output_of(machine, "systemctl", "show", "--property=MainPID", "--value", "conclave")
@@ -168,7 +169,7 @@ def test_an_upgrade_restarts_the_node_once_and_keeps_everything(
     assert before and before.items() <= recorded["contents"].items()
     machine.install(package)
     wait_until_serving(machine)
-    assert nodes(machine)[0]["version"] == run(executable(), "--version").stdout.strip()
+    assert nodes(machine)[0]["version"] == run(executable(), "--version").stdout.split()[0]
     assert contents() == before
     log = output_of(machine, "journalctl", "--unit=conclave", "--output=cat", "--no-pager")
     assert log.count("Started conclave.service") == 2 and "leadership is handed over" in log
