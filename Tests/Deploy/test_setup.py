@@ -10,6 +10,7 @@ import re
 import select
 import shlex
 import subprocess
+from datetime import datetime, timedelta, timezone
 from pathlib import Path
 
 import pytest
@@ -87,7 +88,9 @@ def as_client(machine: Machine, result: dict, command: str, **options) -> str:
         "AWS_ACCESS_KEY_ID={access_key_id} AWS_SECRET_ACCESS_KEY={secret_access_key} AWS_REGION={region} "
         "AWS_ENDPOINT_URL={endpoint_url} AWS_CA_BUNDLE={ca_file}"
     ).format(**result)
-    return shell(machine, f"runuser -u nobody -- env {variables} conclave {command}", **options).stdout
+    return shell(
+        machine, f"{variables} setpriv --reuid=nobody --regid=nogroup --clear-groups conclave {command}", **options
+    ).stdout
 
 
 def assert_keys_work(machine: Machine, result: dict) -> None:
@@ -145,6 +148,11 @@ def test_tokens_lead_to_three_nodes_and_a_runner_and_replace_a_wiped_node(first,
     user = re.search(r"conclave-runner-\w+", user)[0]
     explain = f"access explain --principal {user} --action conclave:ReceiveInvocations --resource '*'"
     assert "enrollment" in as_client(first, created, explain, check=False)
+    arn = f"arn:aws:iam::{created['account']}:user/{user}"
+    exchange = f"access explain --principal {user} --action iam:CreateAccessKey --resource {arn}"
+    assert "ALLOWED" in as_client(first, created, exchange)
+    expired = f"{datetime.now(timezone.utc) + timedelta(hours=1):%FT%TZ}"
+    assert "REFUSED" in as_client(first, created, f"{exchange} --context aws:CurrentTime={expired}", check=False)
     set_up(second, "--runner", last["token"])
     # This is the state after an interruption just before the last step.
     shell(second, f"cd /etc/conclave-runner; mv credentials credentials.{user}")
@@ -172,7 +180,8 @@ def test_tokens_lead_to_three_nodes_and_a_runner_and_replace_a_wiped_node(first,
 
 def test_refusals_and_dry_runs_change_nothing(make_machine, installed):
     machine = make_machine(installed)
-    assert "needs a running systemd" in refusal(machine, CREATE)
+    unbooted = ["unshare", "--net", "--mount-proc", f"--root={machine.root}", "conclave", "setup", *CREATE.split()]
+    assert "needs a running systemd" in run(*unbooted, check=False, env=ENVIRONMENT).stdout
     machine.boot()
     assert "with sudo" in shell(machine, f"sudo -u conclave conclave setup {CREATE}", check=False).stdout
     shell(machine, f"echo 'tls-names: [mine.example.org]' >>/{CONFIG}; mkdir /srv/empty; ln -s empty /srv/link")
