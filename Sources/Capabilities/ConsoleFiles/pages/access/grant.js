@@ -29,8 +29,8 @@ export function needsFor(kind, arn) {
 }
 
 /** Warns that a change by hand does not last if `conclave apply` owns the grant. */
-export function managedNotice({ ManagedBy }) {
-  const advice = h("p", "Change the file too, or the next ", h("code", "conclave apply"), " restores the grant as the file has it.");
+export function managedNotice({ ManagedBy }, more) {
+  const advice = h("p", "Change the file too, or the next ", h("code", "conclave apply"), " restores the grant as the file has it.", more);
   return ManagedBy && notice("warn", `A file manages this grant: ${ManagedBy.join(", ")}.`, advice);
 }
 
@@ -73,8 +73,9 @@ function askForGrant(title, holder, patterns, old) {
   draw();
   const accessField = field("Access", access, "A writer can also create and delete these secrets, but cannot change who may read them.");
   const content = [holder.element, accessField, patternField, suggestions(pattern, Promise.resolve(patterns)), terms.element, policy];
+  const managed = old && managedNotice(old, " If you change the access or the secrets, your grant then stays beside it.");
   const ending = old?.Approvers && quiet("A change ends this grant's open requests and approved access.");
-  ask({ title, content: [old && managedNotice(old), content, ending], label: old ? "Save" : "Grant", change, done });
+  ask({ title, content: [managed, content, ending], label: old ? "Save" : "Grant", change, done });
 }
 
 /** Opens the dialog for a listed grant. `holder` is the kind and name of whoever holds it. */
