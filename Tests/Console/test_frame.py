@@ -82,7 +82,7 @@ def test_restored_page_hides_its_value_again(console, sm, user, name):
     """For a caller without DescribeSecret, the console shows the value and the policy on one page."""
     value = new_value()
     arn = sm.create_secret(Name=name, SecretString=value)["ARN"]
-    key = user(document(["secretsmanager:GetSecretValue", "secretsmanager:GetResourcePolicy"], Resource=arn))
+    key = user(document(["secretsmanager:GetSecretValue", "secretsmanager:*ResourcePolicy"], Resource=arn))
     console.load("keys").sign_in(key).go("secrets", name)
     console.enter("Policy", "{")
     console.press("Retrieve value", "Keep showing")

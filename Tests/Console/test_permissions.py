@@ -83,7 +83,6 @@ def test_grant_overwrites_nothing_and_falls_back_to_a_managed_policy(console, no
     grant(console.load("secrets", secret, "permissions").sign_in(), "User", name, "Read", secret)
     console.assert_text(f"Somebody has changed the policy {policy}")
     for pattern, advice in (
-        (f"{name}/", f"write {name}/*"),
         ("arn:aws:x", "not an ARN"),
         ("a b", "up to 512"),
         ("${aws:UserAgent}", "only the var"),
@@ -91,7 +90,7 @@ def test_grant_overwrites_nothing_and_falls_back_to_a_managed_policy(console, no
         console.enter("Secrets", pattern)
         console.press("Grant")
         console.assert_text(advice)
-    console.enter("Secrets", f"{name}/*")
+    console.enter("Secrets", f"{name}/")
     console.press("Grant")
     console.assert_text("Access is granted", f"managed policy conclave-read-{name}")
     assert iam.get_user_policy(UserName=name, PolicyName=policy)["PolicyDocument"] == json.loads(edited)
