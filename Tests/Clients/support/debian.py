@@ -15,9 +15,9 @@ import pytest
 from support.programs import programs_folder
 
 
-def release_options(release: str) -> list[str]:
+def release_options(release: str, architecture: str | None = None) -> list[str]:
     """Returns the options that make apt-get use another Debian release, without changing the system's package lists."""
-    folder = programs_folder() / f"apt-{release}"
+    folder = programs_folder() / (f"apt-{release}-{architecture}" if architecture else f"apt-{release}")
     (folder / "lists/partial").mkdir(parents=True, exist_ok=True)
     query = ["apt-get", "indextargets", "--format", "$(REPO_URI)", "Label: Debian"]
     mirrors = subprocess.check_output(query, text=True).split() or pytest.skip("apt knows no mirror of Debian")
@@ -25,6 +25,8 @@ def release_options(release: str) -> list[str]:
     (folder / "sources.list").write_text(f"deb [signed-by={keyring}] {mirrors[0]} {release} main\n")
     paths = {"Etc::SourceList": "sources.list", "Etc::SourceParts": "none", "State::Lists": "lists", "Cache": "."}
     options = [f"-oDir::{name}={folder / path}" for name, path in paths.items()]
+    if architecture:
+        options += [f"-oAPT::Architecture={architecture}", f"-oAPT::Architectures={architecture}"]
     # If this fails, so does the download, which skips the test.
     subprocess.run(["apt-get", "update", "-qq", *options])
     return options
