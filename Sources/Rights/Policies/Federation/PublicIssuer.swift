@@ -19,6 +19,8 @@ struct PublicIssuer: Sendable {
     /// The claims that identify an owner. Error messages recommend the first two.
     let ownerClaims: KeyValuePairs<String, OwnerLocation>
 
+    fileprivate static let codeberg = "codeberg.org/api/actions"
+
     private static let issuersByName: [String: PublicIssuer] = [
         "token.actions.githubusercontent.com": PublicIssuer(ownerClaims: [
             "sub": .afterLabel, "job_workflow_ref": .firstSegment, "workflow_ref": .firstSegment,
@@ -30,7 +32,7 @@ struct PublicIssuer: Sendable {
             "sub": .afterLabel, "namespace_id": .whole, "namespace_path": .firstSegment, "project_id": .whole,
             "project_path": .firstSegment,
         ]),
-        "codeberg.org/api/actions": PublicIssuer(ownerClaims: [
+        codeberg: PublicIssuer(ownerClaims: [
             "sub": .afterLabel, "repository": .firstSegment, "workflow_ref": .firstSegment, "repository_id": .whole,
             "repository_owner": .whole, "repository_owner_id": .whole,
         ]),
@@ -54,6 +56,19 @@ struct PublicIssuer: Sendable {
 }
 
 extension Statement {
+    /// Returns Codeberg if a Deny, or a condition on neither owner nor audience, may keep outsiders out. Release 0.10.0
+    /// accepted such policies, so they are reported as a ``TrustExposure`` and not refused.
+    func exemptIssuer(hasDeny: Bool) -> Issuer? {
+        guard let issuer = Issuer(provider: PublicIssuer.codeberg), let publicIssuer = PublicIssuer.named(issuer) else {
+            return nil
+        }
+        let checkedClaims = publicIssuer.ownerClaims.map(\.key) + ["aud"]
+        let hasOtherCondition = conditions.contains {
+            !checkedClaims.contains(issuer.claim(referencedBy: $0.key) ?? "")
+        }
+        return hasDeny || hasOtherCondition ? issuer : nil
+    }
+
     /// Whether the conditions admit only tokens, or signed-in people, of specific owners. Always false for a non-public
     /// issuer.
     func restrictsOwner(at issuer: Issuer) -> Bool {

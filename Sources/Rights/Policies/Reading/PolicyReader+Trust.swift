@@ -10,23 +10,27 @@ extension PolicyReader {
     /// principals.
     mutating func readTrustStatements(_ statements: [Statement]) -> [Statement] {
         if !isStored {
-            for statement in statements where statement.isAllow && statement.covers(Self.assumeRoleWithWebIdentity) {
-                checkIsRestricted(statement)
-            }
+            let relevant = statements.filter { $0.covers(Self.assumeRoleWithWebIdentity) }
+            let hasDeny = relevant.contains { !$0.isAllow }
+            for statement in relevant where statement.isAllow { checkIsRestricted(statement, hasDeny: hasDeny) }
             checkIssuersOfKeys(statements)
         }
         return statements.map(\.withoutHostNameGrants)
     }
 
-    private mutating func checkIsRestricted(_ statement: Statement) {
+    private mutating func checkIsRestricted(_ statement: Statement, hasDeny: Bool) {
         let principals = statement.principals?.entries ?? []
-        if principals.contains(.everyone), !statement.conditions.contains(where: \.excludesPublicTokens) {
+        let exemptIssuer = statement.exemptIssuer(hasDeny: hasDeny)
+        if principals.contains(.everyone), !statement.conditions.contains(where: \.excludesPublicTokens),
+            !statement.conditions.contains(where: { exemptIssuer?.claim(referencedBy: $0.key) != nil && $0.requiresKey }
+            )
+        {
             recordViolation(.openToAllIssuers)
         }
         var checkedIssuers: Set<String> = []
         for case .federated(let provider) in principals {
             guard let issuer = Issuer(provider: provider), let publicIssuer = PublicIssuer.named(issuer),
-                checkedIssuers.insert(issuer.name).inserted,
+                checkedIssuers.insert(issuer.name).inserted, issuer.name != exemptIssuer?.name,
                 !statement.restrictsOwner(at: issuer)
             else { continue }
             recordViolation(
