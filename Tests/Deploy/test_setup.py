@@ -10,6 +10,8 @@ import re
 import select
 import shlex
 import subprocess
+import sys
+from contextlib import contextmanager
 from datetime import datetime, timedelta, timezone
 from pathlib import Path
 
@@ -111,6 +113,40 @@ def change_times(machine: Machine, folders: str = "/etc /srv") -> str:
     return shell(machine, f"find {folders} -printf '%p %C@\\n'").stdout
 
 
+BUCKET_SERVER = """
+import http.server, ssl
+
+class Handler(http.server.BaseHTTPRequestHandler):
+    def do_GET(self):
+        status, body = 404, b"<Error><Code>NoSuchBucket</Code></Error>"
+        if self.path.startswith("/backups"):
+            status, body = 200, b"<ListBucketResult><IsTruncated>false</IsTruncated></ListBucketResult>"
+        self.send_response(status)
+        self.send_header("Content-Length", len(body))
+        self.end_headers()
+        self.wfile.write(body)
+
+tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+tls.load_cert_chain("tls.pem", "tls.key")
+server = http.server.HTTPServer(("127.0.0.1", 9000), Handler)
+server.socket = tls.wrap_socket(server.socket, server_side=True)
+print(flush=True)
+server.serve_forever()
+"""
+
+
+@contextmanager
+def empty_bucket(machine: Machine):
+    """Serves the bucket `backups` on the machine's loopback, with the certificate in its /root."""
+    command = ["nsenter", f"--target={machine._init}", "--net", sys.executable, "-c", BUCKET_SERVER]
+    with subprocess.Popen(command, cwd=machine.root / "root", stdout=subprocess.PIPE) as server:
+        try:
+            assert server.stdout.readline()
+            yield
+        finally:
+            server.kill()
+
+
 def converse(machine: Machine, answers: dict[str, str]) -> str:
     """Runs `conclave setup` on a terminal, answers each question, and returns what the terminal has shown."""
     terminal, device = pty.openpty()
@@ -157,7 +193,7 @@ def test_tokens_lead_to_three_nodes_and_a_runner_and_replace_a_wiped_node(first,
     # This is the state after an interruption just before the last step.
     shell(second, f"cd /etc/conclave-runner; mv credentials credentials.{user}")
     set_up(second, "--runner", last["token"])
-    assert "used up" in refusal(first, "--runner", last["token"])
+    assert f"delete the access keys of the IAM user {user}" in refusal(first, "--runner", last["token"])
     assert_rotates(third, created)
     assert_keys_work(third, created)
 
@@ -264,7 +300,19 @@ def test_tokens_do_not_trust_another_cluster_at_the_same_address(first, another)
     assert "no node of the token's cluster" in refusal(second, "--runner", runner_token)
 
 
-def test_own_certificate_and_s3_key_are_copied_for_the_service(first, another):
+def test_replaced_ca_is_reported_until_its_copies_are_updated(first):
+    created = set_up(first, f"{CREATE} --next runner")
+    set_up(first, "--runner", created["token"])
+    operate(first, "operator rotate-authority")
+    operate(first, "operator rotate-authority --finish")
+    for flags, copy in (("", "/etc/conclave/ca.pem"), ("--runner", "/etc/conclave-runner/ca.pem")):
+        assert re.search(f"Warning: .*{copy}", shell(first, f"conclave setup {flags}").stdout)
+        shell(first, f"conclave cluster authority --data-dir /var/lib/conclave >{copy}")
+        assert "Warning" not in shell(first, f"conclave setup {flags}").stdout
+    assert_rotates(first, created)
+
+
+def test_own_certificate_and_s3_key_are_checked_and_copied_for_the_service(first, another):
     new = "openssl req -x509 -nodes -newkey ec -pkeyopt ec_paramgen_curve:P-256"
     shell(
         first,
@@ -276,14 +324,20 @@ def test_own_certificate_and_s3_key_are_copied_for_the_service(first, another):
     )
     flags = (
         f"{CREATE} --tls-certificate-file root/tls.pem --tls-key-file root/tls.key --snapshot-url s3://backups/a "
-        "--s3-endpoint-url https://127.0.0.1:9000 --s3-credentials-file root/s3"
+        "--s3-endpoint-url https://127.0.0.1:9000 --s3-credentials-file root/s3 --s3-ca-file root/ca.pem"
     )
     assert "--ca-bundle" in refusal(first, flags)
-    created = set_up(first, f"{flags} --ca-bundle root/ca.pem")
+    assert "cannot list 's3://backups/a'" in refusal(first, f"{flags} --ca-bundle root/ca.pem")
+    with empty_bucket(first):
+        assert "NoSuchBucket" in refusal(first, f"{flags} --ca-bundle root/ca.pem".replace("backups", "typo"))
+        created = set_up(first, f"{flags} --ca-bundle root/ca.pem")
     assert set_up(first, f"{flags} --ca-bundle root/ca.pem --dry-run") == {"steps": []}
     for name in ("tls.key", "s3-credentials"):
         assert output_of(first, "stat", "--format=%U:%G %a", f"/etc/conclave/{name}") == "root:conclave 640"
     second = another()
     assert "--tls-certificate-file" in refusal(second, f"--join {addresses(2)}", created["token"])
+    run("cp", "--archive", first.root / "root", second.root)
+    join = flags.replace(CREATE, f"--join {addresses(2)} --dry-run")
+    assert "Warning: cannot list" in shell(second, f"conclave setup {join}", typed=created["token"]).stdout
     set_up(second, "--runner", set_up(first, "--next runner")["token"])
     assert_rotates(first, created)

@@ -2,9 +2,12 @@ internal import CommandLine
 internal import Crypto
 internal import Encodings
 internal import Glibc
+internal import HTTPClient
 internal import NIOCore
 internal import NIOPosix
 internal import Operator
+internal import Processes
+internal import S3
 internal import SecretReader
 internal import TLS
 internal import Telemetry
@@ -13,6 +16,7 @@ internal import Telemetry
 enum MachineChecks {
     /// Room for the audit trails of three nodes, and for the state.
     private static let advisedFreeGiB = 4
+    private static let bucketTimeout = Swift.Duration.seconds(10)
 
     static func warn(_ text: String) { FileHandles.printToStandardError("Warning: \(text)") }
 
@@ -82,6 +86,23 @@ enum MachineChecks {
         throw CommandFailure(
             description:
                 "no node answers at \(peers.map(\.description).joined(separator: ", ")); check DNS and firewalls")
+    }
+
+    /// Lists the backup's bucket, if there is one.
+    ///
+    /// - Parameter isRequired: False only warns, so that a store's outage does not block the replacement of a node.
+    static func checkBucket(_ source: SettingsSource, isRequired: Bool) async throws {
+        guard let address = try source.read("snapshot-url", S3Address.parse) else { return }
+        let folder = S3Folder(address, try S3Settings(source))
+        do {
+            try await withDeadline(.now + bucketTimeout, orThrow: ClientFailure("the store does not answer in time")) {
+                try await folder.checkConnection()
+            }
+        } catch {
+            let problem = "cannot list '\(address)' (\(error)); check the bucket, --snapshot-url and the --s3 flags"
+            if isRequired { throw CommandFailure(description: problem) }
+            warn(problem)
+        }
     }
 
     /// Checks that clients who trust `ca`, or else the system's CAs, accept the operator's own certificate.

@@ -42,6 +42,7 @@ extension NodeSetup {
         try MachineChecks.checkDisk(settings)
         MachineChecks.checkClock()
         try planBackupPlace(given, &plan)
+        try await MachineChecks.checkBucket(SettingsSource(flags: given), isRequired: founding != nil)
         try planConfiguration(newFile, &plan)
         if let token {
             planJoin(with: token, &plan)
@@ -159,7 +160,9 @@ extension NodeSetup {
         } catch let failure as NodeJoin.Failure
             where [.refused(.tokenUnknown), .refused(.tokenExpired)].contains(failure.cause)
         {
-            throw CommandFailure(description: "the token is used up or has expired; \(SetupToken.advice(for: .node))")
+            throw CommandFailure(
+                description: "the token is used up or has expired; \(SetupToken.advice(for: .node))\n"
+                    + "If you have not used it, look for an unknown node in 'conclave cluster members'.")
         }
     }
 }

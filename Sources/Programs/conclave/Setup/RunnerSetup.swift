@@ -23,7 +23,7 @@ struct RunnerSetup {
         let service = try SystemdService("conclave-runner")
         let isNew = !PrivateFile.exists(PackageFiles.runnerCredentials)
         var plan = SetupPlan()
-        if isNew { try await planNewRunner(service, &plan) } else { try checkExistingRunner() }
+        if isNew { try await planNewRunner(service, &plan) } else { await checkExistingRunner() }
         if isNew || !service.isActive || !service.isEnabled {
             plan.add("Enable and start conclave-runner.service") { try service.enableAndStart() }
         }
@@ -45,11 +45,10 @@ struct RunnerSetup {
         var lines = text.split(omittingEmptySubsequences: false, whereSeparator: \.isNewline).map(String.init)
         if lines.last == "" { lines.removeLast() }
         for (name, value) in values.sorted(by: { $0.key < $1.key }) {
-            guard let index = lines.lastIndex(where: { $0.prefix { $0 != "=" }.trimmed == name }) else {
+            guard let (index, current) = assignment(to: name, in: lines) else {
                 lines.append("\(name)=\(value)")
                 continue
             }
-            let current = lines[index].drop { $0 != "=" }.dropFirst().trimmed.filter { !"\"'".contains($0) }
             if current == value { continue }
             guard current == packagedValues[name] else {
                 throw CommandFailure(
@@ -61,11 +60,30 @@ struct RunnerSetup {
         return lines.joined(separator: "\n") + "\n"
     }
 
-    private func checkExistingRunner() throws {
-        guard options.tokenFile ?? options.endpointUrl ?? options.caBundle != nil else { return }
-        MachineChecks.warn(
-            "this machine is a runner already, so the token and flags are not used; to set it up anew, delete '\(PackageFiles.runnerCredentials)'"
-        )
+    private static func assignment(to name: String, in lines: [String]) -> (index: Int, value: String)? {
+        lines.lastIndex { $0.prefix { $0 != "=" }.trimmed == name }.map { index in
+            (index, lines[index].drop { $0 != "=" }.dropFirst().trimmed.filter { !"\"'".contains($0) })
+        }
+    }
+
+    /// Warns of a replaced CA or node, since the unit stays active without a connection.
+    private func checkExistingRunner() async {
+        if options.tokenFile ?? options.endpointUrl ?? options.caBundle != nil {
+            MachineChecks.warn(
+                "this machine is a runner already, so the token and flags are not used; to set it up anew, delete '\(PackageFiles.runnerCredentials)'"
+            )
+        }
+        let path = PackageFiles.runnerEnvironment
+        do {
+            let lines = try TextFile.read(path).split(whereSeparator: \.isNewline).map(String.init)
+            guard let urls = Self.assignment(to: "AWS_ENDPOINT_URL", in: lines)?.value,
+                let caFile = Self.assignment(to: "AWS_CA_BUNDLE", in: lines)?.value
+            else { return }
+            let connect = try await connector(
+                toOneOf: RawSetting(text: urls, origin: path).items.map { try $0.parse(APIEndpoint.parse) },
+                trusting: TextFile.readPEM(caFile), unknownCAAdvice: "if its CA was replaced, update '\(caFile)'")
+            if connect == nil { MachineChecks.warn("the runner reaches no node of '\(path)', so it rotates nothing") }
+        } catch { MachineChecks.warn("\(error)") }
     }
 
     private func planNewRunner(_ service: SystemdService, _ plan: inout SetupPlan) async throws {
@@ -87,7 +105,11 @@ struct RunnerSetup {
                 "AWS_ENDPOINT_URL": endpoints.map(\.url).joined(separator: ","), "AWS_REGION": token.details.region,
                 "AWS_CA_BUNDLE": ca == nil ? PackageFiles.systemCAs : PackageFiles.runnerCA,
             ])
-        let connect = try await connector(toOneOf: endpoints, trusting: ca)
+        let advice = "if it has a certificate of your own, name its CA with --ca-bundle"
+        guard let connect = try await connector(toOneOf: endpoints, trusting: ca, unknownCAAdvice: advice) else {
+            throw CommandFailure(
+                description: "no node of the token's cluster answers; check DNS and firewalls, or give --endpoint-url")
+        }
         MachineChecks.checkClock()
         let user = RunnerUser(name: runner.user, region: token.details.region, connect: connect)
         let draft = "\(PackageFiles.runnerCredentials).\(runner.user)"
@@ -95,9 +117,10 @@ struct RunnerSetup {
             do {
                 try await user.enroll(
                     with: AccessCredentials(accessKeyID: runner.accessKey, secret: token.secret), keyFile: draft)
-            } catch let failure as ClientFailure where failure.isCallerRejected {
+            } catch let failure as ClientFailure where failure.isCallerRejected || failure.code == "AccessDenied" {
                 throw CommandFailure(
-                    description: "the token is used up or has expired; \(SetupToken.advice(for: .runner))")
+                    description: "the token is used up or has expired; \(SetupToken.advice(for: .runner))\n"
+                        + "If you have not used it, delete the access keys of the IAM user \(runner.user).")
             }
         }
         if let ca {
@@ -116,24 +139,21 @@ struct RunnerSetup {
     }
 
     /// Tries all endpoints, warns of those that fail, and returns a function that connects to one that works.
-    private func connector(toOneOf endpoints: [APIEndpoint], trusting ca: String?) async throws -> RunnerUser.Connect {
+    private func connector(toOneOf endpoints: [APIEndpoint], trusting ca: String?, unknownCAAdvice: String)
+        async throws -> RunnerUser.Connect?
+    {
         let context = try TLSContext.apiClient(trusting: ca)
         var working: RunnerUser.Connect?
         for endpoint in endpoints {
             let connect: RunnerUser.Connect = {
                 try await HTTPSConnection.open(
-                    endpoint, dialing: endpoint.address.host, context: context,
-                    advice: "if it has a certificate of your own, name its CA with --ca-bundle",
+                    endpoint, dialing: endpoint.address.host, context: context, advice: unknownCAAdvice,
                     responseTimeout: .seconds(20))
             }
             do {
                 try await connect().close()
                 working = working ?? connect
             } catch { MachineChecks.warn("\(error)") }
-        }
-        guard let working else {
-            throw CommandFailure(
-                description: "no node of the token's cluster answers; check DNS and firewalls, or give --endpoint-url")
         }
         return working
     }

@@ -59,7 +59,7 @@ struct SetupResult {
                 "\nOn the next machine, install the \(isForRunner ? "packages conclave and conclave-runner" : "package conclave") and run:\n"
             )
             add("    sudo conclave setup \(isForRunner ? "--runner" : "--join")")
-            add("\nIt asks for this secret token, which admits one machine within an hour:\n")
+            add("\nIt asks for this token, which gives one machine access to secrets. It is valid for an hour:\n")
             pieces.append(SecretBytes("    ", token.text, "\n"))
         }
         add("\nFor a new token, run here: sudo conclave setup --next node (or --next runner)")
