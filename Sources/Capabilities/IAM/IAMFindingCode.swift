@@ -13,8 +13,7 @@ enum IAMFindingCode: String, FindingCode {
             FindingEntry(
                 .critical,
                 meaning: """
-                    A role accepts any token of a public issuer such as GitHub. Only an older release stores such a \
-                    trust policy.
+                    A role trusts a public issuer such as GitHub, and does not name the owner of the tokens.
                     """,
                 fix: "Add a condition that names the token's owner.")
         case .roleOpen:

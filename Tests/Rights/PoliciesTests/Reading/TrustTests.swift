@@ -49,6 +49,25 @@ struct TrustTests {
         if case .openToPublic? = rule { #expect(!isAccepted) } else { #expect(isAccepted && rule == nil) }
     }
 
+    @Test(arguments: ["codeberg.org/api/actions", github])
+    func `only Codeberg may be limited in other ways`(issuer: String) {
+        let isAccepted = issuer != Self.github
+        let principal = #"{"Federated":"\#(Self.providers)\#(issuer)"}"#
+        let actor = #"{"StringEquals":{"\#(issuer):actor":"ann"}}"#
+        let address = #"{"IpAddress":{"aws:SourceIp":"10.0.0.0/8"}}"#
+        for (principal, condition) in [(principal, actor), (principal, address), (#""*""#, actor)] {
+            #expect((brokenRule(principal, condition) == nil) == isAccepted)
+        }
+        #expect(brokenRule(#""*""#, address) == .openToAllIssuers)
+        #expect(brokenRule(principal, #"{"StringEquals":{"\#(issuer):aud":"a"}}"#) != nil)
+
+        let target = #""Principal":\#(principal),"Action":"sts:AssumeRoleWithWebIdentity""#
+        let others = #"{"StringNotLike":{"\#(issuer):sub":"repo:acme/*"}}"#
+        let statements = #"{"Effect":"Allow",\#(target)},{"Effect":"Deny",\#(target),"Condition":\#(others)}"#
+        let policy = try? Policy(#"{"Version":"2012-10-17","Statement":[\#(statements)]}"#, for: .trust)
+        #expect((policy != nil) == isAccepted)
+    }
+
     @Test func `a wildcard principal includes public issuers, so it needs a restricting condition`() {
         for key in ["aws:PrincipalAccount", "sts:ExternalId", "idp.example.org:sub", "gitlab.com:project_id"] {
             #expect(brokenRule(#""*""#, #"{"StringEquals":{"\#(key)":"1"}}"#) == nil)
