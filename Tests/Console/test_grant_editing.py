@@ -1,12 +1,17 @@
 """Editing a grant loses none of its terms, and never gives more than the old or the new grant does."""
 
+import json
 from urllib.parse import parse_qs
 
 import pytest
 from looks import check_accessibility
 
+from support.ci_jobs import JobIssuer, github_claims
 from support.grants import access, call, node_with_sign_in, put_grant
+from support.identities import document
+from support.keys import outcome
 from support.marks import LONG
+from support.node import ACCOUNT
 from support.operator import conclave
 from support.sign_in import MockProvider
 
@@ -98,6 +103,30 @@ def test_failed_edit_restores_the_old_policy(window, node, program):
     assert patterns_of(node, program) == ["prod/*"]
 
 
+def test_failed_edit_keeps_a_hand_written_policy_with_the_new_name(window, node, program):
+    iam = node.client(service="iam")
+    granted = json.loads(access(node, "grant", "--user", program, "--read", "dev/*", "--format", "json").stdout)
+    policy = {"UserName": program, "PolicyName": granted["policy_name"]}
+    iam.put_user_policy(**policy, PolicyDocument=document(["kms:ListKeys"], Resource="*"))
+    console = open_grants(window())
+    change_pattern(console, program, "prod/*", "dev/*")
+    console.assert_text("Somebody has changed the policy")
+    assert patterns_of(node, program) == ["prod/*"]
+    assert "kms:ListKeys" in str(iam.get_user_policy(**policy))
+
+
+def test_revoke_removes_the_inline_and_the_managed_copy(window, node, program):
+    iam = node.client(service="iam")
+    (grant,) = grants_of(node, program)
+    text = access(node, "grant", "--user", program, "--read", "prod/*", "--dry-run").stdout.strip()
+    managed = iam.create_policy(PolicyName=grant["PolicyName"], PolicyDocument=text)["Policy"]
+    iam.attach_user_policy(UserName=program, PolicyArn=managed["Arn"])
+    console = open_grants(window())
+    console.press(f"Revoke read prod/* from {program}", "Revoke")
+    console.assert_text("The grant is revoked.")
+    assert grants_of(node, program) == []
+
+
 def test_edit_says_that_a_file_manages_the_grant(window, node, name, tmp_path):
     file = tmp_path / "access.yaml"
     file.write_text(f"name: production\ngrants:\n  - {{team: {name}, read: prod/*}}\n")
@@ -110,15 +139,45 @@ def test_edit_says_that_a_file_manages_the_grant(window, node, name, tmp_path):
     console.press("Save")
     console.assert_text("The grant is saved.")
     assert [(row["RequireMfa"], row["ManagedBy"]) for row in grants_of(node, name)] == [(True, ["production"])]
+    console.go("overview")
+    console.assert_text(f"applied a file that added the grant to team {name}: read prod/*")
 
 
 def test_grant_to_a_repository_is_edited_and_revoked(window, node, provider):
     repository = ("--gitlab", "acme/shop", "--issuer", f"https://{provider.host}", "--branch", "main")
     access(node, "grant", *repository, "--read", "prod/*")
+    access(node, "grant", *repository, "--read", "dev/*")
+    role = grants_of(node, "acme/shop")[0]["Role"]
     console = open_grants(window())
-    change_pattern(console, "acme/shop", "prod/*", "prod/shop/*")
-    console.assert_text("The grant is saved.", "acme/shopRepository · GitLab · branch main")
+    console.press("Revoke read dev/* from acme/shop", "Revoke")
+    console.assert_text("The grant is revoked.")
+    console.assert_no_text("deleted.")
+    change_pattern(console, "acme/shop", "prod/*", "${aws:userid}/*")
+    console.assert_text("takes no policy variable")
+    console.enter("Secrets", "prod/shop/*")
+    console.press("Save")
+    console.assert_text("The grant is saved.", f"acme/shopRepository · GitLab at {provider.host} · branch main")
     check_accessibility(console, "grants-of-all-kinds")
     console.press("Revoke read prod/shop/* from acme/shop", "Revoke")
-    console.assert_text("The grant is revoked.")
-    assert grants_of(node, "acme/shop") == []
+    console.assert_text("It was the last one, so its role is deleted.")
+    assert outcome(node.client(service="iam").get_role, RoleName=role) == "NoSuchEntity"
+
+
+def test_a_job_outside_its_grant_is_explained(window, node, tmp_path):
+    with JobIssuer(tmp_path) as issuer:
+        access(node, "grant", "--github", "acme/web", "--issuer", issuer.url, "--branch", "main", "--read", "prod/*")
+        prefix = f"arn:aws:iam::{ACCOUNT}"
+        access(node, "provider-keys", f"{prefix}:oidc-provider/{issuer.host}", issuer.key_set, "--data-dir", node.data)
+        claims = github_claims("acme/web", ref="refs/heads/<b>")
+        token = issuer.token(claims, f"conclave:{ACCOUNT}")
+    role = grants_of(node, "acme/web")[0]["Role"]
+    members = {"RoleArn": f"{prefix}:role/{role}", "RoleSessionName": "job", "WebIdentityToken": token}
+    assert outcome(node.client(service="sts").assume_role_with_web_identity, **members) == "AccessDenied"
+    console = open_grants(window())
+    console.go("audit")
+    console.press(f"Explain AssumeRoleWithWebIdentity by {claims['sub']}")
+    console.assert_text("claim ref is 'refs/heads/<b>'", "Run5001", "Started byann", f"Role{role}")
+    check_accessibility(console, "audit-explain-token")
+    console.press("Close")
+    console.go("overview")
+    console.assert_text(f"created oidc-provider/{issuer.host}")

@@ -42,7 +42,26 @@ export async function addPolicyGrant(kind, name, access, pattern) {
 export async function removePolicyGrant(kind, name, PolicyName) {
   const who = { [`${kind}Name`]: name };
   const attached = (await all(iam, `ListAttached${kind}Policies`, "AttachedPolicies", who)).find((each) => each.PolicyName === PolicyName);
-  await (attached ? iam(`Detach${kind}Policy`, { ...who, PolicyArn: attached.PolicyArn }) : iam(`Delete${kind}Policy`, { ...who, PolicyName }));
+  const deleteInline = () => iam(`Delete${kind}Policy`, { ...who, PolicyName });
+  if (!attached) return void (await deleteInline());
+  await iam(`Detach${kind}Policy`, { ...who, PolicyArn: attached.PolicyArn });
+  // A grant that is stored both inline and as a managed policy is listed once.
+  if (PolicyName.startsWith("conclave-")) await unless("NoSuchEntity", deleteInline());
+}
+
+/** Deletes a repository's role unless it has policies or a boundary, as `conclave access revoke` does. Returns whether it did. */
+export async function deleteRoleIfUnused(RoleName) {
+  const answers = await Promise.all(["GetRole", "ListRolePolicies", "ListAttachedRolePolicies"].map((action) => iam(action, { RoleName })));
+  const [{ Role }, { PolicyNames }, { AttachedPolicies }] = answers;
+  if (Role.PermissionsBoundary || PolicyNames?.length || AttachedPolicies?.length) return false;
+  await iam("DeleteRole", { RoleName });
+  return true;
+}
+
+/** Returns a function that finds a grant by `Right` and `Pattern`, among those that the holder of `listed` has now. */
+async function grantFinder(listed) {
+  const grants = (await all(conclave, "ListAccessGrants", "Grants")).filter((each) => ["Kind", "Name", "Role"].every((key) => each[key] === listed[key]));
+  return ({ Right, Pattern }) => grants.find((each) => each.Right === Right && each.Pattern === Pattern);
 }
 
 /** Whether one grant certainly gives everything that the other does. */
@@ -59,15 +78,21 @@ function covers(wide, narrow) {
  */
 export async function replacePolicyGrant(kind, name, old, next) {
   checkedDocument(kind, next.Right, next.Pattern);
-  const nextName = await grantName(next.Right, next.Pattern);
-  const current = (await all(conclave, "ListAccessGrants", "Grants")).filter((each) => ["Kind", "Name", "Role"].every((key) => each[key] === old[key]));
-  const exists = ({ Right, Pattern }) => current.some((each) => each.Right === Right && each.Pattern === Pattern);
-  if (!exists(old)) throw new Error("The grant has changed or ended meanwhile. Reload the page.");
+  if (old.Kind === "repository" && next.Pattern.includes("${")) throw new Error("A grant to a repository takes no policy variable. Name the folder.");
+  const find = await grantFinder(old);
+  if (!find(old)) throw new Error("The grant has changed or ended meanwhile. Reload the page.");
   if (old.Right === next.Right && old.Pattern === next.Pattern) return;
-  if (exists(next)) throw new Error(`${old.Name} has that grant already. Revoke this one instead.`);
+  if (find(next)) throw new Error(`${old.Name} has that grant already. Revoke this one instead.`);
 
   const add = ({ Right, Pattern }) => addPolicyGrant(kind, name, Right, Pattern);
   const failWith = (text) => (cause) => Promise.reject(new Error(`${text} ${cause.message}`));
+  async function restore() {
+    // A call without an answer may have stored the new grant. A hand-written policy of its name is not listed, and stays.
+    const stored = (await grantFinder(old))(next);
+    if (stored) await removePolicyGrant(kind, name, stored.PolicyName);
+    await add(old);
+  }
+
   if (covers(old, next) || covers(next, old)) {
     await add(next);
     await removePolicyGrant(kind, name, old.PolicyName).catch(failWith("The new grant is stored, but the old one may remain. Reload the page, and revoke it."));
@@ -77,9 +102,7 @@ export async function replacePolicyGrant(kind, name, old, next) {
   try {
     await add(next);
   } catch (error) {
-    // A call without an answer may have stored the new grant.
-    const restored = unless("NoSuchEntity", removePolicyGrant(kind, name, nextName)).then(() => add(old));
-    await restored.catch(failWith(`The grant to ${old.Right} ${old.Pattern} is revoked, and could not be restored. Reload the page, and grant it again.`));
+    await restore().catch(failWith(`The grant to ${old.Right} ${old.Pattern} is revoked, and could not be restored. Reload the page, and grant it again.`));
     throw error;
   }
 }

@@ -5,7 +5,7 @@ import { ask, button } from "../ui/actions.js";
 import { fill, h } from "../ui/dom.js";
 import { ago, badge, card, count, quiet, rowActions } from "../ui/layout.js";
 import { attempt } from "../ui/problem.js";
-import { removePolicyGrant } from "./grant-iam.js";
+import { deleteRoleIfUnused, removePolicyGrant } from "./grant-iam.js";
 import { editGrant, grantButton, managedNotice, needsFor } from "./grant.js";
 import { identityLink } from "./names.js";
 import { matches, searchable } from "./search.js";
@@ -13,6 +13,7 @@ import { accessText, durationText, RIGHTS, scopeOf } from "./terms.js";
 
 const KINDS = { team: "Team", person: "Person", domain: "Domain", role: "Role", user: "User", group: "Group", repository: "Repository" };
 const PLATFORMS = { github: "GitHub", gitlab: "GitLab" };
+const PUBLIC_ISSUERS = { github: "token.actions.githubusercontent.com", gitlab: "gitlab.com" };
 
 const isRepository = ({ Kind }) => Kind === "repository";
 /** Returns the kind and name of whoever holds a grant. A repository's grants are policies of its role. */
@@ -50,6 +51,15 @@ async function remove(grant) {
   return [];
 }
 
+/** Deletes a repository's role after its last grant, and returns a sentence about the outcome, if there is one. */
+async function cleanUpRole({ Role }) {
+  try {
+    return (await deleteRoleIfUnused(Role)) && " It was the last one, so its role is deleted.";
+  } catch (error) {
+    return ` The role ${Role} was not deleted. ${error.message}`;
+  }
+}
+
 function revokeNeeds(grant) {
   const [kind] = holderOf(grant);
   return grant.PolicyName ? [[`iam:ListAttached${kind}Policies`], [`iam:Delete${kind}Policy`]] : [["conclave:DeleteAccessGrant", "*"], ["iam:DeleteRolePolicy"]];
@@ -68,7 +78,8 @@ function revokeButton(grant) {
   const done = h("span");
   async function change() {
     const remaining = await remove(grant);
-    fill(done, "The grant is revoked.", remaining.length > 0 && ` ${grant.Name} still has a grant to ${remaining.map(accessText).join(", and to ")}.`);
+    const roleNote = isRepository(grant) && (await cleanUpRole(grant));
+    fill(done, "The grant is revoked.", roleNote, remaining.length > 0 && ` ${grant.Name} still has a grant to ${remaining.map(accessText).join(", and to ")}.`);
   }
   const content = [
     managedNotice(grant),
@@ -81,8 +92,9 @@ function revokeButton(grant) {
 }
 
 function groupTitle(grant) {
-  const { Kind, Name, PolicyName, Platform, Branch, Environment } = grant;
-  const about = [KINDS[Kind] ?? Kind, PLATFORMS[Platform], Branch && `branch ${Branch}`, Environment && `environment ${Environment}`];
+  const { Kind, Name, PolicyName, Platform, Issuer, Branch, Environment } = grant;
+  const platform = Platform && PLATFORMS[Platform] + (Issuer === PUBLIC_ISSUERS[Platform] ? "" : ` at ${Issuer}`);
+  const about = [KINDS[Kind] ?? Kind, platform, Branch && `branch ${Branch}`, Environment && `environment ${Environment}`];
   return h(".row", h("strong", PolicyName && !isRepository(grant) ? identityLink(Kind, Name) : Name), h("small", about.filter(Boolean).join(" · ")));
 }
 

@@ -107,12 +107,21 @@ function decision(answer) {
   ];
 }
 
+/** Shows the recorded cause of a token's refusal. The token is not kept, so the call cannot be decided again. */
+function explainToken(record) {
+  const { trustRefused = "Only nodes of release 0.11.0 or later record the cause.", repository, run, actor } = record.additionalEventData;
+  const job = repository && { Repository: repository, Run: run, "Started by": actor };
+  tell(
+    `Why ${record.eventName} was denied`,
+    facts({ Caller: caller(record), ...job, Role: record.resources[0]?.ARN.split("/").at(-1), Time: time(record.eventTime), From: record.sourceIPAddress }),
+    notice("bad", "The token was refused at that time.", h("p", trustRefused)),
+  );
+}
+
 async function explain(record, opener) {
+  if (record.eventName === "AssumeRoleWithWebIdentity" && record.userIdentity.userName) return explainToken(record);
   const decide = (question) => inTurn(() => conclave("ExplainAccess", question)).then(decision);
   const undecided = (error) => [h("p", "The call cannot be decided again."), problem(error)];
-  // A refused web identity is no principal, so its record has the reason.
-  const { trustRefused } = record.additionalEventData;
-  if (trustRefused) return void tell(`Why ${record.eventName} was denied`, [trustRefused].flat().map((text) => h("p", text)));
   const answers = await Promise.all(questionsOf(record).map((question) => decide(question).catch(undecided)));
   if (!opener.isConnected) return;
   tell(

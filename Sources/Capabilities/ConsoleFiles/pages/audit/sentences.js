@@ -28,11 +28,16 @@ const PHRASES = {
   PutResourcePolicy: "set the policy of",
   DeleteResourcePolicy: "removed the policy of",
   UpdateAssumeRolePolicy: "changed the trust policy of",
+  CreateOpenIDConnectProvider: "created",
+  DeleteOpenIDConnectProvider: "deleted",
+  AddClientIDToOpenIDConnectProvider: "added an audience to",
+  RemoveClientIDFromOpenIDConnectProvider: "removed an audience from",
   CreateAccessKey: "created an access key for",
   UpdateAccessKey: "switched an access key of",
   DeleteAccessKey: "deleted an access key of",
 };
 const ANSWERS = { ApproveAccessRequest: "approved", DenyAccessRequest: "denied", EndAccessRequest: "ended", AccessRequestClosed: "closed" };
+const FILE_ACTIONS = { add: "added", change: "changed", remove: "removed", adopt: "adopted", release: "released" };
 const IRREGULAR_VERBS = { put: "set", set: "set", unset: "unset", tag: "tagged", untag: "untagged", stop: "stopped", retry: "retried", cancel: "cancelled" };
 const REGULAR_VERB = /^(abandon|add|allow|attach|create|delete|detach|disable|enable|end|expire|label|promote|remove|restore|resume|retire|revoke|rotate|save|schedule|start|test|unlabel|update)$/;
 
@@ -51,6 +56,11 @@ function aboutAccess({ eventName, requestParameters, additionalEventData: { acce
   if (eventName === "DeleteAccessGrant") return ["revoked ", scope(members), " from ", grantee];
   if (eventName === "CreateAccessRequest") return ["asked for ", scope(members), duration];
   return ANSWERS[eventName] && accessRequest && [ANSWERS[eventName], " ", link("an access request", "requests", accessRequest)];
+}
+
+function aboutAppliedGrant({ eventName, additionalEventData: details }) {
+  const action = eventName === "ApplyAccessGrant" && Object.keys(FILE_ACTIONS).find((each) => details[each]);
+  return action && [`applied a file that ${FILE_ACTIONS[action]} the grant to `, strong(details[action])];
 }
 
 function aboutPolicy({ eventName, requestParameters: members }) {
@@ -74,4 +84,4 @@ function aboutResource(record) {
   return [`${past} the ${nouns.join(" ")}`, target && [nouns.length > 1 ? " of " : " ", shortName ? strong(shortName) : target]];
 }
 
-export const sentence = (record) => h("p.sentence", caller(record), " ", aboutAccess(record) || aboutPolicy(record) || aboutResource(record));
+export const sentence = (record) => h("p.sentence", caller(record), " ", aboutAccess(record) || aboutAppliedGrant(record) || aboutPolicy(record) || aboutResource(record));
