@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import os
 import subprocess
 
 import pytest
@@ -11,6 +12,7 @@ from botocore.exceptions import ClientError
 
 from support.audit import AUDITED, assert_not_stored, records
 from support.ci_jobs import CLAIMS, JobIssuer
+from support.cluster import Cluster
 from support.grants import access
 from support.identities import client_with_credentials
 from support.keys import outcome
@@ -19,8 +21,10 @@ from support.marks import LONG
 from support.node import ACCOUNT, Node, executable, new_name, new_value
 from support.operator import conclave, refusal
 from support.programs import conda
+from support.regions import ARRIVES_SECONDS, AWAY, Regions
 from support.release import previous_executable
 from support.sign_in_providers import SigningKey, json_reply
+from support.standby import share_accounts, wait_for_value
 from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("explain", "iam", "launcher")
@@ -39,14 +43,16 @@ def issuer(tmp_path_factory):
         yield issuer
 
 
+def allow_issuer(node, issuer):
+    done = conclave("operator", "provider", "allow", issuer.url, "--ca-file", issuer.ca_file, "--data-dir", node.data)
+    assert done.returncode == 0, done.stderr
+
+
 def serve(node, issuer):
     try:
         node.init()
         node.start().client().create_secret(Name=SECRET, SecretString=VALUE)
-        done = conclave(
-            "operator", "provider", "allow", issuer.url, "--ca-file", issuer.ca_file, "--data-dir", node.data
-        )
-        assert done.returncode == 0, done.stderr
+        allow_issuer(node, issuer)
         yield node
     finally:
         node.end()
@@ -373,3 +379,79 @@ def test_a_node_of_the_last_release_enforces_the_grant(old_node, issuer, tmp_pat
     assert runner.run(script) == "using ***\n"
     assert outcome(repository.assume, event_name="pull_request_target") == "AccessDenied"
     assert repository.change("revoke")["changed"]
+
+
+@LONG
+def test_revoke_deletes_a_role_that_was_left_without_grants(node, issuer):
+    repository = Repository(node, issuer)
+    policy = repository.change("grant", "--repository-id", "74")["policy_name"]
+    node.client(service="iam").delete_role_policy(RoleName=repository.role, PolicyName=policy)
+    repository.change("revoke")
+    assert repository.change("grant", "--repository-id", "75")["changed"]
+
+
+@LONG
+def test_a_job_runs_in_a_checkout_that_others_own_and_can_write(node, issuer, tmp_path):
+    runner, script = Repository(node, issuer, "gitlab").job(tmp_path)
+    (runner.directory / ".conclave.yaml").write_text("environments:\n  prod:\n    folders: [prod/shop/]\n")
+    for path in (runner.directory, *runner.directory.iterdir()):
+        path.chmod(0o777)
+        if os.geteuid() == 0:
+            os.chown(path, 1001, 1001)
+    assert runner.run(script) == "using ***\n"
+    by_file = script.replace("--prefix prod/shop/", "--environment prod")
+    assert "--project-file" in refusal(runner.attempt(by_file))
+    assert runner.run(by_file.replace("--mask", "--mask --project-file .conclave.yaml")) == "using ***\n"
+
+
+@LONG
+@pytest.mark.parametrize("is_old", [False, True])
+def test_a_standby_admits_the_same_jobs(issuer, tmp_path, is_old):
+    regions = Regions(tmp_path, away_binary=previous_executable("--last") if is_old else None)
+    try:
+        home, away = regions.home, regions.away
+        share_accounts(regions)
+        regions.region_command(home, "standby", "add", AWAY)
+        for node in regions.nodes:
+            allow_issuer(node, issuer)
+        repository = Repository(home, issuer)
+        repository.change("revoke")
+        access(home, "grant", *repository.options, "--write", "prod/shop/*")
+        client_with_credentials(home, repository.assume()).create_secret(Name=SECRET, SecretString=VALUE)
+        wait_for_value(away, SECRET, VALUE)
+
+        repository.sts = away.client(service="sts")
+        job = repository.granted["job"].replace(home.endpoint, away.endpoint).replace(home.region, away.region)
+        runner, script = issuer.prepare(job, CLAIMS["github"](repository.path), away, tmp_path)
+        wait_for(lambda: runner.attempt(script).stdout == "using ***\n", ARRIVES_SECONDS, "the grant to arrive")
+        assert outcome(repository.assume, event_name="pull_request_target") == "AccessDenied"
+        read = client_with_credentials(away, repository.assume()).get_secret_value
+        assert read(SecretId=SECRET)["SecretString"] == VALUE
+        access(home, "revoke", *repository.options, "--write", "prod/shop/*")
+        wait_for(lambda: outcome(read, SecretId=SECRET) != "ok", ARRIVES_SECONDS, "the revocation to arrive")
+    finally:
+        for node in regions.nodes:
+            node.kill()
+        regions.end()
+
+
+@LONG
+def test_a_session_works_on_every_node_during_an_upgrade(issuer, tmp_path):
+    cluster = Cluster(tmp_path, binary=previous_executable("--last"))
+    try:
+        old, (new, _) = cluster.start().leader_and_others()
+        allow_issuer(old, issuer)
+        old.client().create_secret(Name=SECRET, SecretString=VALUE)
+        new.kill()
+        new.binary = executable()
+        new.start(same_port=True)
+        cluster.wait_until_healthy()
+        repository = Repository(new, issuer)
+        for source in (new, old):
+            repository.sts = source.client(service="sts")
+            credentials = repository.assume()
+            for node in cluster.nodes:
+                read = client_with_credentials(node, credentials).get_secret_value
+                assert read(SecretId=SECRET)["SecretString"] == VALUE
+    finally:
+        cluster.end()

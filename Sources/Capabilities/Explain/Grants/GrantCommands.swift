@@ -75,11 +75,12 @@ extension AccessCommands {
             }
             let arn = try await grantee.arn()
             let changed = try await grantee.remove(grant)
-            if changed, let repository, await deleteIfUnused(repository) {
+            // A role without grants may be left from an interrupted call, and would keep its pinned ID.
+            if let repository, await deleteIfUnused(repository) {
                 return options.printResult(
                     Change(
                         principal: arn, policyName: grant.policyName, changed: true, stillAllowedBy: [], unchecked: []),
-                    "Removed the last grant of \(repository.trust.label), and its role. Its sessions have ended.\n")
+                    "\(repository.trust.label) has no grant left. Deleted its role, which ends its sessions.\n")
             }
             let remaining = await RemainingAccess(of: grantee, arn: arn, after: grant)
             var lines = changed ? ["Removed the policy \(grant.policyName) from \(grantee.displayName)."] : []
