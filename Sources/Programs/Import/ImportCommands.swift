@@ -288,7 +288,7 @@ package struct ImportCommands: AsyncParsableCommand {
 
         func validate() throws {
             guard !writeProjectFile || file.secret != nil || file.prefix.hasSuffix("/") else {
-                throw ValidationError("--write-project-file needs a folder, like --prefix dev/shop/")
+                throw ValidationError("--write-project-file needs a folder that ends with '/', like --prefix dev/shop/")
             }
         }
 

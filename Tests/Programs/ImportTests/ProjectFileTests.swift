@@ -47,6 +47,15 @@ struct ProjectFileTests {
         #expect(try file.environment(named: name).sources.map { $0.setting.text } == ["\(name)/shop/"])
     }
 
+    @Test(arguments: [
+        ("shop/stg/", "stg"), ("acme/shop/Prod2/", "Prod2"), ("prod-eu/dev/", "prod-eu"), ("products/qa/", "qa"),
+        ("blue/shop/", "blue"),
+    ])
+    func theEnvironmentMayFollowTheApplication(folder: String, name: String) throws {
+        let file = try adding("shop/dev/", to: adding(folder).file.text).file
+        #expect(file.environments.map { $0.name } == [name, "dev"] && file.defaultName == "dev")
+    }
+
     @Test(arguments: ["\n", "\r\n"])
     func anUpdateKeepsCommentsAndLayout(lineEnd: String) throws {
         let before = ["# shop", "environments:", "    prod: # careful", "# old", "        folders: prod/shop/*"]

@@ -3,7 +3,7 @@ internal import Files
 internal import Glibc
 internal import SecretReader
 
-/// Adds an imported folder or secret to the project file, as the environment with which its name begins.
+/// Adds an imported folder or secret to the project file, as the environment that its name contains.
 ///
 /// It only inserts lines, so that comments and layout stay.
 struct ProjectFileUpdate {
@@ -11,6 +11,13 @@ struct ProjectFileUpdate {
     private static let options = RunOptions(names: .keep, override: true, connectionVariables: .drop)
     /// The only environments that become the default, since any other name may stand for production.
     private static let developmentNames = ["dev", "development", "local"]
+    /// The console recognizes the same names, in stages.js.
+    private static let environmentNames =
+        developmentNames + [
+            "develop", "sandbox", "preview", "ci", "test", "testing", "int", "integration", "qa", "uat", "stg", "stage",
+            "staging", "preprod", "nonprod",
+            "prd", "prod", "production", "live",
+        ]
 
     let environment: String
     /// The file after the update.
@@ -18,7 +25,7 @@ struct ProjectFileUpdate {
     let isChanged: Bool
 
     init(adding source: String, as kind: ProjectFile.SourceKind, to existing: ProjectFile?) throws(CommandFailure) {
-        let name = String(source.split(separator: "/").first ?? "")
+        let name = Self.environmentName(in: source)
         let entry = "\(kind.rawValue): [\(Self.scalar(source))]"
         environment = name
         if let existing, let present = existing.environments.first(where: { $0.name == name }) {
@@ -64,6 +71,15 @@ struct ProjectFileUpdate {
         let bytes = Array(file.text.utf8)
         try output.write(bytes.span.bytes)
         try output.publish()
+    }
+
+    /// Returns the first part that has a usual environment name as a word, as in `shop/prod-eu/`, or else the first part.
+    private static func environmentName(in source: String) -> String {
+        let parts = source.split(separator: "/")
+        let match = parts.first { part in
+            part.split { !$0.isLetter }.contains { environmentNames.contains($0.lowercased()) }
+        }
+        return String(match ?? parts.first ?? "")
     }
 
     /// Inserts the lines after the last environment, with the file's indentation and line ends.
