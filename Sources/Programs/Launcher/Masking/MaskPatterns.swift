@@ -13,7 +13,7 @@ enum MaskPatterns {
         limits.numberBytes = max(value.count, 1)
         let text = value.withUnsafeBytes { trimmed($0.dropFirst($0.starts(with: "\u{FEFF}".utf8) ? 3 : 0)) }
         let members = (try? JSONReader.readSecret(text.bytes, limits: limits)).map(scalars) ?? []
-        return ([text] + members).flatMap(forms).filter { $0.count >= byteCountMin }
+        return ([text] + members).flatMap(forms).filter { $0.count >= byteCountMin && !isBoolean($0) }
     }
 
     /// Returns a warning that names the variables whose values are too short to mask.
@@ -32,6 +32,11 @@ enum MaskPatterns {
             bytes.split { $0 == UInt8(ascii: "\n") || $0 == UInt8(ascii: "\r") }.map(trimmed)
         }
         return [text] + (lines + [escaped]).filter { $0.count != text.count }
+    }
+
+    /// Masking a flag like `DEBUG=true` would corrupt JSON output, and the masks' positions would reveal it anyway.
+    private static func isBoolean(_ value: SecretBytes) -> Bool {
+        value.withUnsafeBytes { bytes in ["true", "false", "True", "False"].contains { bytes.elementsEqual($0.utf8) } }
     }
 
     private static func scalars(in json: JSONValue) -> [SecretBytes] {
