@@ -9,7 +9,7 @@ import shlex
 import pytest
 
 from support.functions import command
-from support.launched import program_variables, startup_error, store
+from support.launched import program_variables, run, startup_error, store
 from support.marks import LONG
 from support.operator import conclave
 from support.parameters import new_path, put
@@ -77,11 +77,25 @@ def test_advised_option_for_a_protected_variable_keeps_the_others(node, file, na
 def test_flags_replace_or_extend_the_file(node, sm, project):
     other = store(sm, {"stage": "flag"})
     variables, log = program_variables(node, "--env", f"A={other}")
-    assert "stage" not in variables and not log
+    assert "stage" not in variables and f"{project} is not used" in log
+    assert not program_variables(node, "--secret", other)[1]
     assert program_variables(node, "--environment", "dev", "--secret", other)[0]["stage"] == "flag"
     assert program_variables(node, "--names", "upper", STAGE="own")[0]["STAGE"] == "dev"
     assert program_variables(node, "--no-override", stage="own")[0]["stage"] == "own"
     assert "would call AWS" in program_variables(node, "--keep-credentials")[1]
+
+
+def test_habits_from_other_tools_get_a_remedy(node, project, monkeypatch):
+    for options in (["--config", "stg"], ["--config=stg"]):
+        assert "to choose an environment, give --environment" in startup_error(node, *options)
+    done = run(node, "--", "true && true", "--config", "stg")
+    assert done.returncode == 127 and b"sh -c 'COMMAND'" in done.stderr
+    assert "ends with '/'" in import_env(node, project, "A=1", "--prefix", "dev/shop", "--write-project-file").stderr
+
+    (project.parent / "api").mkdir()
+    (project.parent / "api/.conclave.yml").touch()
+    monkeypatch.chdir("api")
+    assert "rename it to .conclave.yaml" in startup_error(node)
 
 
 def test_no_source_sets_a_protected_variable(node, sm, name, project):

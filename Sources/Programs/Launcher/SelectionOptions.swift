@@ -1,5 +1,6 @@
 internal import ArgumentParser
 internal import CommandLine
+internal import Glibc
 internal import Logging
 internal import SecretReader
 
@@ -56,6 +57,7 @@ struct SelectionOptions: ParsableArguments {
     /// Combines the flags with the project file, which they override, and logs what the file selects.
     func resolve(logger: Logger) throws -> (selection: SecretSelection, options: RunOptions) {
         let file = try readProjectFile()
+        if file != nil { try Self.checkConfigOption(in: CommandLine.arguments) }
         let project = try file?.environment(named: environment)
         let selection = try SecretSelection(
             env: env, files: try envFile.map { ($0, try TextFile.read($0)) },
@@ -64,15 +66,35 @@ struct SelectionOptions: ParsableArguments {
         if let file, let project {
             let sources = project.sources.map(\.setting.text).joined(separator: ", ")
             logger.notice("using the environment \(project.name) of \(file.path): \(sources)")
+        } else if selection.groups.isEmpty, let unused = try? ProjectFile.find() {
+            logger.warning(
+                "\(unused.path) is not used, so only the named variables are set; give --environment to add the file's")
         }
         let flags = RunOptions(names: names, nulls: nulls, override: override, connectionVariables: connectionVariables)
         return (selection, flags.withDefaults(project?.options ?? RunOptions()))
     }
 
-    /// A command that selects its own secrets reads no file unless it asks for one.
+    /// Explains `--config staging`, which is how Doppler selects an environment.
+    private static func checkConfigOption(in arguments: [String]) throws(CommandFailure) {
+        let words = arguments.prefix { $0 != "--" }.flatMap {
+            $0.hasPrefix("--config=") ? $0.split(separator: "=", maxSplits: 1).map(String.init) : [$0]
+        }
+        guard let option = words.lastIndex(of: "--config"), let path = words.dropFirst(option + 1).first,
+            access(path, F_OK) != 0, errno == ENOENT
+        else { return }
+        throw CommandFailure(
+            description:
+                "the settings file '\(path)' (--config) does not exist; to choose an environment, give --environment")
+    }
+
+    /// A command that selects its own secrets uses no file unless it asks for one.
     private func readProjectFile() throws(CommandFailure) -> ProjectFile? {
         if let projectFile { return try ProjectFile(text: try TextFile.read(projectFile), path: projectFile) }
         guard environment != nil || (env + envFile + secret + prefix).isEmpty else { return nil }
+        // In a monorepo, the search would otherwise continue to the file of another application.
+        if access(".conclave.yml", F_OK) == 0, access(ProjectFile.name, F_OK) != 0 {
+            throw CommandFailure(description: "'.conclave.yml' is not read; rename it to \(ProjectFile.name)")
+        }
         if let file = try ProjectFile.find() { return file }
         let problem =
             environment == nil

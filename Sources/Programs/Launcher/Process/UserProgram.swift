@@ -14,7 +14,9 @@ struct UserProgram: Sendable {
 
         var description: String {
             let cause = code == ENOENT ? Interpreter.problem(of: name) : nil
+            let isShellCommand = code == ENOENT && cause == nil && name.contains { $0 == " " || $0 == "=" }
             return "cannot run '\(name.asOneLine)': \(cause ?? String(cString: strerror(code)))"
+                + (isShellCommand ? "; for a shell command, write -- sh -c 'COMMAND'" : "")
         }
         /// The exit status that a shell would report.
         var status: CInt { code == ENOENT ? 127 : 126 }
