@@ -64,15 +64,28 @@ struct NotificationStateTests {
             name: "n", id: "i", kind: .teams, host: "h", caCertificates: "c",
             addedAt: Timestamp(millisecondsSince1970: 0), wrappedSecrets: [9])
         let receiverBytes = Array("\u{1}\u{1}n\u{1}i\u{5}teams\u{1}h\u{1}\u{1}c".utf8) + [0, 0, 0, 0, 0, 0, 0, 0, 1, 9]
+        var managed = receiver
+        managed.managedBy = ["f"]
+        var row: [UInt8] = []
+        managed.write(to: &row)
+        let managedBytes: [UInt8] = [2] + receiverBytes.dropFirst() + [1, 1, 102]
+        #expect(row == managedBytes)
+        let stored = try ByteReader.decode(row.span.bytes) { reader throws(DecodingFailure) in
+            try Receiver(from: &reader)
+        }
+        #expect(stored == managed)
+
+        let setManagedBy = NotificationCommand.setManagedBy(name: "n", ["f"])
         let cases: [(NotificationCommand, [UInt8])] = [
             (.add(receiver), [45, 1] + receiverBytes), (.remove(name: "n"), [45, 2, 1, 110]),
             (.saveDeliveryState(name: "n", id: "i", json: [7]), [45, 3, 1, 110, 1, 105, 1, 7]),
+            (setManagedBy, [45, 4, 1, 110, 1, 1, 102]),
         ]
         for (command, expected) in cases {
             var bytes: [UInt8] = []
             command.write(to: &bytes)
             #expect(bytes == expected)
-            #expect(command.level == .v0_10)
+            #expect(command.level == (command == setManagedBy ? .v0_11 : .v0_10))
             let decoded = try ByteReader.decode(bytes.span.bytes) { reader throws(DecodingFailure) in
                 try NotificationCommand(tag: Int(try reader.number(UInt8.self)), from: &reader)
             }

@@ -70,8 +70,15 @@ struct ProviderStateTests {
         let ruleBytes: [[UInt8]] = [
             [1, 1, 0x75, 1, 1, 0x68, 1, 1, 0x61, 1, 1, 0x74, 1, 1, 0x6B], number(Int64(60)), [1],
         ]
+        var managed = rule
+        managed.managedBy = ["f"]
         let cases: [(ProviderCommand, [[UInt8]])] = [
             (.allow("i", rule, nil), [[35, 1, 1, 0x69]] + ruleBytes + [[0]]),
+            (
+                .allow("i", managed, nil),
+                [[35, 1, 1, 0x69, 2], Array(ruleBytes.joined().dropFirst()), [1, 1, 0x66, 0]]
+            ),
+            (.setManagedBy("i", ["f"]), [[35, 5, 1, 0x69, 1, 1, 0x66]]),
             (.remove("i"), [[35, 2, 1, 0x69]]),
             (.storeDocuments("i", basis: 7, published), [[35, 3, 1, 0x69], basis, [1, 1, 0x64, 1, 0x73]]),
             (.recordAttempt("i", basis: 7, failure: "f"), [[35, 4, 1, 0x69], basis, [1, 1, 0x66]]),
