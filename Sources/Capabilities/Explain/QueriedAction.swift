@@ -125,6 +125,7 @@ struct QueriedAction {
     var additionalAction: String? {
         if operation is PutAccessGrant.Type { return PutAccessGrant.iamActions[0] }
         if operation is DeleteAccessGrant.Type { return DeleteAccessGrant.iamActions[0] }
+        if action.name == "conclave:ApplyAccessGrant" { return "conclave:\(ListAccessGrants.name)" }
         if operation is ValidateResourcePolicy.Type { return "secretsmanager:\(PutResourcePolicy.name)" }
         return operation is AssociateCrossAccountReplica.Type ? "secretsmanager:\(GetSecretValue.name)" : nil
     }

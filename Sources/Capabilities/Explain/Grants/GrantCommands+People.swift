@@ -1,10 +1,10 @@
-internal import AWSClient
+package import AWSClient
 internal import AccessRequestClient
 internal import AccessRequests
 internal import ArgumentParser
 internal import CommandLine
 internal import HTTPClient
-internal import Identities
+package import Identities
 internal import JSON
 
 extension AccessCommands.Grant {
@@ -37,7 +37,7 @@ extension AccessCommands.Grant {
             ["\(result.changed ? "Granted" : "Already granted"): \(result.grant.sentence)"]
             + (result.replaced.map { ["It replaces: \($0.sentence)"] } ?? [])
         options.printResult(result, lines.map { $0.asOneLine + "\n" }.joined())
-        result.replaced?.warnOfConsequences()
+        result.replaced?.warnOfConsequences(replacedBy: result.grant)
         for warning in result.warnings { FileHandles.printToStandardError("Warning: \(warning.asOneLine)") }
         guard !target.showNames || result.grant.showNames == true else {
             throw CommandFailure(
@@ -128,8 +128,18 @@ extension AccessCommands {
     }
 }
 
+extension Grantee {
+    /// Returns nil also if the caller may not list the grants.
+    func listedRow(of grant: SecretGrant) async -> GrantRow? {
+        try? await client.listAll("Grants", of: ListAccessGrants.name).map(GrantRow.init).first { row in
+            let holder = row.role.map { "role/\($0)" } ?? "\(row.kind)/\(row.name)"
+            return row.policyName == grant.policyName && holder.lowercased() == "\(kind.rawValue)/\(name)".lowercased()
+        }
+    }
+}
+
 /// A grant in a response, as the commands print it.
-private struct GrantRow: Encodable {
+struct GrantRow: Encodable {
     let kind: String
     let name: String
     let right: String
@@ -197,10 +207,12 @@ private struct GrantRow: Encodable {
     }
 
     /// Warns of what follows from removing or replacing this grant.
-    func warnOfConsequences() {
+    func warnOfConsequences(replacedBy new: GrantRow? = nil) {
         for file in managedBy ?? [] {
             FileHandles.printToStandardError(
-                "Warning: 'conclave apply' restores the old grant until you change the file '\(file.asOneLine)'.")
+                new?.expiresAt != nil
+                    ? "Warning: the file '\(file.asOneLine)' cannot restore its permanent grant until this timed one has ended or is revoked."
+                    : "Warning: 'conclave apply' restores the old grant until you change the file '\(file.asOneLine)'.")
         }
         guard approvers != nil else { return }
         FileHandles.printToStandardError("Warning: all requests and approvals under the old grant have ended.")
@@ -218,7 +230,7 @@ private struct GrantRow: Encodable {
 
 extension APIClient {
     /// Warns about a pattern that is probably mistyped. Says nothing if the search fails or does not finish.
-    func warnIfNothingMatches(_ pattern: SecretPattern) async {
+    package func warnIfNothingMatches(_ pattern: SecretPattern) async {
         guard !pattern.hasVariables else { return }
         let (operation, member, kind, scheme) =
             pattern.isForParameters

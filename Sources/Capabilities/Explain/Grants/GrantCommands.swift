@@ -74,7 +74,9 @@ extension AccessCommands {
                         + "'conclave access list' shows the grants")
             }
             let arn = try await grantee.arn()
+            let row = await grantee.listedRow(of: grant)
             let changed = try await grantee.remove(grant)
+            if changed { row?.warnOfConsequences() }
             // A role without grants may be left from an interrupted call, and would keep its pinned ID.
             if let repository, await deleteIfUnused(repository) {
                 return options.printResult(
