@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import json
 import os
+import random
 import re
 import shlex
 import shutil
@@ -14,6 +15,7 @@ import subprocess
 from pathlib import Path
 
 import pytest
+import yaml
 
 from support.admin import admin_output
 from support.audit import records
@@ -146,6 +148,47 @@ def test_caller_keeps_the_right_to_apply(node, provider, write):
     assert "'conclave apply' restores" in access(node, "revoke", "--person", person.email, "--admin").stderr
 
 
+@LONG
+def test_changes_by_hand_are_reported(own_node, provider, write):
+    node = own_node
+    enable(node, provider)
+    node.client(service="iam").create_user(UserName="app")
+    grantees = [{"user": "APP"}, {"github": "a/b", "branch": "main"}]
+    file = write(grants=[grantee | {"read": "a/+"} for grantee in [*grantees, {"team": "ops"}]])
+    assert apply(node, file, "--yes").count("no secret") == 1
+    for grantee in grantees:
+        flags = [f"--{key}={value}" for key, value in grantee.items()]
+        assert "'conclave apply' restores" in access(node, "revoke", *flags, "--read", "a/+").stderr
+    assert "cannot restore" in access(node, "grant", "--team", "ops", "--read", "a/+", "--for", "1h").stderr
+    for count in 2, 0:
+        output = apply(node, file, "--yes", status=2)
+        assert f"Changes: {count}." in output
+        assert "1 of the file's grants could not be applied" in output
+
+
+@LONG
+def test_conditions_and_boundaries_limit_the_caller(node):
+    iam = node.client(service="iam")
+    everything = {"Effect": "Allow", "Action": "*", "Resource": "*"}
+    unbounded = {"Effect": "Deny", "Action": "iam:*", "Condition": {"Null": {"iam:PermissionsBoundary": "true"}}}
+    document = policy(everything, everything | unbounded)
+    boundary = iam.create_policy(PolicyName=new_name("boundary"), PolicyDocument=document)["Policy"]["Arn"]
+    caller = user(node, "*")
+    iam.put_user_permissions_boundary(UserName=caller.arn.split("/")[-1], PermissionsBoundary=boundary)
+    bounded, free = new_name("bounded"), new_name("free")
+    iam.create_user(UserName=bounded, Path="/apps/", PermissionsBoundary=boundary)
+    iam.create_user(UserName=free)
+    for grantee in (
+        {"kind": "user", "name": free},
+        {"kind": "team", "name": free},
+        {"kind": "github", "name": "a/c", "branch": "main"},
+        {"kind": "user", "name": bounded},
+    ):
+        (change,) = plan(node, None, name=free, grants=[grantee | {"right": "read", "pattern": "a"}])["changes"]
+        answer = call(node, caller.credentials, "ApplyAccessGrant", **change)
+        assert answer == {} if grantee["name"] == bounded else DENIED in str(answer)
+
+
 def test_each_change_needs_the_rights_of_the_single_calls(node):
     iam = node.client(service="iam")
     caller = user(node, "*")
@@ -205,7 +248,11 @@ def test_resaved_files_give_the_same_plan_and_bad_ones_change_nothing(node, tmp_
         file.write_bytes(text.replace("\n", newline).encode(encoding))
         plans.add(apply(node, file, "--dry-run", status=1))
     assert len(plans) == 1
-    for bad, message in (("", "nothing was changed"), (text + "  - {role: typo, read: a}", "line 6: role typo")):
+    for bad, message in (
+        ("", "nothing was changed"),
+        (text.replace("a/*", "*"), "needs quotes"),
+        (text + "  - {role: typo, read: a}", "line 6: role typo"),
+    ):
         file.write_text(bad)
         assert message in apply(node, file, "--yes", "--prune", status=2)
     assert "équipe" not in access(node, "list").stdout
@@ -260,6 +307,30 @@ def test_one_file_sets_up_a_new_node_and_changes_its_issuer(own_node, provider, 
 
 
 @LONG
+def test_export_equals_the_last_of_a_series_of_node_sections(own_node, provider, secrets, write, tmp_path):
+    """RandomFileTests does the same for grants and sign-in."""
+    rng = random.Random(1)
+    arguments = ("--yes", "--prune", "--secrets-dir", secrets)
+    with ScriptedProvider(tmp_path) as other:
+        for _ in range(10):
+            names = sorted(rng.sample("abc", rng.randint(0, 3)))
+            for name in names:
+                (secrets / f"{name}.url").write_text(URL + rng.choice("12"))
+            issuers = sorted(rng.sample([provider, other], rng.randint(0, 2)), key=lambda one: one.url)
+            file = write(
+                providers=[issuer_of(one) | {"every": rng.choice(["1h", "2h"])} for one in issuers],
+                snapshot_schedule={"every": rng.choice(["6h", "12h"]), "keep": rng.randint(1, 3)}
+                | rng.choice([{}, {"continuous": False}]),
+                receivers=[{"name": name, "kind": rng.choice(["slack", "webhook"])} for name in names],
+                grants=[],
+            )
+            declared = json.loads(file.read_text())
+            on_node(own_node, file, *arguments)
+            assert yaml.safe_load(on_node(own_node, "--export", "--name", declared["name"])) == declared
+            assert on_node(own_node, file, *arguments) == "The cluster matches the file.\n"
+
+
+@LONG
 def test_ownership_survives_new_keys_and_a_restore(own_node, provider, secrets, write, tmp_path):
     file = write(
         providers=[issuer_of(provider)],
@@ -304,6 +375,8 @@ def test_ownership_follows_a_shared_account(tmp_path, provider, write):
         share_accounts(regions)
         check = ("apply", file, "--dry-run", "--data-dir", away.data)
         wait_for(lambda: conclave(*check).returncode == 0, ARRIVES_SECONDS, "the grants to arrive")
-        assert "change it there" in on_node(away, write(grants=[]), "--yes", "--prune", status=2)
+        assert "change it there\nNothing was changed" in on_node(away, write(grants=[]), "--yes", "--prune", status=2)
+        removal = plan(home, None, name=json.loads(file.read_text())["name"], grants=[], prune=True)["changes"][0]
+        assert "home" in str(call(away, None, "ApplyAccessGrant", **removal))
     finally:
         regions.end()

@@ -2,7 +2,9 @@ internal import AWSClient
 internal import Backups
 internal import CommandLine
 internal import Crypto
+internal import Explain
 internal import HTTPClient
+internal import Identities
 internal import JSON
 internal import Notifications
 internal import Operator
@@ -21,6 +23,8 @@ struct ApplyClient {
         let name: String
         let signingKey: String
     }
+
+    private static let searchedPatternCountMax = 10
 
     private let transport: QueryTransport
     /// The account whose grants a node changes; nil if there are several, and none was chosen.
@@ -69,6 +73,18 @@ struct ApplyClient {
         case .receiver(let change): return try perform(change, secrets)
         }
         return Outcome()
+    }
+
+    /// Looks for typos in the first new patterns, each of which costs a search. Only the API offers that search.
+    func warnOfUnmatchedPatterns(in plan: Plan) async {
+        guard case .api(let client) = transport else { return }
+        var seen: Set<String> = []
+        for case .grant(let change) in plan.steps where change.old == nil && seen.count < Self.searchedPatternCountMax {
+            guard let grant = change.item, grant.right != .admin, seen.insert(grant.pattern).inserted,
+                let pattern = try? SecretPattern(grant.pattern)
+            else { continue }
+            await client.warnIfNothingMatches(pattern)
+        }
     }
 
     private func perform(_ change: Change<ReceiverSettings>, _ secrets: FileSecrets) throws -> Outcome {

@@ -112,16 +112,22 @@ struct ApplyCommand: AsyncParsableCommand {
         defer { if options.format == .json { FileHandles.print(JSONText.line(report)) } }
         printText(plan.text)
         warn(remarks.warnings + (confirmation.isDryRun ? remarks.blockers : []), &report)
-        guard !confirmation.isDryRun, !plan.steps.isEmpty else { return plan.hasDifferences }
+        guard !confirmation.isDryRun else { return plan.hasDifferences }
 
-        try Self.throwIfAny(remarks.blockers)
-        _ = try confirmation.confirm(typing: "apply", options.format)
-        // The prompt may have waited for hours.
-        if !confirmation.hasConsentFlag, try await makePlan(file, at: path, secrets, client).steps != plan.steps {
-            try Self.throwIfAny(["the cluster has changed since the plan was made; run the command again"])
+        if !plan.steps.isEmpty {
+            try Self.throwIfAny(remarks.blockers)
+            _ = try confirmation.confirm(typing: "apply", options.format)
+            // The prompt may have waited for hours.
+            if !confirmation.hasConsentFlag, try await makePlan(file, at: path, secrets, client).steps != plan.steps {
+                try Self.throwIfAny(["the cluster has changed since the plan was made; run the command again"])
+            }
+            try await perform(plan, secrets, client, &report)
         }
-        try await perform(plan, secrets, client, &report)
-        return true
+        guard remarks.unappliedCount == 0 else {
+            throw CommandFailure(
+                description: "\(remarks.unappliedCount) of the file's grants could not be applied; see 'drift' for why")
+        }
+        return plan.hasDifferences
     }
 
     private func makePlan(_ file: ApplyFile, at path: String, _ secrets: FileSecrets, _ client: ApplyClient)
@@ -165,6 +171,7 @@ struct ApplyCommand: AsyncParsableCommand {
         }
         progress.end()
         printText("Applied.\n")
+        await client.warnOfUnmatchedPatterns(in: plan)
         for case .signIn(let change) in plan.steps {
             guard let url = change.item?.settings.redirectURL else { continue }
             printText("Register the redirect URL \(url) at the provider, and run: conclave sign-in check\n")

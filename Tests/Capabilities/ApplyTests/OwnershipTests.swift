@@ -101,6 +101,30 @@ struct OwnershipTests {
         #expect((try? cluster.identities.role(name)) == nil)
     }
 
+    @Test mutating func `a repository's deleted provider is drift, and adoption does not restore it`() throws {
+        let text = "grants: [{github: a/b, branch: main, read: a}]"
+        try cluster.apply(text)
+        try cluster.identities.deleteOpenIDProvider(
+            cluster.editor.arn("oidc-provider/token.actions.githubusercontent.com"))
+        try cluster.apply(text, name: "other")
+        #expect(try cluster.plan(text).remarks.unappliedCount == 1)
+    }
+
+    @Test mutating func `a repository does not take over a role with another path`() throws {
+        let grant = DeclaredGrant(kind: .github, name: "a/b", right: .read, pattern: "a", branch: "main")
+        let trust = try #require(try grant.repositoryTrust())
+        _ = try cluster.identities.createRole(
+            trust.roleName, path: "/other/", trustPolicy: trust.policy(partition: "aws", account: "123456789012"),
+            id: "AROAO", at: 0)
+        let plan = try cluster.plan("grants: [{github: a/b, branch: main, read: a}]")
+        #expect(plan.actions == [] && plan.remarks.unappliedCount == 1)
+    }
+
+    @Test func `admin on request warns that it can be made permanent`() throws {
+        let plan = try cluster.plan("grants: [{team: ops, admin: true, approvers: x}]")
+        #expect(plan.remarks.warnings.first?.contains("permanent") == true)
+    }
+
     @Test(arguments: [
         ("", true), ("{team: ops, admin: true, approvers: x}", true),
         ("{team: ops, admin: true, require-mfa: true}", true),

@@ -25,7 +25,7 @@ extension ApplyFile {
     /// - Parameter path: Names the file in errors.
     init(_ text: String, path: String) throws {
         // The path may be a link to an unrelated, secret file, whose keys an error must not quote.
-        guard let document = try YAMLReader.read(text, path: path),
+        guard let document = try Self.parse(text, path: path),
             (["name"] + Self.sections).contains(where: { document[$0] != nil })
         else {
             throw CommandFailure(
@@ -46,6 +46,13 @@ extension ApplyFile {
             .map { try Self.distinctItems($0, ReceiverSettings.init) }
         if let entries = try root.mappings("grants", keys: DeclaredGrant.keys, countMax: Quota.grants.max) {
             try readGrants(entries)
+        }
+    }
+
+    private static func parse(_ text: String, path: String) throws -> YAMLValue? {
+        do { return try YAMLReader.read(text, path: path) } catch {
+            guard [": *", "- *", ", *", "[*"].contains(where: { text.contains($0) }) else { throw error }
+            throw CommandFailure(description: "\(error)\nA pattern that begins with * needs quotes: read: '*'")
         }
     }
 

@@ -48,10 +48,16 @@ struct LockoutGuard {
 
 extension Call {
     /// Throws unless the caller may make the editor's changes to `old`, and can still apply a file afterwards.
-    func authorize(_ editor: GrantEditor, since old: AccountIdentities) throws(APIError) {
+    ///
+    /// - Parameter previewDeadline: When to skip the remaining permissions. Only for a plan, which may need thousands
+    ///   of costly decisions, and whose writes are each authorized in full.
+    func authorize(_ editor: GrantEditor, since old: AccountIdentities, previewDeadline: ContinuousClock.Instant? = nil)
+        throws(APIError)
+    {
         guard !editor.permissions.isEmpty else { return }
         let policyARNKey = ConditionKey("iam:PolicyARN")
         for permission in editor.permissions.sorted(by: { ($0.action, $0.arn) < ($1.action, $1.arn) }) {
+            if let previewDeadline, ContinuousClock.now > previewDeadline { break }
             try services.authorizer.check(.identity(arn: permission.arn, displayName: permission.arn), self) { key in
                 key == policyARNKey ? permission.policyARN.map { .text($0) } : nil
             }.require(Action(permission.action))

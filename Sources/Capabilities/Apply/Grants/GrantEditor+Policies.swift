@@ -56,10 +56,11 @@ extension GrantEditor {
         guard let all = try? identities.policyDocuments(of: holder) else { return .editable(nil) }
         var current = grant
         if let role = try grant.repositoryTrust()?.roleName {
-            guard let trust = storedTrust(ofRole: role) else {
+            let stored = storedTrust(ofRole: role)
+            current.repositoryId = stored?.repositoryID
+            guard try stored == current.repositoryTrust() else {
                 return .reserved(reason: "needs the role \(role), which was edited by hand; delete it, and apply again")
             }
-            current.repositoryId = trust.repositoryID
         }
         let policy = try policy(of: grant)
         let name = policy.policyName
@@ -80,7 +81,7 @@ extension GrantEditor {
             if let trust { try deleteRoleIfUnused(of: trust) }
             return
         }
-        if let trust { try ensureRole(of: trust) }
+        if let trust, !change.changesOnlyOwners { try ensureRole(of: trust) }
         try require("Put", on: holder)
         if change.old == nil { try add(policy, to: holder) }
         try identities.setManagedBy(new.managedBy, ofPolicy: policy.policyName, on: holder)

@@ -7,7 +7,8 @@ internal import Identities
 extension GrantEditor {
     /// Returns nil unless the role exists, and is exactly what a grant to a repository creates.
     func storedTrust(ofRole name: String) -> RepositoryTrust? {
-        guard let role = identities.roleAndTrustPolicy(ofRole: name)?.role else { return nil }
+        guard let role = identities.roleAndTrustPolicy(ofRole: name)?.role, role.identity.arn == arn("role/\(name)")
+        else { return nil }
         return RepositoryTrust(
             roleName: role.identity.name, trustPolicy: role.trustPolicy, partition: identities.partition,
             account: identities.account)
@@ -40,6 +41,11 @@ extension GrantEditor {
         let role = try identities.role(trust.roleName)
         guard role.permissionsBoundary == nil, (try? identities.deleteRole(trust.roleName)) != nil else { return }
         permissions.insert(GrantPermission(action: "iam:DeleteRole", arn: role.identity.arn))
+    }
+
+    func hasProvider(of trust: RepositoryTrust) -> Bool {
+        let audience = JobToken.audience(account: identities.account)
+        return identities.openIDProvider(ofIssuer: trust.issuerURL)?.clientIDs.contains(audience) == true
     }
 
     private mutating func ensureProvider(of trust: RepositoryTrust) throws {

@@ -1,7 +1,9 @@
+internal import AccessRequests
 internal import CommandLine
 internal import Explain
 internal import Identities
 internal import SignIn
+internal import State
 
 /// The changes that make an account's grants match a file.
 struct GrantPlan: Codable, Equatable, Sendable {
@@ -21,7 +23,7 @@ struct GrantPlanner {
     private(set) var editor: GrantEditor
     private(set) var plan = GrantPlan()
     /// The file's valid grants, normalized.
-    private(set) var declared: [DeclaredGrant] = []
+    private var declared: [DeclaredGrant] = []
     private var indexByKey: [[UInt8]: Int] = [:]
     private var hasExceededQuota = false
 
@@ -34,7 +36,15 @@ struct GrantPlanner {
         let changes = reconciler.changes(from: existing.grants, to: declared, &plan.remarks)
         guard plan.remarks.problems.isEmpty else { return }
         for change in changes { checkTerms(of: change, prunes: reconciler.prunes) }
+        order(changes, changesIdentities: changesIdentities)
+        for grant in declared {
+            guard let trust = try? grant.repositoryTrust(), !self.editor.hasProvider(of: trust) else { continue }
+            plan.remarks.addUnapplied(
+                grant, reason: "has lost its IAM provider or audience; restore that with 'conclave access grant'")
+        }
+    }
 
+    private mutating func order(_ changes: [GrantChange], changesIdentities: Bool) {
         let removals = changes.filter { $0.new == nil }
         // Grants without conditions come first, so that an administrator has the new right before the old one changes.
         let puts = changes.filter { $0.new != nil }.sorted { Self.rank($0) < Self.rank($1) }
@@ -73,14 +83,19 @@ struct GrantPlanner {
                 }
                 switch try editor.lookUp(grant) {
                 case .editable: declared.append(grant)
-                case .reserved(let reason): plan.remarks.drift.append("\(grant.label) \(reason)")
+                case .reserved(let reason): plan.remarks.addUnapplied(grant, reason: reason)
                 }
             } catch { addProblem(error, of: written, at: index) }
         }
     }
 
     private mutating func checkTerms(of change: GrantChange, prunes: Bool) {
-        guard let old = change.old?.item, !change.changesOnlyOwners else { return }
+        guard !change.changesOnlyOwners else { return }
+        if let new = change.new?.item, new.approval != nil {
+            let warnings = new.right.temporaryAccessWarnings(byApproval: true, at: .v0_11)
+            plan.remarks.warnings += warnings.map { "\(new.label): \($0)" }
+        }
+        guard let old = change.old?.item else { return }
         if old.approval != nil {
             plan.remarks.warnings.append("\(old.label) loses its open requests and approved access")
         }

@@ -2,6 +2,7 @@ internal import API
 internal import Explain
 internal import Identities
 internal import Providers
+internal import Replicas
 internal import SignIn
 internal import State
 
@@ -40,7 +41,10 @@ struct GrantQuery: Codable, Sendable {
         guard plan.remarks.problems.isEmpty, !(plan.withdrawals + plan.changes).isEmpty else { return plan }
 
         if let blocker = try store.applyBlocker() { plan.remarks.blockers.append(blocker) }
-        do { try call?.authorize(planner.editor, since: identities) } catch {
+        if let home = try store.followedHome(of: account) {
+            plan.remarks.blockers.append("region \(home) is home to the account \(account); change it there")
+        }
+        do { try call?.authorize(planner.editor, since: identities, previewDeadline: .now + .seconds(1)) } catch {
             plan.remarks.blockers.append(GrantEditor.message(of: error))
         }
         let warnings =
@@ -74,6 +78,11 @@ struct GrantQuery: Codable, Sendable {
 }
 
 extension StateStore {
+    /// Returns the region from which this one copies the account. The state machine refuses changes to such a copy.
+    fileprivate func followedHome(of account: AccountID) throws -> String? {
+        try accountSyncStates().contains { $0 == (account, .follows) } ? accountsHome()?.region : nil
+    }
+
     /// Returns why nothing can be applied yet. An earlier release would drop the record of which file manages an item.
     func applyBlocker() throws -> String? {
         let place =

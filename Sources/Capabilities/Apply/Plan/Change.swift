@@ -65,14 +65,22 @@ struct Remarks: Codable, Equatable, Sendable {
     var blockers: [String] = []
     /// Differences between file and cluster that the plan leaves.
     var drift: [String] = []
+    /// How many entries of ``drift`` are declared grants that will not be in force as declared.
+    var unappliedCount = 0
     /// What no file can declare, and therefore is no difference.
     var notes: [String] = []
     var warnings: [String] = []
+
+    mutating func addUnapplied(_ grant: DeclaredGrant, reason: String) {
+        drift.append("\(grant.label) \(reason)")
+        unappliedCount += 1
+    }
 
     mutating func add(_ other: Remarks) {
         problems += other.problems
         blockers += other.blockers
         drift += other.drift
+        unappliedCount += other.unappliedCount
         notes += other.notes
         warnings += other.warnings
     }
