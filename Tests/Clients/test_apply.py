@@ -104,6 +104,8 @@ def test_the_guide_works_as_printed(own_node, provider, secrets, tmp_path, monke
     assert "add --yes" in apply(own_node, file, status=2)
     apply(own_node, *write)
     assert apply(own_node, *check) == "The cluster matches the file.\n"
+    assert apply(own_node, "--export").startswith("name: production\n")
+    assert "the file 'production' manages" in apply(own_node, "--export", "--name", "other")
     rows = call(own_node, None, "ListAccessGrants")["Grants"]
     assert [row["ManagedBy"] for row in rows] == [["production"]] * 6
     assert "repository" in [row["Kind"] for row in rows]

@@ -53,7 +53,7 @@ struct ApplyCommand: AsyncParsableCommand {
     var account: String?
     @Flag(help: "Print the present state as such a file.")
     var export = false
-    @Option(help: "The name that an exported file declares. (default: main)")
+    @Option(help: "The name that an exported file declares. (default: the only name in use, or main)")
     var name: String?
     @OptionGroup var confirmation: Confirmation<PlainConsent>
     @OptionGroup var options: AdminQueryOptions
@@ -84,6 +84,7 @@ struct ApplyCommand: AsyncParsableCommand {
         var file = ApplyFile(name: name ?? "main")
         let answer = try await client.plan(GrantQuery(name: file.name))
         var notes = answer.remarks.notes
+        var namesInUse = Set(answer.managedBy ?? [])
         file.grants = answer.grants
         if client.isOnNode, !onlyGrants {
             let state = try client.nodeState()
@@ -92,6 +93,12 @@ struct ApplyCommand: AsyncParsableCommand {
             file.schedule = state.schedule
             file.receivers = state.receivers.map(\.item)
             notes += state.notes
+            namesInUse.formUnion(state.providers.flatMap(\.managedBy) + state.receivers.flatMap(\.managedBy))
+        }
+        if name == nil, namesInUse.count == 1 { file.name = namesInUse.removeFirst() }
+        for other in namesInUse.sorted() where other != file.name {
+            FileHandles.printToStandardError(
+                "Warning: the file '\(other.asOneLine)' manages some of this, which '\(file.name)' cannot remove.")
         }
         FileHandles.print(file.yaml)
         for note in notes { FileHandles.printToStandardError("Not exported: \(note.asOneLine)") }

@@ -54,7 +54,11 @@ struct OwnershipTests {
         try cluster.apply(team)
         try cluster.apply(team, name: "other")
         #expect(try cluster.plan("grants: [{team: ops, read: a/*, approvers: x}]").remarks.problems.count == 1)
-        #expect(try cluster.apply("grants: []").actions == [.release])
+        let release = try cluster.apply("grants: []")
+        #expect(release.actions == [.release])
+        #expect(release.remarks.warnings == ["team ops: read a/* stays in force until the file 'other' prunes it too"])
+        #expect(
+            try cluster.plan("grants: []").remarks.notes == ["only a file named 'other' can remove team ops: read a/*"])
         #expect(try cluster.apply("grants: []", name: "other").actions == [.remove])
     }
 

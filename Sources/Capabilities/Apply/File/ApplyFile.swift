@@ -6,7 +6,7 @@ internal import Providers
 
 /// The content of the YAML file. A section that is nil is absent, and the cluster keeps what it has there.
 struct ApplyFile {
-    let name: String
+    var name: String
     var signIn: DeclaredSignIn?
     var providers: [ProviderSettings]?
     var schedule: ScheduleSettings?

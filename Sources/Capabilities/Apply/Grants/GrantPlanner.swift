@@ -13,6 +13,8 @@ struct GrantPlan: Codable, Equatable, Sendable {
     var remarks = Remarks()
     /// Only in an export.
     var grants: [DeclaredGrant]?
+    /// Only in an export: the names of the files that manage any of the grants.
+    var managedBy: [String]?
 }
 
 /// Makes a ``GrantPlan``, and rehearses it on a copy of the account.
@@ -136,6 +138,7 @@ extension GrantPlan {
         let existing = editor.list()
         remarks.notes = existing.notes
         grants = []
+        managedBy = Set(existing.grants.flatMap(\.managedBy)).sorted()
         for grant in existing.grants.map(\.item) {
             if grant.kind.isForPeople, grant.issuer != editor.signIn?.issuerName {
                 remarks.notes.append("\(grant.label) is for \(grant.issuer ?? ""), which sign-in does not use")

@@ -67,7 +67,7 @@ struct Remarks: Codable, Equatable, Sendable {
     var drift: [String] = []
     /// How many entries of ``drift`` are declared grants that will not be in force as declared.
     var unappliedCount = 0
-    /// What no file can declare, and therefore is no difference.
+    /// What another file manages or none can declare, and therefore is no difference.
     var notes: [String] = []
     var warnings: [String] = []
 

@@ -25,15 +25,25 @@ struct Reconciler {
                 changes.append(Change(old: old, new: new))
             }
         }
+        var foreignItemsByFile: [String: [Item]] = [:]
         for old in existing where undeclared.removeValue(forKey: old.item.key) != nil {
             let others = old.managedBy.filter { $0 != fileName }
             if old.managedBy.isEmpty {
                 remarks.drift.append("\(old.item.label) is in no file; declare it, or remove it by hand")
             } else if others != old.managedBy, prunes {
                 changes.append(Change(old: old, new: others.isEmpty ? nil : Managed(item: old.item, managedBy: others)))
+                if let other = others.first {
+                    remarks.warnings.append("\(old.item.label) stays in force until the file '\(other)' prunes it too")
+                }
             } else if others != old.managedBy {
                 remarks.drift.append("\(old.item.label) is no longer in the file; add --prune")
+            } else {
+                foreignItemsByFile[others[0], default: []].append(old.item)
             }
+        }
+        for (other, items) in foreignItemsByFile.sorted(by: { $0.key < $1.key }) {
+            let rest = items.count > 1 ? ", and \(items.count - 1) more" : ""
+            remarks.notes.append("only a file named '\(other)' can remove \(items[0].label)\(rest)")
         }
         return changes
     }
