@@ -198,3 +198,9 @@ def test_credentials_are_told_from_settings(window):
     }"""
     page = window().load().page
     assert (page.evaluate(script, credentials), page.evaluate(script, settings)) == (list(credentials), [])
+
+
+def test_applications_of_one_name_show_their_layouts(window, fresh_node):
+    for name in ("dev/shop/KEY", "shop/stg"):
+        fresh_node.client().create_secret(Name=name, SecretString="x")
+    window(fresh_node).load("environments").sign_in().assert_text("shop (*/shop/)", "shop (shop/*/)")

@@ -5,6 +5,7 @@ from urllib.parse import parse_qs
 
 import pytest
 from looks import check_accessibility
+from playwright.sync_api import expect
 
 from support.ci_jobs import JobIssuer, github_claims
 from support.grants import access, call, node_with_sign_in, put_grant
@@ -151,6 +152,7 @@ def test_grant_to_a_repository_is_edited_and_revoked(window, node, provider):
     access(node, "grant", *repository, "--read", "dev/*")
     role = grants_of(node, "acme/shop")[0]["Role"]
     console = open_grants(window())
+    expect(console.page.get_by_text("if acme/shop is renamed")).to_have_count(1)
     console.press("Revoke read dev/* from acme/shop", "Revoke")
     console.assert_text("The grant is revoked.")
     console.assert_no_text("deleted.")

@@ -21,6 +21,8 @@ const holderOf = (grant) => (isRepository(grant) ? ["Role", grant.Role] : [KINDS
 /** Whether a row only reports on a role's policies, which are changed on the role's page. */
 const isAboutRole = (grant) => grant.Role && !isRepository(grant);
 
+const warningsOf = ({ Warnings }) => Warnings?.map((text) => h("small", badge("Warning", "warn"), " ", text));
+
 function rightOf(grant) {
   const approval = grant.Approvers && `${grant.Approvers} approves up to ${durationText(grant.MaxDurationSeconds)}`;
   const marks = [
@@ -34,7 +36,7 @@ function rightOf(grant) {
   return [
     h(".row", h("span", RIGHTS[grant.Right] ?? (grant.Allows ? "Policy" : "Sign in")), marks),
     approval && h("small", approval, grant.RotateAfter && ", then rotation"),
-    grant.Warnings?.map((text) => h("small", badge("Warning", "warn"), " ", text)),
+    !isRepository(grant) && warningsOf(grant),
   ];
 }
 
@@ -105,7 +107,9 @@ function grantRow(grant) {
 
 function grantTable(grants) {
   const titles = ["What", "Right", "Until", h("span.unseen", "Actions")];
-  const group = (rows) => h("tbody", h("tr", h("th", { scope: "rowgroup", colspan: titles.length }, groupTitle(rows[0]))), rows.map(grantRow));
+  // A repository's warnings are the same for all its grants.
+  const sharedWarnings = (grant) => isRepository(grant) && grant.Warnings?.length > 0 && h("tr", h("td", { colspan: titles.length }, warningsOf(grant)));
+  const group = (rows) => h("tbody", h("tr", h("th", { scope: "rowgroup", colspan: titles.length }, groupTitle(rows[0]))), rows.map(grantRow), sharedWarnings(rows[0]));
   const groups = Map.groupBy(grants, (grant) => holderOf(grant).join(" "));
   return h("table", h("thead", h("tr", titles.map((title) => h("th", { scope: "col" }, title)))), [...groups.values()].map(group));
 }

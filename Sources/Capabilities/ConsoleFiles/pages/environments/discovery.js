@@ -86,7 +86,9 @@ export async function findApplications(root = "") {
   const folders = [...offered.folders, ...listed.folders];
   const environments = environmentsIn(folders, [...offered.secrets, ...listed.secrets]).sort(byRank);
   const groups = [...Map.groupBy(environments, ({ pattern }) => pattern)];
-  const applications = groups.map(([pattern, stages]) => ({ name: nameOf(pattern), environments: stages, folders: columnsOf(stages) }));
+  const groupsByName = Map.groupBy(groups, ([pattern]) => nameOf(pattern));
+  const uniqueName = (pattern) => nameOf(pattern) + (groupsByName.get(nameOf(pattern)).length > 1 ? ` (${pattern})` : "");
+  const applications = groups.map(([pattern, stages]) => ({ name: uniqueName(pattern), environments: stages, folders: columnsOf(stages) }));
   applications.sort((one, other) => one.name.localeCompare(other.name));
   return { applications, known: [...new Set(folders.map(({ Name }) => Name))], isComplete: listed.isComplete };
 }
