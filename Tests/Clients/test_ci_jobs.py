@@ -293,6 +293,17 @@ def test_printed_jobs_read_one_secret_and_parameters(node, issuer, tmp_path):
         assert VALUE in (runner.directory / "variables").read_text()
 
 
+@LONG
+@pytest.mark.parametrize("platform", CLAIMS)
+def test_a_job_in_a_subdirectory_gets_the_region_of_its_application(node, issuer, tmp_path, platform):
+    folder = new_name("prod/")
+    node.client().create_secret(Name=f"{folder}/AWS_REGION", SecretString="eu-west-1")
+    repository = Repository(node, issuer, platform)
+    runner, script = repository.job(tmp_path, repository.change("grant", pattern=f"{folder}/*")["job"])
+    runner.run(f"mkdir web; mv deploy.sh web; (cd web; {script})")
+    assert "AWS_REGION=eu-west-1" in (runner.directory / "web/variables").read_text()
+
+
 def test_other_credentials_come_before_the_token(node, issuer, tmp_path):
     runner, _ = Repository(node, issuer).job(tmp_path)
     assert "token of the CI job" in runner.run("conclave whoami")

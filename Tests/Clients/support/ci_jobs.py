@@ -104,6 +104,8 @@ class JobIssuer(Provider):
             variables = job["variables"] | tokens | {"GITLAB_CI": "true"}
         assert variables["AWS_ENDPOINT_URL"] == node.endpoint
         terminal = Terminal(folder / secrets.token_hex(4), **variables)
+        checkout = "${{ github.workspace }}" if "jobs" in document else "$CI_PROJECT_DIR"
+        terminal.environment["AWS_CA_BUNDLE"] = variables["AWS_CA_BUNDLE"].replace(checkout, str(terminal.directory))
         shutil.copy(node.ca_file, terminal.directory / "conclave-ca.pem")
         (terminal.directory / "deploy.sh").write_text('#!/bin/sh\nenv > variables\necho "using $DB_PASSWORD"\n')
         (terminal.directory / "deploy.sh").chmod(0o755)

@@ -20,7 +20,11 @@ struct JobTemplate {
     var instructions: String {
         let file = trust.platform == .github ? ".github/workflows/deploy.yml" : ".gitlab-ci.yml"
         let caStep = settings.caFile.map { "Commit \($0.asOneLine) as \(Self.caFileName).\n" } ?? ""
-        return "\(caStep)Put this into \(file), for a runner that has conclave and reaches the cluster:"
+        return """
+            The job below reads only this grant. With a .conclave.yaml, select secrets and names as on a laptop instead:
+              --project-file .conclave.yaml --environment NAME
+            \(caStep)Put this into \(file), for a runner that has conclave and reaches the cluster:
+            """
     }
 
     private var gitHubLines: [String?] {
@@ -64,16 +68,18 @@ struct JobTemplate {
     }
 
     private var variables: [String] {
+        let checkout = trust.platform == .github ? "${{ github.workspace }}" : "$CI_PROJECT_DIR"
         let values: KeyValuePairs<String, String?> = [
             "AWS_ENDPOINT_URL": settings.endpoints(for: "secretsmanager").map(\.url).joined(separator: ","),
-            "AWS_CA_BUNDLE": settings.caFile.map { _ in Self.caFileName },
+            "AWS_CA_BUNDLE": settings.caFile.map { _ in "\(checkout)/\(Self.caFileName)" },
             "AWS_REGION": settings.region,
             "AWS_ROLE_ARN": role.arn,
         ]
         return values.compactMap { name, value in value.map { "\(name): \(Self.quoted($0))" } }
     }
 
-    /// Needs no quotes in YAML, since a pattern has neither spaces nor `#`.
+    /// Needs no quotes in YAML, since a pattern has neither spaces nor `#`. `--override` lets the application's
+    /// `AWS_REGION` win over the cluster's.
     private var command: String {
         let selection =
             if pattern.name == pattern.prefix {
@@ -83,7 +89,7 @@ struct JobTemplate {
             } else {
                 "--prefix FOLDER/"
             }
-        return "conclave run --mask --connection-variables drop \(selection) -- ./deploy.sh"
+        return "conclave run --mask --override --connection-variables drop \(selection) -- ./deploy.sh"
     }
 
     private static func quoted(_ text: String) -> String {

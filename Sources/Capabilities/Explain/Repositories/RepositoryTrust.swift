@@ -120,7 +120,7 @@ package struct RepositoryTrust: Hashable, Sendable {
                 platform == .github ? "gh api repos/\(repository) --jq .id" : "the project's Settings > General"
             warnings.append(
                 "if \(repository) is renamed or deleted, whoever takes its name gets its grants. "
-                    + "Grant again with --repository-id (see: \(source)).")
+                    + "Run 'conclave access grant' with --repository-id (see: \(source)).")
         }
         if branch == nil, let environment {
             warnings.append(
