@@ -280,7 +280,8 @@ def test_half_created_cluster_is_created_again(first):
 
 
 def test_questions_hide_the_token_and_a_sealed_node_is_reported(first, another):
-    shown = converse(first, {"Type 'create'": "create", "DNS name": "127.0.0.1", "Region": "", "for backups": ""})
+    host = {"reach this machine": "https://127.0.0.1:8443", "is not a DNS name": "127.0.0.1"}
+    shown = converse(first, {"Type 'create'": "create", **host, "Region": "", "for backups": ""})
     exports = "\n".join(re.findall(r"export [^\r]*", shown))
     assert ":root" in shell(first, f"{exports}\nconclave whoami").stdout
     token = set_up(first, "--next runner")["token"]

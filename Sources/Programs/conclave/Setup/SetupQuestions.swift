@@ -18,10 +18,14 @@ extension SetupCommand {
         options.role = try role ?? askForRole()
         guard options.role != .runner else { return options }
         if host == nil, file.operatorSettings["peer-advertise"] == nil {
-            options.host = try ask("DNS name or IP address by which others reach this machine", orGive: "--host")
+            options.host = try ask("DNS name or IP address by which others reach this machine", orGive: "--host") {
+                _ = try RawSetting(text: $0, origin: "--host").parse(SettingParser.certificateName)
+            }
         }
         guard options.role == .create else { return options }
-        options.region = try region ?? ask("Region name", default: "us-east-1", orGive: "--region")
+        options.region =
+            try region
+            ?? ask("Region name", default: "us-east-1", orGive: "--region") { try SettingParser.checkNewRegion($0) }
         let hasBackupPlace = ["snapshot-directory", "snapshot-url"].contains {
             settings.settingValues[$0] ?? file.operatorSettings[$0] != nil
         }
@@ -74,7 +78,11 @@ extension SetupCommand {
                 + (url == "AWS" ? [] : ["--s3-endpoint-url=\(url)"]))
     }
 
-    private func ask(_ question: String, default defaultAnswer: String? = nil, orGive flag: String) throws -> String {
+    /// Repeats the question until `validate` accepts the answer.
+    private func ask(
+        _ question: String, default defaultAnswer: String? = nil, orGive flag: String,
+        validate: (String) throws -> Void = { _ in }
+    ) throws -> String {
         guard isatty(STDIN_FILENO) == 1 else {
             throw CommandFailure(description: "there is no terminal to ask on; give \(flag)")
         }
@@ -85,7 +93,11 @@ extension SetupCommand {
                 FileHandles.printToStandardError("That is the token, which a later question asks for.")
                 continue
             }
-            if let answer = line.isEmpty ? defaultAnswer : line { return answer }
+            guard let answer = line.isEmpty ? defaultAnswer : line else { continue }
+            do {
+                try validate(answer)
+                return answer
+            } catch { FileHandles.printToStandardError("\(error)") }
         }
     }
 }

@@ -62,7 +62,10 @@ struct SetupResult {
             add("\nIt asks for this token, which gives one machine access to secrets. It is valid for an hour:\n")
             pieces.append(SecretBytes("    ", token.text, "\n"))
         }
-        add("\nFor a new token, run here: sudo conclave setup --next node (or --next runner)")
+        add(
+            "\nTo change a setting, edit the end of \(PackageFiles.configuration) and run: sudo systemctl restart conclave"
+        )
+        add("For a new token, run here: sudo conclave setup --next node (or --next runner)")
         return pieces
     }
 
