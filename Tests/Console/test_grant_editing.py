@@ -141,8 +141,6 @@ def test_edit_says_that_a_file_manages_the_grant(window, node, name, tmp_path):
     console.assert_text("The grant is saved.")
     assert [(row["RequireMfa"], row["ManagedBy"]) for row in grants_of(node, name)] == [(True, ["production"])]
     console.go("overview")
-    console.assert_text(f"gave team {name} read on prod/*")
-    console.go("overview")
     console.assert_text(f"applied a file that added the grant to team {name}: read prod/*")
 
 

@@ -44,15 +44,6 @@ const REGULAR_VERB = /^(abandon|add|allow|attach|create|delete|detach|disable|en
 const strong = (text) => h("strong", text);
 const scope = ({ right = "read", pattern }) => (right === "admin" ? "the right to administer" : [right, " on ", strong(pattern)]);
 
-function aboutAppliedGrant({ old, new: current }) {
-  const grant = (current ?? old)?.item;
-  if (!grant) return undefined;
-  const grantee = [grant.kind !== "person" && `${grant.kind} `, strong(grant.name)];
-  if (!current) return ["revoked ", scope(grant), " from ", grantee];
-  const change = old ? ["applied a file to ", scope(grant), " of ", grantee] : ["gave ", grantee, " ", scope(grant)];
-  return [change, grant.approval && ", on request"];
-}
-
 function aboutAccess({ eventName, requestParameters, additionalEventData: { accessRequest, replaces } }) {
   const members = requestParameters ?? {};
   const grantee = members.team ? ["team ", strong(members.team)] : strong(members.person);
@@ -62,7 +53,6 @@ function aboutAccess({ eventName, requestParameters, additionalEventData: { acce
     const start = replaces ? ["changed a grant of ", grantee, " to "] : ["gave ", grantee, " "];
     return [start, scope(members), duration, needsApproval && ", on request"];
   }
-  if (eventName === "ApplyAccessGrant") return aboutAppliedGrant(members);
   if (eventName === "DeleteAccessGrant") return ["revoked ", scope(members), " from ", grantee];
   if (eventName === "CreateAccessRequest") return ["asked for ", scope(members), duration];
   return ANSWERS[eventName] && accessRequest && [ANSWERS[eventName], " ", link("an access request", "requests", accessRequest)];
