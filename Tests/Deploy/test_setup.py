@@ -317,7 +317,7 @@ def test_own_certificate_and_s3_key_are_checked_and_copied_for_the_service(first
     new = "openssl req -x509 -nodes -newkey ec -pkeyopt ec_paramgen_curve:P-256"
     shell(
         first,
-        f"""cd /root
+        f"""cd /root; umask 077
         {new} -subj /CN=ca -keyout ca.key -out ca.pem
         {new} -subj /CN=node -keyout tls.key -out tls.pem -CA ca.pem -CAkey ca.key \
             -addext basicConstraints=CA:FALSE -addext subjectAltName=DNS:secrets.example.org,IP:127.0.0.1
@@ -328,7 +328,10 @@ def test_own_certificate_and_s3_key_are_checked_and_copied_for_the_service(first
         "--s3-endpoint-url https://127.0.0.1:9000 --s3-credentials-file root/s3 --s3-ca-file root/ca.pem"
     )
     assert "--ca-bundle" in refusal(first, flags)
-    assert "cannot list 's3://backups/a'" in refusal(first, f"{flags} --ca-bundle root/ca.pem")
+    said = refusal(first, f"{flags} --ca-bundle root/ca.pem --tls-names other.example.org")
+    assert "cannot list 's3://backups/a'" in said
+    assert "key usage" in said and "lacks the name 'other.example.org'" in said
+    shell(first, "chgrp conclave /root/s3; chmod 640 /root/s3")
     with empty_bucket(first):
         assert "NoSuchBucket" in refusal(first, f"{flags} --ca-bundle root/ca.pem".replace("backups", "typo"))
         created = set_up(first, f"{flags} --ca-bundle root/ca.pem")

@@ -91,7 +91,17 @@ enum MachineChecks {
     /// Lists the backup's bucket, if there is one.
     ///
     /// - Parameter isRequired: False only warns, so that a store's outage does not block the replacement of a node.
-    static func checkBucket(_ source: SettingsSource, isRequired: Bool) async throws {
+    static func checkBucket(_ settings: [String: String], isRequired: Bool) async throws {
+        var settings = settings
+        // The client refuses a credentials file of another user or group, such as the service's, so it gets a copy.
+        let credentials = try settings["s3-credentials-file"].map {
+            try OwnedDescriptor.inMemory([ValueInput.read(file: $0)])
+        }
+        defer { withExtendedLifetime(credentials) {} }
+        if let descriptor = credentials?.rawValue, fchmod(descriptor, 0o600) == 0 {
+            settings["s3-credentials-file"] = "/proc/self/fd/\(descriptor)"
+        }
+        let source = SettingsSource(flags: settings)
         guard let address = try source.read("snapshot-url", S3Address.parse) else { return }
         let folder = S3Folder(address, try S3Settings(source))
         do {
@@ -99,7 +109,7 @@ enum MachineChecks {
                 try await folder.checkConnection()
             }
         } catch {
-            let problem = "cannot list '\(address)' (\(error)); check the bucket, --snapshot-url and the --s3 flags"
+            let problem = "cannot list '\(address)' (\(error)); check the bucket, its credentials and the --s3 flags"
             if isRequired { throw CommandFailure(description: problem) }
             warn(problem)
         }
@@ -115,18 +125,16 @@ enum MachineChecks {
         }
         let chain = try Certificate.bundle(pem: pem)
         let trusted = (try? Certificate.bundle(pem: ca ?? TextFile.readPEM(PackageFiles.systemCAs))) ?? []
-        func isValid(for name: PeerName?) -> Bool {
-            (try? chain.first?.verify(
-                against: trusted, intermediates: chain, for: .serverAuthentication, name: name, now: WallClock.seconds))
-                != nil
+        do {
+            try chain.first?.verify(
+                against: trusted, intermediates: chain, for: .serverAuthentication, now: WallClock.seconds)
+        } catch {
+            let problem = "strict clients reject '\(files.certificate)' (\(error))"
+            // Many clients are more lenient than this check, so the operator's explicit choice stands.
+            guard ca != nil else { throw CommandFailure(description: "\(problem); name its CA with --ca-bundle") }
+            warn(problem)
         }
-        guard isValid(for: nil) else {
-            let problem = "'\(files.certificate)' has expired, lacks its chain, or is from an unknown CA"
-            // Clients accept longer chains than this check does, so the operator's explicit choice stands.
-            if ca != nil { return warn(problem) }
-            throw CommandFailure(description: "\(problem); name its CA with --ca-bundle")
-        }
-        for name in names where !isValid(for: .host(name)) {
+        for name in names where chain.first?.covers(host: name) == false {
             warn("'\(files.certificate)' lacks the name '\(name)', so clients cannot call the node by it")
         }
     }

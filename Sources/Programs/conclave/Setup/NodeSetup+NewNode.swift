@@ -42,7 +42,7 @@ extension NodeSetup {
         try MachineChecks.checkDisk(settings)
         MachineChecks.checkClock()
         try planBackupPlace(given, &plan)
-        try await MachineChecks.checkBucket(SettingsSource(flags: given), isRequired: founding != nil)
+        try await MachineChecks.checkBucket(given, isRequired: founding != nil)
         try planConfiguration(newFile, &plan)
         if let token {
             planJoin(with: token, &plan)
