@@ -123,7 +123,8 @@ def test_revoke_removes_the_inline_and_the_managed_copy(window, node, program):
     managed = iam.create_policy(PolicyName=grant["PolicyName"], PolicyDocument=text)["Policy"]
     iam.attach_user_policy(UserName=program, PolicyArn=managed["Arn"])
     console = open_grants(window())
-    console.press(f"Revoke read prod/* from {program}", "Revoke")
+    console.control(f"Revoke read prod/* from {program}").first.click()
+    console.press("Revoke")
     console.assert_text("The grant is revoked.")
     assert grants_of(node, program) == []
 

@@ -45,7 +45,7 @@ export async function removePolicyGrant(kind, name, PolicyName) {
   const deleteInline = () => iam(`Delete${kind}Policy`, { ...who, PolicyName });
   if (!attached) return void (await deleteInline());
   await iam(`Detach${kind}Policy`, { ...who, PolicyArn: attached.PolicyArn });
-  // A grant that is stored both inline and as a managed policy is listed once.
+  // The same grant may also be stored inline.
   if (PolicyName.startsWith("conclave-")) await unless("NoSuchEntity", deleteInline());
 }
 
