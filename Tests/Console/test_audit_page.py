@@ -345,5 +345,5 @@ def test_accessibility_and_layout(window, fresh_node):
     check_accessibility(console, "activity")
     console.go()
     expect(
-        console.active_area.get_by_role("listitem").filter(has_text="PutParameter · root").get_by_role("link")
+        console.active_area.get_by_role("listitem").filter(has_text="root set the parameter").get_by_role("link")
     ).to_have_text("/prod/shop/log-level")
