@@ -66,6 +66,8 @@ def test_every_listener_is_known():
         "SealedNodeListener",
         "AdminServer",
         "LoopbackServer",
+        # Setup binds a port only to see that it is free, and closes it at once.
+        "MachineChecks",
     }
 
 
