@@ -11,7 +11,7 @@ struct CopyAdviceTests {
         "no-", "caller-", "connections-", "clock", "key-rotation-", "authority-rotation-unfinished", "upgrade-",
         "cluster-", "node-", "log-", "check-", "task-", "disk-", "api-", "state-", "file-", "snapshot-", "audit-",
         "provider-", "sign-in-", "role-", "deny-", "seal-", "secret-", "expiry-", "parameter-", "account-", "backup-",
-        "chart-", "notification",
+        "chart-", "notification", "proxy-",
     ]
     private static let resumeAdvice =
         "In a rehearsal, nothing. If the original is gone for good: conclave operator resume --data-dir DIRECTORY"
