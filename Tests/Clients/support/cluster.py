@@ -1,6 +1,7 @@
 """A live cluster: its nodes, clients that know all of them, and crashes underneath."""
 from __future__ import annotations
 
+import json
 import random
 import threading
 import time
@@ -21,7 +22,7 @@ ATTEMPTS = 8
 # A node that was removed ends within this time, however many clients wait for its answers.
 REMOVED_SECONDS = 15
 # Done twice, this is refused the second time, and a client whose connection breaks cannot tell whether the first time counted.
-NOT_REPEATABLE = ("UpdateSecretVersionStage",)
+NOT_REPEATABLE = ("UpdateSecretVersionStage", "CreateSecret")
 
 
 class Cluster(NodeGroup[Node]):
@@ -137,11 +138,14 @@ class Cluster(NodeGroup[Node]):
     def _any_but(self, last: Optional[Node]) -> Node:
         return random.choice([node for node in self.nodes if node is not last])
 
-    def _begin_calm(self, **_: Any) -> None:
-        self.calm.acquire()
+    def _begin_calm(self, params: dict, context: dict, **_: Any) -> None:
+        # A CreateSecret with a value is repeatable, because its version keeps the request's token.
+        if not json.loads(params["body"]).keys() & {"SecretString", "SecretBinary"}:
+            context["holds_calm"] = self.calm.acquire()
 
-    def _end_calm(self, **_: Any) -> None:
-        self.calm.release()
+    def _end_calm(self, context: dict, **_: Any) -> None:
+        if context.pop("holds_calm", False):
+            self.calm.release()
 
     def call(self, operation: Optional[str], members: Any, **options: Any) -> Answer:
         """One signed request by hand, with the same retries."""
