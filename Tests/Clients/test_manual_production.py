@@ -62,7 +62,7 @@ def test_production_guide_yields_a_healthy_cluster(tmp_path: Path, request: pyte
     client.run(rotate)
     read = store.splitlines()[-1]
     wait_for(lambda: "first-value" not in client.run(read), 60, "the runner to rotate the secret", every=0.5)
-    assert "GetSecretValue" in nodes[1].run(audit)
+    assert any("root" in line and "GetSecretValue" in line for line in nodes[1].run(audit).splitlines())
 
     (status,) = blocks(PRODUCTION, "6. Check the cluster")
     first.wait_until_succeeds(status)
