@@ -93,8 +93,4 @@ extension ByteReader {
             fetchedAt: try optional { reader throws(DecodingFailure) in try reader.timestamp() },
             failure: try providerFailure())
     }
-
-    private mutating func optionalText(max: Int) throws(DecodingFailure) -> String? {
-        try optional { reader throws(DecodingFailure) in try reader.text(max: max) }
-    }
 }

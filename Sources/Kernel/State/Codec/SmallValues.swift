@@ -1,4 +1,4 @@
-public import ByteCodec
+package import ByteCodec
 package import Crypto
 
 /// Encodes the basic values that make up commands, outcomes and rows. They are specialised here because every write
@@ -42,13 +42,6 @@ extension ByteReader {
         return Timestamp(millisecondsSince1970: milliseconds)
     }
 
-    /// Reads an enum case that is encoded as one byte.
-    @inlinable
-    public mutating func enumCase<Choice: RawRepresentable<UInt8>>() throws(DecodingFailure) -> Choice {
-        guard let choice = Choice(rawValue: try number()) else { throw .unknownValue }
-        return choice
-    }
-
     package mutating func day() throws(DecodingFailure) -> UTCDay { UTCDay(daysSince1970: try number(Int32.self)) }
 
     package mutating func account() throws(DecodingFailure) -> AccountID {
@@ -63,8 +56,24 @@ extension ByteReader {
     package mutating func tag() throws(DecodingFailure) -> Tag {
         Tag(key: try tagKey(), value: try text(max: StateLimits.tagValueBytesMax))
     }
+}
 
-    package mutating func optionalText(max: Int) throws(DecodingFailure) -> String? {
-        try optional { reader throws(DecodingFailure) in try reader.text(max: max) }
-    }
+extension Digest: ByteCodable {
+    package init(from reader: inout ByteReader) throws(DecodingFailure) { self = try reader.digest() }
+    package func write(to bytes: inout [UInt8]) { bytes.write(self) }
+}
+
+extension Timestamp: ByteCodable {
+    package init(from reader: inout ByteReader) throws(DecodingFailure) { self = try reader.timestamp() }
+    package func write(to bytes: inout [UInt8]) { bytes.write(self) }
+}
+
+extension AccountID: ByteCodable {
+    package init(from reader: inout ByteReader) throws(DecodingFailure) { self = try reader.account() }
+    package func write(to bytes: inout [UInt8]) { bytes.write(self) }
+}
+
+extension Tag: ByteCodable {
+    package init(from reader: inout ByteReader) throws(DecodingFailure) { self = try reader.tag() }
+    package func write(to bytes: inout [UInt8]) { bytes.write(self) }
 }
