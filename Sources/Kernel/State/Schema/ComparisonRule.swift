@@ -1,3 +1,4 @@
+internal import ByteCodec
 package import LMDB
 
 /// What one row says about values and access. Two states differ where their summaries do, so a summary omits whatever
@@ -88,5 +89,24 @@ package struct ComparisonRule: Sendable {
         -> Self
     {
         Self(table, prefix: prefix, summarize: nil)
+    }
+}
+
+/// The same rules, for the table and prefix that a row type declares.
+extension ComparisonRule {
+    package static func decoding<Row: StateRow>(
+        _: Row.Type, _ summarize: @escaping @Sendable (RowKey<Row>, Row, StateStore) throws -> RowSummary?
+    ) -> Self {
+        decoding(Row.table.name, prefix: Row.prefix) { key, content, store in
+            try summarize(RowKey(stored: key), Row(decoding: content.span.bytes), store)
+        }
+    }
+
+    package static func setting(_ name: String, _ row: any SingleRow.Type) -> Self {
+        setting(name, in: row.table.name, key: row.prefix)
+    }
+
+    package static func exempt(_ row: any StateRow.Type, because reason: StaticString) -> Self {
+        exempt(row.table.name, prefix: row.prefix, because: reason)
     }
 }

@@ -5,6 +5,7 @@ internal import ByteCodec
 package final class Schema: Sendable {
     /// All tables, in snapshot order.
     package let tables: [TableDescription]
+    let rows: [any StateRow.Type]
     /// The observers, in the order of their capabilities. This order affects the state hash.
     package let observers: [any StateObserver]
     package let refusals: [any StateRefusal.Type]
@@ -35,6 +36,7 @@ package final class Schema: Sendable {
         precondition(Set(tables.map(\.snapshotOrder)).count == tables.count, "two tables have the same snapshot order")
         precondition(Set(sweeps.map(\.rule.number)).count == sweeps.count, "two tables have the same sweep number")
         sweptTables = Set(sweeps.map(\.rule.number) + [SweepCursor.start.table])
+        rows = descriptions.flatMap(\.rows)
         migrations = descriptions.flatMap(\.migrations).sorted { $0.level < $1.level }
         observers = descriptions.flatMap(\.observers)
         pairedClusters = observers.lazy.compactMap { $0 as? any PairedClusterRegistry }.first

@@ -4,6 +4,7 @@ package struct StateDescription: Sendable {
     let answers: [any StateAnswer.Type]
     let refusals: [any StateRefusal.Type]
     let tables: [TableDescription]
+    let rows: [any StateRow.Type]
     let migrations: [Migration]
     let observers: [any StateObserver]
     let context: (any AnyObject & Sendable)?
@@ -19,7 +20,8 @@ package struct StateDescription: Sendable {
     package init(
         commands: [any StateCommand.Type] = [], answers: [any StateAnswer.Type] = [],
         refusals: [any StateRefusal.Type] = [],
-        tables: [TableDescription] = [], migrations: [Migration] = [], observers: [any StateObserver] = [],
+        tables: [TableDescription] = [], rows: [any StateRow.Type] = [], migrations: [Migration] = [],
+        observers: [any StateObserver] = [],
         context: (any AnyObject & Sendable)? = nil, salvage: Salvage.Step? = nil,
         listOverdueDeletions: OverdueDeletion.Lister? = nil, comparisonRules: [ComparisonRule] = []
     ) {
@@ -27,6 +29,7 @@ package struct StateDescription: Sendable {
         self.answers = answers
         self.refusals = refusals
         self.tables = tables
+        self.rows = rows
         self.migrations = migrations
         self.observers = observers
         self.context = context

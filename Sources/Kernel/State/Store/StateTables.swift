@@ -65,7 +65,7 @@ extension TableDescription {
     /// SHA-256 of a join token's secret -> sealed ``JoinTokenRecord``.
     static let joinTokens = TableDescription("joinTokens", snapshotOrder: 8, sweep: .sealed(.joinTokens), verify: nil)
     /// Name -> a sealed cluster-wide record: the ``ClusterRecord`` or a record of a capability.
-    static let cluster = TableDescription(
+    package static let cluster = TableDescription(
         "cluster", snapshotOrder: 9,
         sweep: .sealed(.cluster) { row, key, transition in try transition.rewrap(clusterRow: row, at: key) },
         verify: nil)
