@@ -57,10 +57,10 @@ package struct Confirmation<Level: ConsentLevel>: ParsableArguments {
         throws(CommandFailure) -> Bool
     {
         guard !isDryRun, !hasConsentFlag else { return isConfirmed }
-        guard canAsk(format) else { throw CommandFailure(description: unconfirmedMessage) }
+        guard canAsk(format) else { throw CommandFailure(unconfirmedMessage) }
         FileHandles.printToStandardError("\(condition), type '\(word)':")
         guard readLine()?.trimmed == word else {
-            throw CommandFailure(description: "that was not '\(word)'; nothing was changed")
+            throw CommandFailure("that was not '\(word)'; nothing was changed")
         }
         return true
     }

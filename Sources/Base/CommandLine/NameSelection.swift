@@ -26,7 +26,7 @@ package struct NameSelection: Hashable, Sendable {
     /// Refuses `ssm:` in a command that cannot handle parameters.
     package func requireSecrets(advice: String = "use 'aws ssm'") throws(CommandFailure) {
         guard isForParameters else { return }
-        throw CommandFailure(description: "this command takes only secrets; for a parameter, \(advice)")
+        throw CommandFailure("this command takes only secrets; for a parameter, \(advice)")
     }
 
     /// The text without `ssm:`.

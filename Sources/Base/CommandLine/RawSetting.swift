@@ -1,8 +1,8 @@
-/// A command error, such as a missing or invalid setting, described in one sentence that says what to do.
-package struct CommandFailure: Error, CustomStringConvertible {
+/// The failure of a command, or of its request on a node, as one sentence with the cause and what to do.
+package struct CommandFailure: Error, Equatable, CustomStringConvertible {
     package let description: String
 
-    package init(description: String) { self.description = description }
+    package init(_ description: String) { self.description = description }
 }
 
 /// The reason that a value is invalid, phrased to complete a sentence that starts with the value.
@@ -26,7 +26,7 @@ package struct RawSetting: Equatable {
     /// Parses the value, adding its text and origin to any error.
     package func parse<Value>(_ parser: (String) throws(InvalidValue) -> Value) throws(CommandFailure) -> Value {
         do throws(InvalidValue) { return try parser(text) } catch {
-            throw CommandFailure(description: "'\(text)' (\(origin)) \(error.reason)")
+            throw CommandFailure("'\(text)' (\(origin)) \(error.reason)")
         }
     }
 

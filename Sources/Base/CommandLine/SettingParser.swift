@@ -59,9 +59,7 @@ package enum SettingParser {
     package static func checkNewRegion(_ region: String) throws(CommandFailure) {
         guard RegionName.isValid(region) else {
             throw CommandFailure(
-                description:
-                    "'\(region)' is not a region name: give 1 to 64 lower-case letters, digits and hyphens, like us-east-1"
-            )
+                "'\(region)' is not a region name: give 1 to 64 lower-case letters, digits and hyphens, like us-east-1")
         }
     }
 

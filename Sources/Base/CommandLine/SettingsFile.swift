@@ -17,20 +17,18 @@ package struct SettingsFile {
         guard let root = try YAMLReader.read(text, path: path), !root.isNull else { return }
         guard let mapping = root.pairs else {
             throw CommandFailure(
-                description: "'\(path)' must hold one mapping of setting names to values, like 'listen: 127.0.0.1:8443'"
-            )
+                "'\(path)' must hold one mapping of setting names to values, like 'listen: 127.0.0.1:8443'")
         }
         for (key, value) in mapping {
             guard let name = key.text, names.contains(name) else {
                 let knownNames = names.joined(separator: ", ")
-                throw CommandFailure(
-                    description: "'\(path)' has the unknown setting '\(key.text ?? "?")'; known are \(knownNames)")
+                throw CommandFailure("'\(path)' has the unknown setting '\(key.text ?? "?")'; known are \(knownNames)")
             }
             guard !value.isNull else { continue }
             let items = listNames.contains(name) ? value.items ?? [value] : [value]
             let texts = items.compactMap { $0.text }
             guard texts.count == items.count else {
-                throw CommandFailure(description: "'\(name)' in '\(path)' must be a single value")
+                throw CommandFailure("'\(name)' in '\(path)' must be a single value")
             }
             values[name] = texts.joined(separator: ",")
         }

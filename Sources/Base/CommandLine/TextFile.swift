@@ -17,7 +17,7 @@ package enum TextFile {
 
     private static func text(_ bytes: [UInt8], _ path: String) throws(CommandFailure) -> String {
         guard let text = bytes.withUnsafeBytes({ TextEncoding.text($0) }) else {
-            throw CommandFailure(description: "'\(path)' is not UTF-8 text; save it as UTF-8")
+            throw CommandFailure("'\(path)' is not UTF-8 text; save it as UTF-8")
         }
         return text
     }
@@ -47,18 +47,18 @@ package enum TextFile {
             if count == 0 { return content }
             content += chunk.prefix(count)
         }
-        throw CommandFailure(description: "'\(path)' is larger than \(byteCountMax) bytes")
+        throw CommandFailure("'\(path)' is larger than \(byteCountMax) bytes")
     }
 
     /// Atomically replaces a file, using ``DurableFile``.
     package static func write(_ text: String, to path: String) throws(CommandFailure) {
         do throws(FileFailure) {
             try DurableFile.write(text.utf8.span.bytes, to: path, mode: 0o644)
-        } catch { throw CommandFailure(description: "\(error)") }
+        } catch { throw CommandFailure("\(error)") }
     }
 
     private static func failure(_ action: String, _ path: String) -> CommandFailure {
-        CommandFailure(description: "\(action) '\(path)': \(String(cString: strerror(errno)))")
+        CommandFailure("\(action) '\(path)': \(String(cString: strerror(errno)))")
     }
 }
 

@@ -64,8 +64,7 @@ package struct YAMLReader {
             }
         } catch {
             throw CommandFailure(
-                description:
-                    "'\(path)' is not valid YAML: line \(error.line): \(error.text)\(advice(for: error, in: text))")
+                "'\(path)' is not valid YAML: line \(error.line): \(error.text)\(advice(for: error, in: text))")
         }
     }
 

@@ -33,7 +33,7 @@ package enum ChildProcess {
         let copies = extraDescriptors.map { fcntl($0, F_DUPFD_CLOEXEC, firstUnusedDescriptor) }
         defer { for copy in copies { close(copy) } }
         guard !copies.contains(-1) else {
-            throw CommandFailure(description: "cannot run '\(program)': too many files are open")
+            throw CommandFailure("cannot run '\(program)': too many files are open")
         }
         for (copy, number) in zip(copies, (STDERR_FILENO + 1)...) {
             posix_spawn_file_actions_adddup2(&fileActions, copy, number)
@@ -44,7 +44,7 @@ package enum ChildProcess {
             program, argv: [program] + arguments, environment: environment, fileActions: &fileActions,
             defaultSignals: [SIGHUP, SIGINT, SIGTERM, SIGPIPE], flags: hasOwnProcessGroup ? POSIX_SPAWN_SETPGROUP : 0)
         guard errorNumber == 0 else {
-            throw CommandFailure(description: "cannot run '\(program)': \(String(cString: strerror(errorNumber)))")
+            throw CommandFailure("cannot run '\(program)': \(String(cString: strerror(errorNumber)))")
         }
         return process
     }
@@ -56,7 +56,7 @@ package enum ChildProcess {
             "/bin/sh", argv: ["sh", "-c", command], environment: EnvironmentVariables.entries { _ in true } + [nil],
             fileActions: nil, defaultSignals: [SIGINT, SIGQUIT, SIGPIPE], flags: 0)
         guard errorNumber == 0 else {
-            throw CommandFailure(description: "cannot run /bin/sh: \(String(cString: strerror(errorNumber)))")
+            throw CommandFailure("cannot run /bin/sh: \(String(cString: strerror(errorNumber)))")
         }
         return process
     }
@@ -92,7 +92,7 @@ package enum ChildProcess {
     package static func executablePath() throws(CommandFailure) -> String {
         var path = [CChar](repeating: 0, count: Int(PATH_MAX))
         guard readlink("/proc/self/exe", &path, path.count - 1) > 0 else {
-            throw CommandFailure(description: "cannot find this program's file: \(String(cString: strerror(errno)))")
+            throw CommandFailure("cannot find this program's file: \(String(cString: strerror(errno)))")
         }
         return path.withUnsafeBufferPointer { String(cString: $0.baseAddress!) }
     }

@@ -13,11 +13,11 @@ package enum DirectoryLock {
         let path = file(in: directory)
         let descriptor = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0o600)
         guard descriptor >= 0 else {
-            throw CommandFailure(description: "cannot open '\(path)': \(String(cString: strerror(errno)))")
+            throw CommandFailure("cannot open '\(path)': \(String(cString: strerror(errno)))")
         }
         guard flock(descriptor, LOCK_EX | LOCK_NB) == 0 else {
             close(descriptor)
-            throw CommandFailure(description: "another process runs \(service) in '\(directory)'; \(remedy)")
+            throw CommandFailure("another process runs \(service) in '\(directory)'; \(remedy)")
         }
         // The descriptor stays open on purpose: the kernel releases the lock when the process exits for any reason.
     }

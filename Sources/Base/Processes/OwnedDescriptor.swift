@@ -13,7 +13,7 @@ package final class OwnedDescriptor: Sendable {
     package init(_ rawValue: CInt, _ action: @autoclosure () -> String = "open a file") throws(CommandFailure) {
         guard rawValue >= 0 else {
             let reason = String(cString: strerror(errno))
-            throw CommandFailure(description: "cannot \(action()): \(reason)")
+            throw CommandFailure("cannot \(action()): \(reason)")
         }
         self.rawValue = rawValue
     }
@@ -24,7 +24,7 @@ package final class OwnedDescriptor: Sendable {
     package static func inMemory(_ parts: [SecretBytes] = []) throws(CommandFailure) -> OwnedDescriptor {
         let file = try OwnedDescriptor(linux_memory_file(), "make a file in memory")
         for part in parts where !part.withUnsafeBytes({ FileHandles.writeUnescaped($0, to: file.rawValue) }) {
-            throw CommandFailure(description: "cannot fill a file in memory: \(String(cString: strerror(errno)))")
+            throw CommandFailure("cannot fill a file in memory: \(String(cString: strerror(errno)))")
         }
         lseek(file.rawValue, 0, SEEK_SET)
         return file

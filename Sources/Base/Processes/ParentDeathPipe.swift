@@ -14,7 +14,7 @@ package final class ParentDeathPipe: Sendable {
     package init() throws(CommandFailure) {
         var ends: [CInt] = [0, 0]
         guard pipe(&ends) == 0 else {
-            throw CommandFailure(description: "cannot make a pipe: \(String(cString: strerror(errno)))")
+            throw CommandFailure("cannot make a pipe: \(String(cString: strerror(errno)))")
         }
         input = ends[0]
         writeEnd = ends[1]

@@ -14,7 +14,7 @@ package enum ProcessRestart {
 
     package static func restartNow() throws(CommandFailure) -> Never {
         let reason = String(cString: strerror(linux_restart()))
-        throw CommandFailure(description: "the node cannot restart itself (\(reason)); start it again")
+        throw CommandFailure("the node cannot restart itself (\(reason)); start it again")
     }
 
     /// Makes any later crash inside a state transaction restart the program, which verifies the state file on startup.

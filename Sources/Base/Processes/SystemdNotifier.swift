@@ -51,7 +51,7 @@ package final class SystemdNotifier: Sendable {
         var path = Array(name.utf8)
         guard name.hasPrefix("/") || name.hasPrefix("@"), path.count <= MemoryLayout.size(ofValue: address.sun_path)
         else {
-            throw CommandFailure(description: "\(socketVariable) is not the address of a Unix socket")
+            throw CommandFailure("\(socketVariable) is not the address of a Unix socket")
         }
         // An abstract address starts with NUL, and its length counts no terminator.
         if name.hasPrefix("@") { path[0] = 0 }
@@ -76,5 +76,5 @@ package final class SystemdNotifier: Sendable {
         guard sentCount >= 0 else { throw lastError }
     }
 
-    private static var lastError: CommandFailure { CommandFailure(description: String(cString: strerror(errno))) }
+    private static var lastError: CommandFailure { CommandFailure(String(cString: strerror(errno))) }
 }

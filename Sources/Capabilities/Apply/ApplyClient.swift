@@ -34,7 +34,7 @@ struct ApplyClient {
         self.transport = transport
         self.account = account
         guard isOnNode || account == nil else {
-            throw CommandFailure(description: "--account is for a node; over the API, your own account is used")
+            throw CommandFailure("--account is for a node; over the API, your own account is used")
         }
         if isOnNode, account == nil, case let accounts = try nodeState().accounts, accounts.count == 1 {
             self.account = accounts[0]
@@ -111,8 +111,7 @@ struct ApplyClient {
             return try await client.query(operation, JSONText.bytes(input), allowsStaleRead: false, release: "0.11.0")
         }
         guard let account else {
-            throw CommandFailure(
-                description: "give --account, since there are several; 'conclave operator account list' shows them")
+            throw CommandFailure("give --account, since there are several; 'conclave operator account list' shows them")
         }
         return try node().sendRequest(request(account))
     }
@@ -120,7 +119,7 @@ struct ApplyClient {
     private func node() throws -> AdminClient {
         guard case .adminSocket(let node) = transport else {
             throw CommandFailure(
-                description: "only a node can check or apply sign-in, providers, snapshot-schedule and receivers; "
+                "only a node can check or apply sign-in, providers, snapshot-schedule and receivers; "
                     + "run this there with --data-dir, or add --only-grants")
         }
         return node

@@ -108,7 +108,7 @@ struct ApplyCommand: AsyncParsableCommand {
     private func apply(_ path: String) async throws -> Bool {
         let file = try ApplyFile(TextFile.read(path), path: path)
         guard !onlyGrants || file.grants != nil else {
-            throw CommandFailure(description: "'\(path)' has no 'grants', so --only-grants leaves nothing to do")
+            throw CommandFailure("'\(path)' has no 'grants', so --only-grants leaves nothing to do")
         }
         let client = try ApplyClient(options.connect(), account: account)
         let secrets = try await FileSecrets(for: file, in: client.isOnNode && !onlyGrants ? secretsDir : nil)
@@ -132,7 +132,7 @@ struct ApplyCommand: AsyncParsableCommand {
         }
         guard remarks.unappliedCount == 0 else {
             throw CommandFailure(
-                description: "\(remarks.unappliedCount) of the file's grants could not be applied; see 'drift' for why")
+                "\(remarks.unappliedCount) of the file's grants could not be applied; see 'drift' for why")
         }
         return plan.hasDifferences
     }
@@ -166,7 +166,7 @@ struct ApplyCommand: AsyncParsableCommand {
             let outcome: ApplyClient.Outcome
             do { outcome = try await client.perform(step, secrets) } catch {
                 throw CommandFailure(
-                    description: "\(step.summary.item.asOneLine): \(error)\nStopped after \(report.applied) of "
+                    "\(step.summary.item.asOneLine): \(error)\nStopped after \(report.applied) of "
                         + "\(plan.steps.count) changes. Run the command again to continue.")
             }
             report.applied += 1
@@ -197,7 +197,6 @@ struct ApplyCommand: AsyncParsableCommand {
         var seen: Set<String> = []
         let lines = errors.filter { seen.insert($0).inserted }.map(\.asOneLine)
         let rest = lines.count > listedErrorsMax ? ["and \(lines.count - listedErrorsMax) more"] : []
-        throw CommandFailure(
-            description: (lines.prefix(listedErrorsMax) + rest).joined(separator: "\n") + "\nNothing was changed.")
+        throw CommandFailure((lines.prefix(listedErrorsMax) + rest).joined(separator: "\n") + "\nNothing was changed.")
     }
 }

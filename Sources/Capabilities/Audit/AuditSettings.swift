@@ -36,12 +36,11 @@ struct AuditSettings: Sendable {
         if let authorizationFile { _ = try HTTPSink.authorization(in: authorizationFile) }
         guard (certificateFile == nil) == (keyFile == nil) else {
             throw CommandFailure(
-                description:
-                    "a client certificate needs both audit-certificate-file and audit-key-file; set the other one, too")
+                "a client certificate needs both audit-certificate-file and audit-key-file; set the other one, too")
         }
         if tls.clientCertificate != nil {
             do throws(ClientFailure) { _ = try tls.context() } catch {
-                throw CommandFailure(description: error.description)
+                throw CommandFailure(error.description)
             }
         }
     }

@@ -29,8 +29,7 @@ package struct BackupSettings: Sendable {
                 scratchDirectory: DataDirectory(path: dataDirectory).snapshotDirectory,
                 reserveFreeByteCount: reserveFreeByteCount)
         case (_?, _?):
-            throw CommandFailure(
-                description: "snapshot-directory and snapshot-url exclude each other; give one of them")
+            throw CommandFailure("snapshot-directory and snapshot-url exclude each other; give one of them")
         }
     }
 

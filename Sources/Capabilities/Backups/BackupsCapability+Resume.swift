@@ -11,7 +11,7 @@ extension BackupsCapability: BackupResumer {
     package func resumeSchedule(on node: NodeContext) async throws {
         guard let schedule = try node.store.scheduleBeforeRestore() else { return }
         guard try await node.member.stateHandle.proposeAndWait(.backups(.setSchedule(schedule))) == .done else {
-            throw CommandFailure(description: "the cluster did not accept the backup schedule; run this command again")
+            throw CommandFailure("the cluster did not accept the backup schedule; run this command again")
         }
     }
 }

@@ -1,3 +1,4 @@
+internal import CommandLine
 package import API
 internal import Access
 internal import IAM
@@ -12,7 +13,7 @@ extension AccessQuery {
     /// Evaluates the query like a real request, against the latest state.
     ///
     /// - Parameter account: The only account whose callers, resources and policies the answer may reveal; nil for all.
-    /// - Throws: ``OperatorError`` if the query is invalid.
+    /// - Throws: ``CommandFailure`` if the query is invalid.
     package func answer(by services: Services, within account: AccountID? = nil) async throws -> AccessAnswer {
         try await services.stateHandle.catchUpUnlessStalled()
         // Check the accounts before any lookup, so that the refusal does not reveal what exists.
@@ -152,7 +153,7 @@ extension AccessQuery {
             let permissions = CallerPermissions(
                 caller.principal, in: caller.account, person: caller.person, grants: caller.grants)
         else {
-            throw OperatorError(
+            throw CommandFailure(
                 "a policy of \(caller.displayName) cannot be read, so all its calls are refused; write its policies again"
             )
         }
@@ -230,11 +231,11 @@ extension AccessQuery {
     }
 
     private var contextOverrides: [ConditionKey: ContextValue] {
-        get throws(OperatorError) {
+        get throws(CommandFailure) {
             var values: [ConditionKey: ContextValue] = [:]
             for (key, texts) in context {
                 guard key.contains(":") else {
-                    throw OperatorError("'\(key)' is not a condition key: write it as policies do, like aws:SourceIp")
+                    throw CommandFailure("'\(key)' is not a condition key: write it as policies do, like aws:SourceIp")
                 }
                 values[ConditionKey(key)] = texts.count == 1 ? .text(texts[0]) : .texts(texts)
             }

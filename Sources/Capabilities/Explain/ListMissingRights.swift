@@ -1,3 +1,4 @@
+internal import CommandLine
 internal import API
 internal import Access
 internal import AuditRecords
@@ -71,7 +72,7 @@ enum ListMissingRights: Operation {
 
     private static func answer(_ query: Query, _ checker: CallerPermissionChecker) throws -> ClosureOutput {
         let action: QueriedAction
-        do throws(OperatorError) {
+        do throws(CommandFailure) {
             action = try QueriedAction(
                 query.action, on: query.resource ?? "*", among: checker.call.services.offeredServices)
         } catch {
@@ -105,7 +106,7 @@ private struct CallerPermissionChecker: Sendable {
         let resource: QueriedResource
         do {
             resource = try QueriedResource(text, for: action, by: queriedCaller, call.services)
-        } catch is OperatorError { return nil }
+        } catch is CommandFailure { return nil }
         // Do not let the caller probe the policies of another account.
         guard resource.name.account == call.principal.account else { return nil }
         guard let absentResource = resource.asIfAbsent(in: call.services.scope) else {

@@ -1,3 +1,4 @@
+internal import CommandLine
 internal import API
 internal import AccessRequests
 internal import IAM
@@ -34,7 +35,7 @@ struct QueriedAction {
     /// - Parameter text: The action with or without its service prefix, such as `GetSecretValue` or `get-secret-value`.
     /// - Parameter resource: Selects the service if several have an action of that name.
     /// - Parameter services: The services that this node offers.
-    init(_ text: String, on resource: String, among services: [Service]) throws(OperatorError) {
+    init(_ text: String, on resource: String, among services: [Service]) throws(CommandFailure) {
         let parsedName = ActionName(text)
         let text =
             parsedName.service == nil ? Self.addingServicePrefix(parsedName.name, on: resource, among: services) : text
@@ -44,21 +45,21 @@ struct QueriedAction {
             let advice =
                 Self.suggestion(for: parsedName, among: services)
                 ?? "write it as policies do, like secretsmanager:GetSecretValue"
-            throw OperatorError("there is no action '\(text)': \(advice)")
+            throw CommandFailure("there is no action '\(text)': \(advice)")
         }
         guard parts.count == 2, parts.allSatisfy({ !$0.isEmpty && $0.utf8.allSatisfy(characters.contains) }) else {
-            throw OperatorError(
+            throw CommandFailure(
                 "'\(text)' is not one action: write it as policies do, like secretsmanager:GetSecretValue")
         }
         let name = parsedName.name.lowercased()
         service = parts[0].lowercased()
         guard name != "assumerolewithwebidentity" else {
-            throw OperatorError(
+            throw CommandFailure(
                 "\(text) is called with an identity provider's token, by nobody who has an ARN: read the role's trust policy, or ask about a "
                     + "person with --action SignIn")
         }
         guard name != "retiregrant" else {
-            throw OperatorError(
+            throw CommandFailure(
                 "\(text) is decided by the grant: 'aws kms list-grants' shows its retiring principal, its issuer and its grantee"
             )
         }
@@ -69,7 +70,7 @@ struct QueriedAction {
             matchingServices.isEmpty || operation != nil || reEncryptAction != nil
                 || Self.permissionOnlyActions.contains(text.lowercased())
         else {
-            throw OperatorError(
+            throw CommandFailure(
                 "\(service) has no action '\(parts[1])': \(Self.suggestion(for: parsedName, among: matchingServices) ?? "check the spelling")"
             )
         }

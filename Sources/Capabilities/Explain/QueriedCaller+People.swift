@@ -1,3 +1,4 @@
+internal import CommandLine
 internal import API
 internal import Access
 internal import IAM
@@ -151,7 +152,7 @@ extension Services {
     /// Returns the sessions of the person with that name, newest first. If any session has the name verified, sessions
     /// with the same name unverified are ignored.
     ///
-    /// - Throws: ``OperatorError`` if several people have the name.
+    /// - Throws: ``CommandFailure`` if several people have the name.
     func signIns(of name: String, in account: AccountID?) throws -> [SignInSession] {
         let matchingSessions = try state.store.signIns(at: now()) {
             $0.person.hasName(name) && [nil, $0.role.account].contains(account)
@@ -160,7 +161,7 @@ extension Services {
         let sessions = verifiedSessions.isEmpty ? matchingSessions : verifiedSessions
         let subjects = Set(sessions.map(\.person.subject)).sorted()
         guard subjects.count <= 1 else {
-            throw OperatorError(
+            throw CommandFailure(
                 "\(subjects.count) people have the name '\(name)': give a subject, such as \(subjects[0]) or \(subjects[1])"
             )
         }

@@ -1,3 +1,4 @@
+internal import CommandLine
 internal import API
 internal import Access
 internal import IAM
@@ -44,12 +45,12 @@ struct QueriedResource {
     private(set) var note: String?
 
     /// - Parameter text: An ARN, `*`, or the name of a secret, a key, an alias or a function.
-    /// - Throws: ``OperatorError``, or a storage error if the state cannot be read.
+    /// - Throws: ``CommandFailure``, or a storage error if the state cannot be read.
     init(_ text: String, for action: QueriedAction, by caller: QueriedCaller, _ services: Services) throws {
         let account = caller.principal.account
         if text == "*" {
             guard !action.needsSecret else {
-                throw OperatorError("\(action.action.name) is done to one secret: name it with --resource")
+                throw CommandFailure("\(action.action.name) is done to one secret: name it with --resource")
             }
             name = ResourceName.any(in: account)
             self.text = text
@@ -57,7 +58,7 @@ struct QueriedResource {
         }
         guard !action.isAccountLevel else {
             let noun = action.isSecretsManagerAction ? "secret" : "key"
-            throw OperatorError("\(action.action.name) concerns no \(noun) in particular: ask with --resource '*'")
+            throw CommandFailure("\(action.action.name) concerns no \(noun) in particular: ask with --resource '*'")
         }
         if let explainer = services.state.components(of: (any ResourceExplainer).self).first(where: {
             $0.service == action.service
@@ -90,9 +91,9 @@ struct QueriedResource {
         arn.split(separator: ":", omittingEmptySubsequences: false).dropFirst(2).first.map(String.init)
     }
 
-    private init(_ name: ResourceName?, _ text: String, for action: QueriedAction) throws(OperatorError) {
+    private init(_ name: ResourceName?, _ text: String, for action: QueriedAction) throws(CommandFailure) {
         guard let name else {
-            throw OperatorError(
+            throw CommandFailure(
                 "'\(text)' is not an ARN: \(action.action.name) wants the ARN of what it is done to, or '*'")
         }
         self.name = name
@@ -102,7 +103,7 @@ struct QueriedResource {
     /// Resolves a resource of any other kind, such as an IAM user or policy. As in ``AccessCheck``, it counts as the
     /// caller's own, whatever account its ARN names: AWS's managed policies have the account `aws`.
     private static func otherResource(_ text: String, for action: QueriedAction, by caller: QueriedCaller)
-        throws(OperatorError)
+        throws(CommandFailure)
         -> QueriedResource
     {
         let attributes = caller.account.identities.resourceAttributes(of: text)
@@ -247,7 +248,7 @@ struct QueriedResource {
         guard let name = try? KeyName(text, for: caller.account.basis.account, in: services.scope),
             let key = try services.keys.key(name)
         else {
-            throw OperatorError("this region has no KMS key '\(text)': name one by its id, its ARN or an alias")
+            throw CommandFailure("this region has no KMS key '\(text)': name one by its id, its ARN or an alias")
         }
         var resource = QueriedResource(key)
         resource.alias = name.aliasName
@@ -266,13 +267,13 @@ struct QueriedResource {
         let account = caller.principal.account
         let identifier = SecretIdentifier(text, in: services.scope)
         if case .elsewhere(_, let region) = identifier {
-            throw OperatorError(
+            throw CommandFailure(
                 "'\(text)' is a secret of the region \(region): ask a node of that region, this one is of \(services.scope.region)"
             )
         }
         guard let callerID = AccountID(account), let address = identifier.address(for: callerID),
             let newName = ResourceName(newSecret: text, in: account, services.scope)
-        else { throw OperatorError("'\(text)' is neither the name nor the ARN of a secret") }
+        else { throw CommandFailure("'\(text)' is neither the name nor the ARN of a secret") }
         if action.createsSecret {
             return QueriedResource(
                 newSecret: newName, arn: services.scope.arn(ofSecret: text, in: account),

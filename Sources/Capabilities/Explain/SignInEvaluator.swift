@@ -23,7 +23,7 @@ struct SignInEvaluator {
 
     func answer() throws -> AccessAnswer {
         guard let settings = try services.state.store.signInSettings() else {
-            throw OperatorError(SignInFailure.disabled.message)
+            throw CommandFailure(SignInFailure.disabled.message)
         }
         let (person, note) = try person(settings)
         let trustCheck = try checkRoleTrust(of: person, settings)
@@ -116,7 +116,7 @@ struct SignInEvaluator {
             return (newestSession.person, "Groups and other claims are those of their newest session.")
         }
         guard let person = query.assumedPerson(settings, at: now) else {
-            throw OperatorError("name the person by an address, or by the provider's subject")
+            throw CommandFailure("name the person by an address, or by the provider's subject")
         }
         return (person, query.assumptionsNote)
     }
@@ -135,10 +135,10 @@ struct SignInEvaluator {
             matches.append(trustCheck)
         }
         guard let first = matches.first else {
-            throw OperatorError("no enabled account has the role '\(text)'; 'aws iam list-roles' lists the roles")
+            throw CommandFailure("no enabled account has the role '\(text)'; 'aws iam list-roles' lists the roles")
         }
         guard matches.count == 1 else {
-            throw OperatorError(
+            throw CommandFailure(
                 "\(matches.count) roles have the name '\(name)': give an ARN, such as \(first.role.arn)")
         }
         return first

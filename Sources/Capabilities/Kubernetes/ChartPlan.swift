@@ -42,8 +42,7 @@ package struct ChartPlan: Decodable, Sendable {
     init(_ text: String) throws(CommandFailure) {
         guard let plan = try? JSONDecoder().decode(Self.self, from: Data(text.utf8)) else {
             throw CommandFailure(
-                description:
-                    "\(EnvironmentVariables.kubernetes) is not what the Helm chart sets; use the chart of this release")
+                "\(EnvironmentVariables.kubernetes) is not what the Helm chart sets; use the chart of this release")
         }
         self = plan
         self.text = text
@@ -57,7 +56,7 @@ package struct ChartPlan: Decodable, Sendable {
 
     static func required() throws(CommandFailure) -> ChartPlan {
         guard let plan = try fromEnvironment() else {
-            throw CommandFailure(description: "only the Helm chart runs this command; see 'helm install --help'")
+            throw CommandFailure("only the Helm chart runs this command; see 'helm install --help'")
         }
         return plan
     }
@@ -65,9 +64,7 @@ package struct ChartPlan: Decodable, Sendable {
     func check(region actualRegion: String) throws(CommandFailure) {
         guard let region, region != actualRegion else { return }
         throw CommandFailure(
-            description:
-                "the cluster's region is \(actualRegion), and cannot change to \(region); set region to \(actualRegion)"
-        )
+            "the cluster's region is \(actualRegion), and cannot change to \(region); set region to \(actualRegion)")
     }
 
     /// Checks that the plan's account is one of the cluster's. An adopted cluster may have several.
@@ -78,8 +75,7 @@ package struct ChartPlan: Decodable, Sendable {
             ? "none"
             : actualAccounts.prefix(3).joined(separator: ", ") + (actualAccounts.count > 3 ? " and others" : "")
         throw CommandFailure(
-            description:
-                "only a new cluster gets the account \(account), and this one has \(accountList); leave account empty")
+            "only a new cluster gets the account \(account), and this one has \(accountList); leave account empty")
     }
 
     /// The ordinal of the pod with this name; nil if the pod is not part of the StatefulSet.
@@ -99,7 +95,7 @@ package struct ChartPlan: Decodable, Sendable {
     /// The ordinal of the pod in which this process runs.
     func ownOrdinal() throws(CommandFailure) -> Int {
         guard let ordinal = EnvironmentVariables.text("POD_NAME").flatMap({ ordinal(ofPod: $0) }) else {
-            throw CommandFailure(description: "POD_NAME names no pod of the StatefulSet '\(name)'")
+            throw CommandFailure("POD_NAME names no pod of the StatefulSet '\(name)'")
         }
         return ordinal
     }

@@ -26,8 +26,7 @@ enum ConclaveSubprocess {
             let errorOutput = String(decoding: output.suffix(errorOutputByteCountMax), as: UTF8.self)
                 .split(whereSeparator: \.isWhitespace).joined(separator: " ")
             let name = arguments.prefix { !$0.hasPrefix("-") }.joined(separator: " ")
-            throw CommandFailure(
-                description: "'conclave \(name)' failed" + (errorOutput.isEmpty ? "" : ": \(errorOutput)"))
+            throw CommandFailure("'conclave \(name)' failed" + (errorOutput.isEmpty ? "" : ": \(errorOutput)"))
         }
     }
 

@@ -46,7 +46,7 @@ package struct AgentConfigFile: Sendable {
     {
         guard let list = root["\(kind)s"], !list.isNull else { return [] }
         guard let items = list.items else {
-            throw CommandFailure(description: "'\(kind)s' in '\(path)' must be a list")
+            throw CommandFailure("'\(kind)s' in '\(path)' must be a list")
         }
         return try items.enumerated().map { index, item throws(CommandFailure) in
             let origin = "\(kind) \(index + 1) in '\(path)'"
@@ -64,7 +64,7 @@ package struct AgentConfigFile: Sendable {
     {
         if node.isNull { return nil }
         guard let mapping = node.pairs else {
-            throw CommandFailure(description: "\(origin) must be a mapping of names to values")
+            throw CommandFailure("\(origin) must be a mapping of names to values")
         }
         var members: [String: String] = [:]
         for (key, value) in mapping {
@@ -72,8 +72,7 @@ package struct AgentConfigFile: Sendable {
             if listNames.contains(name) { continue }
             guard knownNames.contains(name) else {
                 throw CommandFailure(
-                    description:
-                        "\(origin) has the unknown name '\(name)'; known are \((knownNames + listNames).joined(separator: ", "))"
+                    "\(origin) has the unknown name '\(name)'; known are \((knownNames + listNames).joined(separator: ", "))"
                 )
             }
             if value.text == "" { emptySettings.append("\(name) of \(origin)") }
@@ -83,7 +82,7 @@ package struct AgentConfigFile: Sendable {
                 continue
             }
             guard let text = value.text else {
-                throw CommandFailure(description: "'\(name)' of \(origin) must be a single value")
+                throw CommandFailure("'\(name)' of \(origin) must be a single value")
             }
             if !text.isEmpty { members[name] = text }
         }
@@ -99,17 +98,16 @@ private struct OutputFileEntry {
 
     func secret() throws(CommandFailure) -> SecretFileSpec {
         guard let name = rawSetting("name"), let path = rawSetting("path") else {
-            throw CommandFailure(description: "\(origin) needs a name and a path")
+            throw CommandFailure("\(origin) needs a name and a path")
         }
         var reference = try name.parse(ValueReference.parse)
         guard !hasEmptyMember || reference.member != nil else {
-            throw CommandFailure(
-                description: "\(origin) has an empty member; name one, or remove 'member' to get the whole secret")
+            throw CommandFailure("\(origin) has an empty member; name one, or remove 'member' to get the whole secret")
         }
         for (key, field) in [("member", \ValueReference.member), ("version-stage", \ValueReference.source.stage)] {
             guard let text = members[key] else { continue }
             guard reference[keyPath: field] == nil else {
-                throw CommandFailure(description: "\(origin) has a \(key) in its name, too; remove one")
+                throw CommandFailure("\(origin) has a \(key) in its name, too; remove one")
             }
             reference[keyPath: field] = text
         }
@@ -119,7 +117,7 @@ private struct OutputFileEntry {
 
     func template() throws(CommandFailure) -> TemplateFileSpec {
         guard let template = rawSetting("template"), let path = rawSetting("path") else {
-            throw CommandFailure(description: "\(origin) needs a template and a path")
+            throw CommandFailure("\(origin) needs a template and a path")
         }
         return TemplateFileSpec(
             template: try template.parse(SettingParser.outputFile), path: try path.parse(SettingParser.outputFile),

@@ -71,7 +71,7 @@ package struct ClientTLS: Sendable {
                 $0.contains("-----BEGIN CERTIFICATE-----")
             })
         guard !texts.isEmpty else {
-            throw CommandFailure(description: "the folder '\(path)' has no readable file with a PEM certificate")
+            throw CommandFailure("the folder '\(path)' has no readable file with a PEM certificate")
         }
         return texts.sorted().joined(separator: "\n")
     }

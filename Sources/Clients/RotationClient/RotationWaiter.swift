@@ -50,7 +50,7 @@ package struct RotationWaiter {
                 lastFailure = nil
             } catch {
                 // An election does not stop the rotation, so it does not end the wait either.
-                guard error.isRetryable else { throw CommandFailure(description: error.description) }
+                guard error.isRetryable else { throw CommandFailure(error.description) }
                 lastFailure = error
             }
             if isInterrupted() { throw unfinished("interrupted") }
@@ -66,7 +66,7 @@ package struct RotationWaiter {
     private func unfinished(_ cause: String) -> CommandFailure {
         let right = initialStatus == nil ? " and errors to a caller with conclave:DescribeRotation" : ""
         return CommandFailure(
-            description: "\(cause); the rotation continues in the cluster, and \(showCommand) shows its state\(right)")
+            "\(cause); the rotation continues in the cluster, and \(showCommand) shows its state\(right)")
     }
 
     private func fetchStatus() async throws(ClientFailure) -> JSONValue? {

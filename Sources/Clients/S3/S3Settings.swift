@@ -28,7 +28,7 @@ package struct S3Settings: Sendable {
     package func checkFiles() throws(CommandFailure) {
         if let file = tls.caPath { _ = try TextFile.readPEM(file) }
         do throws(ClientFailure) { _ = try credentialSettings.identity.userCredentials() } catch {
-            throw CommandFailure(description: error.description)
+            throw CommandFailure(error.description)
         }
     }
 
@@ -89,15 +89,14 @@ package struct S3Settings: Sendable {
         switch (credentialsFile, tokenFile) {
         case (_?, _?):
             throw CommandFailure(
-                description: "s3-credentials-file and s3-web-identity-token-file exclude each other; give one of them")
+                "s3-credentials-file and s3-web-identity-token-file exclude each other; give one of them")
         case (let file?, nil): identity = .profile("default", file: file)
         case (nil, let file?): identity = .webIdentity(tokenFile: file)
         case (nil, nil) where awsVariable("AWS_ACCESS_KEY_ID") != nil: identity = .environmentVariables
         case (nil, nil):
             guard let file = awsVariable("AWS_WEB_IDENTITY_TOKEN_FILE") else {
                 throw CommandFailure(
-                    description:
-                        "no credentials for S3: give s3-credentials-file, or s3-role-arn and s3-web-identity-token-file"
+                    "no credentials for S3: give s3-credentials-file, or s3-role-arn and s3-web-identity-token-file"
                         + (isForOtherServer
                             ? "; the AWS_... variables do not count, because AWS_ENDPOINT_URL names another server"
                             : ""))
@@ -106,7 +105,7 @@ package struct S3Settings: Sendable {
             role = role ?? awsVariable("AWS_ROLE_ARN")
         }
         if role == nil, case .webIdentity(let file) = identity {
-            throw CommandFailure(description: "no role for the token in '\(file)': give s3-role-arn")
+            throw CommandFailure("no role for the token in '\(file)': give s3-role-arn")
         }
         return (identity, role)
     }

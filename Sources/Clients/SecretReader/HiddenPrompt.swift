@@ -39,7 +39,7 @@ package enum HiddenPrompt {
         let hasMoreLines = discardPaste()
         let value = try lineResult.get()
         guard !hasMoreLines else {
-            throw CommandFailure(description: "the prompt takes one line; give a longer value through a pipe")
+            throw CommandFailure("the prompt takes one line; give a longer value through a pipe")
         }
         return value
     }
@@ -50,11 +50,11 @@ package enum HiddenPrompt {
             while true {
                 switch nextByte() {
                 case UInt8(ascii: "\r")?, UInt8(ascii: "\n")?, Key.endOfInput?: return
-                case Key.interrupt?, nil: throw CommandFailure(description: "the input was cancelled")
+                case Key.interrupt?, nil: throw CommandFailure("the input was cancelled")
                 case Key.eraseLine?: count = 0
                 case Key.backspace?, Key.delete?: count = buffer[..<count].lastIndex { !UTF8.isContinuation($0) } ?? 0
                 case let byte? where byte < 0x20 && byte != UInt8(ascii: "\t"):
-                    throw CommandFailure(description: "the prompt takes no arrow or control keys; try again")
+                    throw CommandFailure("the prompt takes no arrow or control keys; try again")
                 case let byte?:
                     guard count < buffer.count else { throw ValueInput.tooLongError }
                     buffer[count] = byte

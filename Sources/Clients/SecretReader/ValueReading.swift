@@ -30,7 +30,7 @@ package enum ValueInput {
     }
 
     package static var tooLongError: CommandFailure {
-        CommandFailure(description: "the value is too long; it may have at most \(byteCountMax) bytes")
+        CommandFailure("the value is too long; it may have at most \(byteCountMax) bytes")
     }
 }
 
@@ -46,6 +46,6 @@ extension CommandFailure {
     /// - Parameter attempt: Completes the sentence "cannot ...".
     package init(attempt: @autoclosure () -> String) {
         let reason = String(cString: strerror(errno))
-        self.init(description: "cannot \(attempt()): \(reason)")
+        self.init("cannot \(attempt()): \(reason)")
     }
 }

@@ -19,7 +19,7 @@ package struct DataDirectory: Sendable {
     package init(flag: String?) throws(CommandFailure) {
         guard let path = flag ?? EnvironmentVariables.text(EnvironmentVariables.name(of: "data-dir")) else {
             let hint = EnvironmentVariables.text("AWS_ENDPOINT_URL") == nil ? "" : "; \(Self.nodeOnlyHint)"
-            throw CommandFailure(description: "no data directory: give --data-dir, or CONCLAVE_DATA_DIR\(hint)")
+            throw CommandFailure("no data directory: give --data-dir, or CONCLAVE_DATA_DIR\(hint)")
         }
         self.path = try RawSetting(text: path, origin: "--data-dir").parse(SettingParser.path)
     }
@@ -106,13 +106,12 @@ package struct DataDirectory: Sendable {
     /// - Throws: ``CommandFailure`` if the directory has a node, or the remains of an interrupted initialization.
     package func checkHasNoNode() throws(CommandFailure) {
         guard !hasNode else {
-            throw CommandFailure(description: "'\(path)' already holds a node; start it with: \(startHint)")
+            throw CommandFailure("'\(path)' already holds a node; start it with: \(startHint)")
         }
         // Initialization writes the keyring last, so state without a keyring may be left from an interrupted run.
         guard Self.entryNames(in: stateDirectory).isEmpty else {
             throw CommandFailure(
-                description:
-                    "'\(path)' holds the state of a node, but not its keyring. If 'conclave operator init' was cut short here, empty the "
+                "'\(path)' holds the state of a node, but not its keyring. If 'conclave operator init' was cut short here, empty the "
                     + "directory and try again. If a node has run here, put its file 'keyring' back.")
         }
     }
@@ -152,8 +151,7 @@ package struct DataDirectory: Sendable {
         // Without permission to enter it, the directory would appear to have no node.
         guard errno != EACCES else { throw wrongOwnerError }
         throw CommandFailure(
-            description:
-                "'\(path)' holds no node; make a cluster with: conclave operator init --data-dir '\(path)' --region us-east-1, or join one "
+            "'\(path)' holds no node; make a cluster with: conclave operator init --data-dir '\(path)' --region us-east-1, or join one "
                 + "with: conclave serve --data-dir '\(path)' --join HOST:PORT")
     }
 
@@ -163,13 +161,13 @@ package struct DataDirectory: Sendable {
         var status = stat()
         // Checks the keyring's owner, since the directory itself may belong to root, as on a mounted volume.
         guard stat(keyringFile, &status) == 0 else {
-            throw errno == EACCES ? wrongOwnerError : CommandFailure(description: "'\(path)' holds no node")
+            throw errno == EACCES ? wrongOwnerError : CommandFailure("'\(path)' holds no node")
         }
         guard status.st_uid == geteuid() else { throw wrongOwnerError }
     }
 
     private var wrongOwnerError: CommandFailure {
-        CommandFailure(description: "'\(path)' belongs to another user; run conclave as its owner")
+        CommandFailure("'\(path)' belongs to another user; run conclave as its owner")
     }
 
     /// Locks a directory that may have no node yet.
@@ -188,8 +186,7 @@ package struct DataDirectory: Sendable {
         let name = text.hasSuffix("\n") ? String(text.dropLast()) : text
         guard name.isVisibleASCII else {
             throw CommandFailure(
-                description:
-                    "'\(regionFile)' holds no region: a power cut may have emptied it; write the name of this cluster's region into it, "
+                "'\(regionFile)' holds no region: a power cut may have emptied it; write the name of this cluster's region into it, "
                     + "for example: echo us-east-1 > '\(regionFile)'")
         }
         return name
@@ -236,10 +233,10 @@ package struct DataDirectory: Sendable {
     func checkAccess() throws(CommandFailure) {
         var status = stat()
         guard stat(path, &status) == 0 else {
-            throw CommandFailure(description: "cannot inspect '\(path)': \(String(cString: strerror(errno)))")
+            throw CommandFailure("cannot inspect '\(path)': \(String(cString: strerror(errno)))")
         }
         guard status.st_mode & S_IFMT == S_IFDIR else {
-            throw CommandFailure(description: "'\(path)' is not a directory")
+            throw CommandFailure("'\(path)' is not a directory")
         }
         switch FileAccess(status).violation(for: .current) {
         case .ownedByOtherUser: throw wrongOwnerError
@@ -248,7 +245,7 @@ package struct DataDirectory: Sendable {
             let remedy =
                 status.st_uid == geteuid()
                 ? "run: chmod 700 '\(path)'" : "name a directory inside of it, like '\(path)/conclave'"
-            throw CommandFailure(description: "'\(path)' is open to others; \(remedy)")
+            throw CommandFailure("'\(path)' is open to others; \(remedy)")
         case nil: break
         }
     }

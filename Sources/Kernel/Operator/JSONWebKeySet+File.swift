@@ -8,7 +8,7 @@ extension JSONWebKeySet {
         let text = try TextFile.read(file == "-" ? "/dev/stdin" : file)
         let keySet: JSONWebKeySet
         do throws(JSONWebKeySetError) { keySet = try JSONWebKeySet(text) } catch {
-            throw CommandFailure(description: "\(file == "-" ? "standard input" : "'\(file)'") is of no use: \(error)")
+            throw CommandFailure("\(file == "-" ? "standard input" : "'\(file)'") is of no use: \(error)")
         }
         for omission in keySet.skippedKeyMessages { FileHandles.printToStandardError(omission) }
         return keySet

@@ -33,7 +33,7 @@ package struct NodeCertificate {
         // readable by others.
         guard !certificatePEM.contains("PRIVATE KEY-----") || certificatePEM.contains("BEGIN CERTIFICATE") else {
             throw CommandFailure(
-                description: "'\(certificateFile)' cannot be used for TLS: it holds a key and no certificate; "
+                "'\(certificateFile)' cannot be used for TLS: it holds a key and no certificate; "
                     + "perhaps the two files were given the wrong way round")
         }
         let credential = Credential(certificatePEM: certificatePEM, privateKeyPEM: try PrivateFile.readText(keyFile))
@@ -46,7 +46,7 @@ package struct NodeCertificate {
                 case .key: "'\(keyFile)'"
                 case .both: "'\(certificateFile)' and '\(keyFile)'"
                 }
-            throw CommandFailure(description: "\(files) cannot be used for TLS: \(error.reason)")
+            throw CommandFailure("\(files) cannot be used for TLS: \(error.reason)")
         }
         return credential
     }
@@ -104,8 +104,7 @@ package enum CertificateNames {
             String.init)
         guard storedNames.contains(where: \.isVisibleASCII) else {
             throw CommandFailure(
-                description:
-                    "'\(directory.certificateNamesFile)' holds no names: a power cut may have emptied it; write the names and addresses "
+                "'\(directory.certificateNamesFile)' holds no names: a power cut may have emptied it; write the names and addresses "
                     + "by which clients call this node into it, one a line, for example: "
                     + "printf 'localhost\\n127.0.0.1\\n' > '\(directory.certificateNamesFile)'")
         }

@@ -78,7 +78,11 @@ package final class NodeContext: Sendable {
 }
 
 extension CommandFailure {
+    package static func noAccount(_ account: AccountID) -> Self {
+        Self("there is no account \(account); 'conclave operator account list' shows those that there are")
+    }
+
     package static var notServingYet: Self {
-        Self(description: "the node does not serve clients yet; try again in a moment")
+        Self("the node does not serve clients yet; try again in a moment")
     }
 }

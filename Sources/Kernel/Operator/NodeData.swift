@@ -60,8 +60,7 @@ extension DataDirectory {
             }
         } catch StoreError.foreign(what: "region", let found, expected: _) {
             throw CommandFailure(
-                description:
-                    "the data directory belongs to region '\(found)', not '\(region)'; correct '\(regionFile)', "
+                "the data directory belongs to region '\(found)', not '\(region)'; correct '\(regionFile)', "
                     + "for example: echo \(found.shellQuoted) > \(regionFile.shellQuoted)")
         }
     }

@@ -23,8 +23,7 @@ struct AgentConfiguration: Sendable {
         }
         if agentSettings.listener != nil, case .external(.container) = client.settings.identity {
             throw CommandFailure(
-                description:
-                    "an agent that serves credentials cannot take its own from AWS_CONTAINER_CREDENTIALS_FULL_URI, "
+                "an agent that serves credentials cannot take its own from AWS_CONTAINER_CREDENTIALS_FULL_URI, "
                     + "which may name itself; give it a key or a token, or --listen none")
         }
         file = source.file

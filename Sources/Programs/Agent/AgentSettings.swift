@@ -53,8 +53,7 @@ struct AgentSettings: Sendable {
         var paths: Set<String> = []
         for managed in files where !paths.insert(managed.file.path).inserted {
             throw CommandFailure(
-                description:
-                    "'\(managed.file.path)' is the path of two \(managed.templatePath == nil ? "secrets" : "files")")
+                "'\(managed.file.path)' is the path of two \(managed.templatePath == nil ? "secrets" : "files")")
         }
         refreshSeconds = try source.read("refresh-seconds", SettingParser.seconds(in: 1...86_400))
         reload = ReloadAction(
@@ -66,8 +65,7 @@ struct AgentSettings: Sendable {
             if source.file?.isEmpty == true {
                 throw source.missingSettingError("secret to keep in a file", advice: "give --secret")
             }
-            throw CommandFailure(
-                description: "nothing to do: listen is 'none', and there is no secret to keep in a file")
+            throw CommandFailure("nothing to do: listen is 'none', and there is no secret to keep in a file")
         }
     }
 

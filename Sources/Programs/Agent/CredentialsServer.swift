@@ -46,8 +46,7 @@ struct CredentialsServer: Sendable {
                 onRequest: { respond(to: $0.head, authorizer, refusalLog) })
         } catch let error as IOError {
             throw CommandFailure(
-                description:
-                    "cannot listen on port \(listener.port) of '\(listener.host)' (listen): \(String(cString: strerror(error.errnoCode)))"
+                "cannot listen on port \(listener.port) of '\(listener.host)' (listen): \(String(cString: strerror(error.errnoCode)))"
             )
         }
         do throws(ClientFailure) {

@@ -28,7 +28,7 @@ struct ManagedFile: Sendable {
         // SIGHUP reads the template again, and a pipe would block the agent.
         var status = stat()
         if stat(spec.template, &status) == 0, status.st_mode & S_IFMT != S_IFREG {
-            throw CommandFailure(description: "the template '\(spec.template)' is not a regular file")
+            throw CommandFailure("the template '\(spec.template)' is not a regular file")
         }
         let template = try Template(path: spec.template)
         file = OutputFile(path: spec.path, mode: spec.mode, owner: spec.owner)

@@ -58,7 +58,7 @@ package struct DevCommand: AsyncParsableCommand {
     package func run() async throws {
         try SettingParser.checkNewRegion(region)
         if let nodes, !(1...Self.nodesMax).contains(nodes) {
-            throw CommandFailure(description: "a cluster on one machine has 1 to \(Self.nodesMax) nodes, not \(nodes)")
+            throw CommandFailure("a cluster on one machine has 1 to \(Self.nodesMax) nodes, not \(nodes)")
         }
         _ = try functions.read()
         // Closing the terminal stops the cluster, like Ctrl-C.
@@ -86,8 +86,7 @@ package struct DevCommand: AsyncParsableCommand {
                 at: try cluster.endpoints()[0], caFile: cluster.caFile, as: key, region: region)
         }
         guard FileHandles.write(try introduction(to: cluster, devDirectory)) else {
-            throw CommandFailure(
-                description: "nobody can learn how to reach the cluster: standard output is closed or full")
+            throw CommandFailure("nobody can learn how to reach the cluster: standard output is closed or full")
         }
         try await cluster.supervise()
     }
@@ -111,7 +110,7 @@ package struct DevCommand: AsyncParsableCommand {
 
     private func start(_ number: Int, of cluster: inout LocalCluster) async throws {
         guard number >= 1, number <= cluster.nodes.count else {
-            throw CommandFailure(description: "there is no node \(number) in region \(region)")
+            throw CommandFailure("there is no node \(number) in region \(region)")
         }
         let start = ContinuousClock.now
         let name = "node \(number) of region \(region)"

@@ -30,7 +30,7 @@ struct DevDirectory {
         let names = DataDirectory(path: path).entryNames(excluding: "")
         let isEmptyOrHasCluster = names.isEmpty || names.contains { access("\(path)/\($0)/node-1", F_OK) == 0 }
         guard allowsOtherFiles || isEmptyOrHasCluster else {
-            throw CommandFailure(description: "'\(path)' holds other things; choose an empty directory, or a new one")
+            throw CommandFailure("'\(path)' holds other things; choose an empty directory, or a new one")
         }
     }
 
@@ -38,8 +38,7 @@ struct DevDirectory {
         var template = Array("\(EnvironmentVariables.text("TMPDIR") ?? "/tmp")/conclave-XXXXXX".utf8CString)
         guard mkdtemp(&template) != nil else {
             throw CommandFailure(
-                description:
-                    "cannot make a temporary directory: \(String(cString: strerror(errno))); name one with --directory")
+                "cannot make a temporary directory: \(String(cString: strerror(errno))); name one with --directory")
         }
         return String(decoding: template.dropLast().map { UInt8(bitPattern: $0) }, as: UTF8.self)
     }

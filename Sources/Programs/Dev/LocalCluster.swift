@@ -68,8 +68,7 @@ struct LocalCluster {
         guard exitsWithParent else { return }
         for node in nodes {
             guard let process = node.pid else { continue }
-            throw CommandFailure(
-                description: "node \(node.number) of '\(folder)' runs already; stop it first: kill \(process)")
+            throw CommandFailure("node \(node.number) of '\(folder)' runs already; stop it first: kill \(process)")
         }
     }
 
@@ -135,15 +134,13 @@ struct LocalCluster {
         guard !environment.exists, !nodes.contains(where: \.directory.hasNode) else {
             guard environment.exists else {
                 throw CommandFailure(
-                    description:
-                        "'\(folder)' holds a cluster, but the file 'env' with its root key is gone; put it back, or remove '\(folder)' to start over"
+                    "'\(folder)' holds a cluster, but the file 'env' with its root key is gone; put it back, or remove '\(folder)' to start over"
                 )
             }
             // Do not initialize again: the new cluster would replace one whose other nodes may still be alive.
             guard let first = nodes.first, first.directory.hasNode else {
                 throw CommandFailure(
-                    description:
-                        "the data of node 1 is gone from '\(folder)', and the other nodes, which may hold secrets, are found through it; "
+                    "the data of node 1 is gone from '\(folder)', and the other nodes, which may hold secrets, are found through it; "
                         + "put it back, or remove '\(folder)' to start over")
             }
             return nil
@@ -185,7 +182,7 @@ struct LocalCluster {
         let members = nodes.filter(\.directory.hasNode)
         guard members.count == 1 || members.contains(where: { $0.pid != nil || $0.keepsPeerAddress }) else {
             throw CommandFailure(
-                description: "other programs have taken the ports by which the nodes of '\(folder)' find each other "
+                "other programs have taken the ports by which the nodes of '\(folder)' find each other "
                     + "(\(try members.map { node throws(CommandFailure) in try node.address(.peers) }.joined(separator: ", "))); stop one of them first"
             )
         }
@@ -206,7 +203,7 @@ struct LocalCluster {
         let answer = try AdminClient(directory: nodes[0].directory).sendRequest(
             ClusterRequest.createToken(validSeconds: 3_600))
         guard case .secret(let token)? = try JSONReader.read(answer.bytes, secretMembers: ["token"])["token"] else {
-            throw CommandFailure(description: "node 1 runs another version; stop it first")
+            throw CommandFailure("node 1 runs another version; stop it first")
         }
         await Self.stop([nodes[index]])
         var ports = knownPorts
@@ -298,8 +295,7 @@ struct LocalCluster {
                 return status.health == .healthy || isAcceptable(status)
             }
             throw CommandFailure(
-                description:
-                    "only \((lowDiskNode.diskFreeBytes ?? 0) >> 20) MiB are free for '\(folder)', so the nodes take no writes; make room, or choose another directory"
+                "only \((lowDiskNode.diskFreeBytes ?? 0) >> 20) MiB are free for '\(folder)', so the nodes take no writes; make room, or choose another directory"
             )
         }
     }
@@ -309,12 +305,11 @@ struct LocalCluster {
         while try !isReached() {
             if events.isStopping { throw CancellationError() }
             for node in nodes where node.pid == nil {
-                throw CommandFailure(description: node.startupFailureMessage)
+                throw CommandFailure(node.startupFailureMessage)
             }
             guard ContinuousClock.now < deadline else {
                 throw CommandFailure(
-                    description:
-                        "the cluster does not serve after a minute; see: conclave cluster status --data-dir '\(self.nodes[0].directory.path)'"
+                    "the cluster does not serve after a minute; see: conclave cluster status --data-dir '\(self.nodes[0].directory.path)'"
                 )
             }
             try await Task.sleep(for: Self.pollInterval)
@@ -345,7 +340,7 @@ struct LocalCluster {
             }
             runner.restartIfCrashed()
             guard nodes.contains(where: { $0.pid != nil }) else {
-                throw CommandFailure(description: "no node is left")
+                throw CommandFailure("no node is left")
             }
             try await Task.sleep(for: Self.pollInterval)
         }

@@ -132,7 +132,7 @@ struct LocalNode: Sendable {
         unlink(directory.apiAddressFile)
         let log = open(logFile, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0o600)
         guard log >= 0 else {
-            throw CommandFailure(description: "cannot open '\(logFile)': \(String(cString: strerror(errno)))")
+            throw CommandFailure("cannot open '\(logFile)': \(String(cString: strerror(errno)))")
         }
         defer { close(log) }
         logStartOffset = lseek(log, 0, SEEK_END)

@@ -17,7 +17,7 @@ struct LocalPorts {
     /// - Returns: The lowest port from `firstPort` upwards that is free and not assigned to a node.
     mutating func take(from firstPort: Int) throws(CommandFailure) -> Int {
         guard let port = (firstPort..<32_768).first(where: { !assignedPorts.contains($0) && Self.reserve($0) }) else {
-            throw CommandFailure(description: "no port of 127.0.0.1 from \(firstPort) to 32767 is free")
+            throw CommandFailure("no port of 127.0.0.1 from \(firstPort) to 32767 is free")
         }
         assignedPorts.insert(port)
         return port

@@ -144,7 +144,7 @@ enum Shell: String, ExpressibleByArgument, CaseIterable {
 
     func startupFile(for program: String) throws(CommandFailure) -> String {
         guard let home = EnvironmentVariables.text("HOME") else {
-            throw CommandFailure(description: "HOME is not set; set it to your home directory")
+            throw CommandFailure("HOME is not set; set it to your home directory")
         }
         return switch self {
         case .bash: home + "/.bashrc"

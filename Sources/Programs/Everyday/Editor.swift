@@ -58,8 +58,7 @@ enum Editor {
                 return path
             }
         }
-        throw CommandFailure(
-            description: "no writable directory in memory was found; set XDG_RUNTIME_DIR to a directory on a tmpfs")
+        throw CommandFailure("no writable directory in memory was found; set XDG_RUNTIME_DIR to a directory on a tmpfs")
     }
 
     /// Builds the shell command. As in git, the variable is interpreted by the shell. A simple command is run with
@@ -90,7 +89,6 @@ enum Editor {
         defer { editorPID.store(0, ordering: .relaxed) }
         guard let exit = ChildProcess.wait(for: child) else { throw CommandFailure(attempt: "wait for the editor") }
         guard exit != .success else { return }
-        throw CommandFailure(
-            description: "the editor '\(editor)' \(exit), so nothing was stored; EDITOR chooses the editor")
+        throw CommandFailure("the editor '\(editor)' \(exit), so nothing was stored; EDITOR chooses the editor")
     }
 }

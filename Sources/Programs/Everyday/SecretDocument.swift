@@ -79,7 +79,7 @@ struct SecretDocument {
         }
         let parent = parent(ofNew: path)
         guard parent?.kind != .array else {
-            throw CommandFailure(description: "'\(path.asOneLine)' names no element of its list; set the whole list")
+            throw CommandFailure("'\(path.asOneLine)' names no element of its list; set the whole list")
         }
         return adding(JSONMember(name: parent?.memberName ?? path, value: value), toObjectAt: parent?.positions ?? [])
     }

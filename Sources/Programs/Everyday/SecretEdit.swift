@@ -31,8 +31,7 @@ struct SecretEdit: AsyncParsableCommand {
         var secret = try SingleSecretClient(self.secret, options)
         var base = try await secret.read(ValueReference(id: secret.id))
         guard base.value.isText else {
-            throw CommandFailure(
-                description: "'\(base.name)' is binary; replace it with 'conclave secret set --file'")
+            throw CommandFailure("'\(base.name)' is binary; replace it with 'conclave secret set --file'")
         }
         // Use the ARN, since the name may belong to another secret by the time of the write.
         secret.id = base.arn
@@ -91,12 +90,12 @@ struct SecretEdit: AsyncParsableCommand {
                 text = text.prefix(
                     text.count - (text.withUnsafeBytes { $0.suffix(2).elementsEqual("\r\n".utf8) } ? 2 : 1))
             }
-            guard text.count > 0 else { throw CommandFailure(description: "the file is empty, so nothing was stored") }
+            guard text.count > 0 else { throw CommandFailure("the file is empty, so nothing was stored") }
             guard let problem = validationError(in: text, wasJSON: isJSON) else {
                 return FetchedSecretValue(isText: true, bytes: text)
             }
             try offerToEditAgain(
-                after: CommandFailure(description: "\(problem), so nothing was stored"),
+                after: CommandFailure("\(problem), so nothing was stored"),
                 question: "Not stored: \(problem). Edit it again?")
         }
     }

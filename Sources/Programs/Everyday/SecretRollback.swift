@@ -30,15 +30,14 @@ struct SecretRollback: AsyncParsableCommand, VersionSelectingCommand {
         let description = try await secret.call("DescribeSecret")
         var outcome = SecretOutcome(description)
         guard let current = Self.version(labelled: VersionPlan.currentLabel, in: description) else {
-            throw CommandFailure(
-                description: "'\(outcome.name)' has no value yet; store one with 'conclave secret set'")
+            throw CommandFailure("'\(outcome.name)' has no value yet; store one with 'conclave secret set'")
         }
         guard
             let target = Self.version(labelled: to, in: description)
                 ?? (Self.versionIDLengths.contains(to.unicodeScalars.count) ? to : nil)
         else {
             throw CommandFailure(
-                description: "'\(outcome.name)' has no version '\(to)'; 'conclave secret history' lists its versions")
+                "'\(outcome.name)' has no version '\(to)'; 'conclave secret history' lists its versions")
         }
         outcome.versionId = target
         outcome.changed = target != current

@@ -107,8 +107,7 @@ struct SecretRotate: AsyncParsableCommand {
         if let function, answer.message?.contains("cannot invoke the specified Lambda function") == true {
             let lookup = try? await client.lambda(.GET, "/\(function.percentEncoded)/configuration")
             guard lookup?.status != 404 else {
-                throw CommandFailure(
-                    description: "there is no function '\(function)'; 'conclave function list' shows the functions")
+                throw CommandFailure("there is no function '\(function)'; 'conclave function list' shows the functions")
             }
             if lookup?.status != 200 {
                 FileHandles.printToStandardError("Check the name '\(function)': the function may not exist.")
@@ -135,7 +134,7 @@ struct SecretRotate: AsyncParsableCommand {
             let kind = Self.builtInFunction(engine: engine, hasAdministrator: administratorID != nil)
         else {
             throw CommandFailure(
-                description: "'\(metadata.name)' has no rotation function, and is no login with the 'engine' of a "
+                "'\(metadata.name)' has no rotation function, and is no login with the 'engine' of a "
                     + "supported database. Give --function; for random values, make one with "
                     + "'conclave function create NAME --kind generated --secret \(metadata.name)'")
         }
@@ -145,7 +144,7 @@ struct SecretRotate: AsyncParsableCommand {
             let answer = try await secret.client.call("DescribeSecret") { $0.member("SecretId", administratorID) }
             guard answer.status == 200, let found = answer.json.map(SecretMetadata.init) else {
                 throw CommandFailure(
-                    description: "the 'masterarn' of '\(metadata.name)' must name the administrator's secret: "
+                    "the 'masterarn' of '\(metadata.name)' must name the administrator's secret: "
                         + (answer.code ?? answer.refusal))
             }
             administrator = administratorID.hasPrefix("arn:") ? found.arn : found.name
@@ -169,7 +168,7 @@ struct SecretRotate: AsyncParsableCommand {
             return view.arn
         } catch let error as ClientFailure where error.code?.hasPrefix("AccessDenied") == true {
             throw CommandFailure(
-                description: "cannot create the function for '\(secret.name)': \(error)\n"
+                "cannot create the function for '\(secret.name)': \(error)\n"
                     + "The first rotation needs lambda:GetFunctionConfiguration, CreateFunction and AddPermission, and "
                     + "iam:CreateRole, GetRole, UpdateAssumeRolePolicy, PutRolePolicy and PassRole. Ask an "
                     + "administrator to run this command once.")

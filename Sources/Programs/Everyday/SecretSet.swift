@@ -62,7 +62,7 @@ struct SecretSet: AsyncParsableCommand {
     func run() async throws {
         do { try await set() } catch let error where !(error is ValidationError) {
             guard let name = AssignmentLikeName(secret) else { throw error }
-            throw CommandFailure(description: name.masked(in: "\(error)"))
+            throw CommandFailure(name.masked(in: "\(error)"))
         }
     }
 
@@ -76,7 +76,7 @@ struct SecretSet: AsyncParsableCommand {
         try name?.confirmOrWarn(mayAsk: options.format == .text || suppliedValue == nil)
         let bytes = try suppliedValue ?? HiddenPrompt.ask("Value of \(name?.maskedName ?? secret) (hidden): ")
         guard bytes.count > 0 || isMember else {
-            throw CommandFailure(description: "the value is empty, and a secret needs at least one byte")
+            throw CommandFailure("the value is empty, and a secret needs at least one byte")
         }
         let rotationWarning = try await client.rotationWarning()
         let (outcome, change): (SecretOutcome, MemberChange?) =
@@ -125,7 +125,7 @@ struct SecretSet: AsyncParsableCommand {
         async throws -> (outcome: SecretOutcome, change: MemberChange?)
     {
         guard bytes.isUTF8 else {
-            throw CommandFailure(description: "the value is not UTF-8, which a member must be; store it as Base64")
+            throw CommandFailure("the value is not UTF-8, which a member must be; store it as Base64")
         }
         let name = secret.id
         let reference = ValueReference(id: name)

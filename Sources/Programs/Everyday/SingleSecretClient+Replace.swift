@@ -34,7 +34,7 @@ extension SingleSecretClient {
                 base = try await read(ValueReference(id: id))
             }
         }
-        throw CommandFailure(description: "'\(base.name)' keeps being changed by others; nothing was stored")
+        throw CommandFailure("'\(base.name)' keeps being changed by others; nothing was stored")
     }
 
     /// Replaces the value only if it is unchanged. PutSecretValue has no condition but moving a label does, so the

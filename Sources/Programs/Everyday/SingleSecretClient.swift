@@ -68,7 +68,7 @@ struct SingleSecretClient {
         let results = try await client.read([reference])
         do throws(ClientFailure) { return try results.version(of: reference) } catch {
             throw reference.source.kind == .secret
-                ? await addingHint(error) : CommandFailure(description: error.description)
+                ? await addingHint(error) : CommandFailure(error.description)
         }
     }
 
@@ -94,18 +94,18 @@ struct SingleSecretClient {
     private mutating func addingHint(_ failure: ClientFailure) async -> CommandFailure {
         // AWS has no error code of its own for a deleted secret.
         if failure.code == "InvalidRequestException", failure.description.contains("marked for deletion") {
-            return CommandFailure(description: "\(failure)\n'conclave secret restore \(id)' brings it back.")
+            return CommandFailure("\(failure)\n'conclave secret restore \(id)' brings it back.")
         }
         // A caller whose access is limited to certain names gets AccessDeniedException for a mistyped one.
         guard failure.code == Self.notFoundCode || failure.code == Self.accessDeniedCode else {
-            return CommandFailure(description: failure.description)
+            return CommandFailure(failure.description)
         }
         var lines = [failure.description]
         if id.hasSuffix("/") {
             lines.append("This command takes one secret, not a folder; see 'conclave secret list --prefix \(id)'.")
         }
         if let suggestion = await client.suggestion(for: id) { lines.append(suggestion) }
-        return CommandFailure(description: lines.joined(separator: "\n"))
+        return CommandFailure(lines.joined(separator: "\n"))
     }
 }
 

@@ -204,12 +204,10 @@ package struct ImportCommands: AsyncParsableCommand {
             guard
                 let address = fromAddress.map({ RawSetting(text: $0, origin: "--from-address") })
                     ?? EnvironmentVariables.text("VAULT_ADDR").map({ RawSetting(text: $0, origin: "VAULT_ADDR") })
-            else { throw CommandFailure(description: "no Vault address: give --from-address, or VAULT_ADDR") }
+            else { throw CommandFailure("no Vault address: give --from-address, or VAULT_ADDR") }
             guard !address.text.trimmed.lowercased().hasPrefix("http://") else {
                 throw CommandFailure(
-                    description:
-                        "'\(address.text)' (\(address.origin)) is without TLS, over which no secret is read; give https://"
-                )
+                    "'\(address.text)' (\(address.origin)) is without TLS, over which no secret is read; give https://")
             }
             let vault = VaultClient(
                 at: try address.parse(VaultAddress.parse),
@@ -228,7 +226,7 @@ package struct ImportCommands: AsyncParsableCommand {
                 return try RawSetting(text: token, origin: "VAULT_TOKEN").readToken()
             }
             guard let home = EnvironmentVariables.text("HOME"), PrivateFile.exists(home + "/.vault-token") else {
-                throw CommandFailure(description: "no token for Vault: set VAULT_TOKEN, or run 'vault login'")
+                throw CommandFailure("no token for Vault: set VAULT_TOKEN, or run 'vault login'")
             }
             let path = home + "/.vault-token"
             let text = try PrivateFile.readText(path).withUnsafeBytes { String(decoding: $0, as: UTF8.self) }
@@ -339,7 +337,7 @@ extension RawSetting {
     /// Validates a token. The text is secret, so errors never quote it.
     fileprivate func readToken() throws(CommandFailure) -> String {
         let token = text.trimmed
-        guard token.isVisibleASCII else { throw CommandFailure(description: "\(origin) holds no token") }
+        guard token.isVisibleASCII else { throw CommandFailure("\(origin) holds no token") }
         return token
     }
 }

@@ -36,7 +36,7 @@ package enum ImportFile {
     }
 
     static func refusal(_ reason: String, _ path: String) -> CommandFailure {
-        CommandFailure(description: (path == "-" ? "standard input " : "'\(path)' ") + reason)
+        CommandFailure((path == "-" ? "standard input " : "'\(path)' ") + reason)
     }
 
     private static func content(of path: String) throws(CommandFailure) -> SecretBytes {
@@ -64,7 +64,7 @@ package enum ImportFile {
     }
 
     private static func systemCallFailure(_ message: String, _ path: String) -> CommandFailure {
-        CommandFailure(description: "\(message) '\(path)': \(String(cString: strerror(errno)))")
+        CommandFailure("\(message) '\(path)': \(String(cString: strerror(errno)))")
     }
 }
 

@@ -33,8 +33,7 @@ struct VaultClient {
         let key = variable("VAULT_CLIENT_KEY")
         guard (certificate == nil) == (key == nil) else {
             throw CommandFailure(
-                description:
-                    "a client certificate needs both VAULT_CLIENT_CERT and VAULT_CLIENT_KEY; set the other one, too")
+                "a client certificate needs both VAULT_CLIENT_CERT and VAULT_CLIENT_KEY; set the other one, too")
         }
         if let certificate, let key { tls.clientCertificate = (certificate, key) }
         return tls

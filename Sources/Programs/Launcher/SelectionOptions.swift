@@ -83,8 +83,7 @@ struct SelectionOptions: ParsableArguments {
             access(path, F_OK) != 0, errno == ENOENT
         else { return }
         throw CommandFailure(
-            description:
-                "the settings file '\(path)' (--config) does not exist; to choose an environment, give --environment")
+            "the settings file '\(path)' (--config) does not exist; to choose an environment, give --environment")
     }
 
     /// A command that selects its own secrets uses no file unless it asks for one.
@@ -93,15 +92,13 @@ struct SelectionOptions: ParsableArguments {
         guard environment != nil || (env + envFile + secret + prefix).isEmpty else { return nil }
         // In a monorepo, the search would otherwise continue to the file of another application.
         if access(".conclave.yml", F_OK) == 0, access(ProjectFile.name, F_OK) != 0 {
-            throw CommandFailure(description: "'.conclave.yml' is not read; rename it to \(ProjectFile.name)")
+            throw CommandFailure("'.conclave.yml' is not read; rename it to \(ProjectFile.name)")
         }
         if let file = try ProjectFile.find() { return file }
         let problem =
             environment == nil
             ? "no secret is named; give --env, --secret, --prefix or --env-file, or add" : "--environment needs"
         throw CommandFailure(
-            description:
-                "\(problem) a \(ProjectFile.name) in this project, as 'conclave import env --write-project-file' writes it"
-        )
+            "\(problem) a \(ProjectFile.name) in this project, as 'conclave import env --write-project-file' writes it")
     }
 }

@@ -36,15 +36,14 @@ struct AuthorizationCodeFlow {
             "Sign in at this address, on any machine:\n\n\(authorizationURL(clientID: clientID, redirect: redirect))\n\nThen paste the code here:"
         )
         guard let line = readLine() else {
-            throw CommandFailure(description: "standard input ended before a code came; run the command on a terminal")
+            throw CommandFailure("standard input ended before a code came; run the command on a terminal")
         }
         let query = Base64.decodeIgnoringSpareBits(line.filter { !$0.isWhitespace }).map {
             String(decoding: $0, as: UTF8.self)
         }
         guard let answer = query.flatMap({ AuthorizationResponse(query: $0[...], state: state) }) else {
             throw CommandFailure(
-                description:
-                    "that is not the code of this sign-in; run the command again, and paste all of the new code")
+                "that is not the code of this sign-in; run the command again, and paste all of the new code")
         }
         return try await redeem(answer, clientID: clientID, redirect: redirect)
     }
@@ -65,9 +64,9 @@ struct AuthorizationCodeFlow {
         switch answer {
         case .code(let code):
             return try await signInClient.redeem(code, verifier: verifier, clientID: clientID, redirect: redirect)
-        case .error("access_denied"): throw CommandFailure(description: "the sign-in was cancelled in the browser")
+        case .error("access_denied"): throw CommandFailure("the sign-in was cancelled in the browser")
         case .error(let name):
-            throw CommandFailure(description: "the sign-in failed with '\(name.prefix(64))'; run the command again")
+            throw CommandFailure("the sign-in failed with '\(name.prefix(64))'; run the command again")
         }
     }
 

@@ -23,8 +23,7 @@ struct CallbackServer {
                 channel: server.channel, promise: promise, url: "http://127.0.0.1:\(server.port)\(path)")
         } catch {
             promise.fail(error)
-            throw CommandFailure(
-                description: "cannot listen on 127.0.0.1 for the browser; run the command again with --remote")
+            throw CommandFailure("cannot listen on 127.0.0.1 for the browser; run the command again with --remote")
         }
     }
 
@@ -32,8 +31,7 @@ struct CallbackServer {
     func waitForRedirect() async throws -> AuthorizationResponse {
         let timer = channel.eventLoop.scheduleTask(in: .minutes(Self.timeoutMinutes)) { [promise] in
             promise.fail(
-                CommandFailure(
-                    description: "nobody signed in within \(Self.timeoutMinutes) minutes; run the command again"))
+                CommandFailure("nobody signed in within \(Self.timeoutMinutes) minutes; run the command again"))
         }
         defer {
             timer.cancel()

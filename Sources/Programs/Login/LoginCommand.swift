@@ -47,15 +47,14 @@ package struct LoginCommand: AsyncParsableCommand {
             !endpoints.contains(profileEndpoint), profileEndpoint != (try? APIEndpoint.parse(publicURL))
         {
             throw CommandFailure(
-                description:
-                    "\(profile.displayName) is for \(profileEndpoint.url), but \(source.rawSetting("endpoint-url")?.origin ?? "") names another cluster; "
+                "\(profile.displayName) is for \(profileEndpoint.url), but \(source.rawSetting("endpoint-url")?.origin ?? "") names another cluster; "
                     + "leave that out, or give another --profile")
         }
         await warnIfUnreachable(publicURL, respondingEndpoint: signInClient.endpoint, caFile: caFile)
         let flow = AuthorizationCodeFlow(signInClient: signInClient)
         let grant = remote ? try await flow.signInWithPastedCode() : try await flow.signInWithCallback()
         guard let session = grant.token.sessionARN else {
-            throw CommandFailure(description: "the answer of \(signInClient.endpoint.url) names no session")
+            throw CommandFailure("the answer of \(signInClient.endpoint.url) names no session")
         }
         try await LoginCache(sessionARN: session, directory: profile.cacheDirectory).write(grant.token)
         try await edit.write(session: session, nodes: endpoints + grant.nodes)
@@ -107,15 +106,14 @@ package struct LoginCommand: AsyncParsableCommand {
         _ = try source.read("profile", SharedConfig.profileName)
         let advice = "sign in with another one, such as --profile conclave"
         if let conflict = profile.conflictingCredentials {
-            throw CommandFailure(description: "\(profile.displayName) has \(conflict); \(advice)")
+            throw CommandFailure("\(profile.displayName) has \(conflict); \(advice)")
         }
         if (try? await profile.cache?.read(advice: advice))?.isIssuedByAWS == true {
-            throw CommandFailure(description: "\(profile.displayName) is signed in to AWS; \(advice)")
+            throw CommandFailure("\(profile.displayName) is signed in to AWS; \(advice)")
         }
         if source.rawSetting("profile") == nil, profile.values != nil, profile["endpoint_url"] == nil {
             throw CommandFailure(
-                description:
-                    "\(profile.displayName) names no cluster, and all AWS clients of this user would change with it; \(advice)"
+                "\(profile.displayName) names no cluster, and all AWS clients of this user would change with it; \(advice)"
             )
         }
     }

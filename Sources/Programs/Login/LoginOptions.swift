@@ -35,8 +35,7 @@ extension LoginProfile {
     func configuredEndpoints(_ source: ClientSettingsSource) throws(CommandFailure) -> [APIEndpoint] {
         guard source.rawSetting("endpoint-url") != nil || self["endpoint_url"] != nil else {
             throw CommandFailure(
-                description:
-                    "\(displayName) in '\(configFile)' names no cluster: add the profile that your administrator hands out, or give --endpoint-url"
+                "\(displayName) in '\(configFile)' names no cluster: add the profile that your administrator hands out, or give --endpoint-url"
             )
         }
         return try source.endpoints()

@@ -27,13 +27,13 @@ package struct LogoutCommand: AsyncParsableCommand {
     package func run() async throws {
         let (profile, source) = try options.read()
         guard profile.values != nil else {
-            throw CommandFailure(description: "'\(profile.configFile)' lacks \(profile.displayName); give --profile")
+            throw CommandFailure("'\(profile.configFile)' lacks \(profile.displayName); give --profile")
         }
         guard let cache = profile.cache, let token = try await cache.read(advice: "delete it") else {
             return show(profile, ended: nil)
         }
         guard !token.isIssuedByAWS else {
-            throw CommandFailure(description: "\(profile.displayName) is signed in to AWS; run 'aws logout'")
+            throw CommandFailure("\(profile.displayName) is signed in to AWS; run 'aws logout'")
         }
         // Prefer the profile's endpoint to the environment's, which may name another cluster that does not know the
         // session.
@@ -53,8 +53,7 @@ package struct LogoutCommand: AsyncParsableCommand {
         try await cache.remove()
         if let failure {
             throw CommandFailure(
-                description:
-                    "the session's file is deleted, but the session was not ended, so copies of its credentials or file work until they "
+                "the session's file is deleted, but the session was not ended, so copies of its credentials or file work until they "
                     + "expire or an operator runs 'conclave sign-in end': \(failure)")
         }
         show(profile, ended: cache.sessionARN)

@@ -16,8 +16,7 @@ struct ProfileEdit {
     ///   signs in.
     init(_ profile: LoginProfile, _ source: ClientSettingsSource, endpoint: APIEndpoint) throws {
         guard let region = try source.read("region", ClientSettings.parseRegion) else {
-            throw CommandFailure(
-                description: "\(profile.displayName) names no region: give the cluster's with --region")
+            throw CommandFailure("\(profile.displayName) names no region: give the cluster's with --region")
         }
         let caFile = try source.caFile().map {
             try RawSetting(text: $0, origin: "the CA bundle").parse(Self.absolutePath)
@@ -29,8 +28,7 @@ struct ProfileEdit {
         path = realpath(profile.configFile, nil).map(Self.consumeCString) ?? profile.configFile
         var status = stat()
         if lstat(path, &status) == 0, status.st_mode & S_IFMT != S_IFREG {
-            throw CommandFailure(
-                description: "'\(profile.configFile)' is not a regular file; name one in AWS_CONFIG_FILE")
+            throw CommandFailure("'\(profile.configFile)' is not a regular file; name one in AWS_CONFIG_FILE")
         }
         try SharedFolder.create(directory)
         // Check that the file is writable on the first sign-in only; later ones may not need to change it.

@@ -83,7 +83,7 @@ package struct RunnerCommand: AsyncParsableCommand {
             tmpByteCount: try parseInteger(tmpMib, "--tmp-mib", 1...10_240) << 20)
         let python = await HostPython.find(host.python ?? "python3")
         if host.python != nil, case .failure(let failure) = python {
-            throw CommandFailure(description: failure.message)
+            throw CommandFailure(failure.message)
         }
         let directory = try RawSetting(text: workDir, origin: "--work-dir").parse(SettingParser.path)
         try DurableFile.makeDirectory(directory)

@@ -23,8 +23,7 @@ package struct RunnerHostOptions: ParsableArguments {
             let text = try TextFile.readPEM(trustFile)
             guard (try? TLSContext.apiClient(trusting: text)) != nil, !text.contains("PRIVATE KEY-----") else {
                 throw CommandFailure(
-                    description:
-                        "'\(trustFile)' (--trust-file) must hold certificates and no key: every function can read it")
+                    "'\(trustFile)' (--trust-file) must hold certificates and no key: every function can read it")
             }
         }
         let entries = allowUrlHost.flatMap { RawSetting(text: $0, origin: "--allow-url-host").items }

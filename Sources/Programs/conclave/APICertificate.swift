@@ -35,7 +35,7 @@ struct APICertificate: Sendable {
     /// Replaces the certificate after the cluster's CA has changed.
     func reissue(under record: ClusterRecord) throws {
         guard let now = clock.trustedNow else {
-            throw CommandFailure(description: "no majority confirms this node's clock")
+            throw CommandFailure("no majority confirms this node's clock")
         }
         try replace(under: record, at: now.millisecondsSince1970 / 1_000)
     }

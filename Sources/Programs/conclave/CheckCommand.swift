@@ -66,8 +66,7 @@ struct CheckCommand: AsyncParsableCommand {
             }
         }
         guard settings.port == 0 || (settings.host, settings.port) != (settings.peerHost, settings.peerPort) else {
-            throw CommandFailure(
-                description: "listen and peer-listen are the same address; give each a port of its own")
+            throw CommandFailure("listen and peer-listen are the same address; give each a port of its own")
         }
         let directory = DataDirectory(path: settings.dataDirectory)
         guard directory.hasNode || settings.joinAddresses.isEmpty else {

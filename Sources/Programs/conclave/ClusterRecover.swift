@@ -50,17 +50,15 @@ struct ClusterRecover: AsyncParsableCommand {
             store = try directory.openStore(keyring: keyring, region: try directory.region(), schema: Conclave.schema)
         } catch let damage as StateDamage {
             throw CommandFailure(
-                description: "\(damage); recover another node, or use 'conclave operator snapshot restore --salvage'")
+                "\(damage); recover another node, or use 'conclave operator snapshot restore --salvage'")
         }
         let data = try NodeData(directory: directory, store: store, node: identity.node, reserveFreeByteCount: 0)
         guard let ownRecord = try data.store.node(identity.node) else {
             throw CommandFailure(
-                description:
-                    "node \(identity.node) never caught up with its cluster; recover another one, or restore a snapshot"
-            )
+                "node \(identity.node) never caught up with its cluster; recover another one, or restore a snapshot")
         }
         guard ownRecord.state == .active else {
-            throw CommandFailure(description: "node \(identity.node) was removed from the cluster; recover another one")
+            throw CommandFailure("node \(identity.node) was removed from the cluster; recover another one")
         }
         let refounding = Refounding(data)
         let survey = try refounding.survey()
@@ -69,7 +67,7 @@ struct ClusterRecover: AsyncParsableCommand {
             among: otherVoters, identity: identity, version: Release.version, logger: .quiet)
         let plan = RecoveryPlan(identity.node, survey, reachableNodes: reachableNodes)
         let acceptsLoss = confirmation.isConfirmed
-        if let reason = plan.blockedReason, acceptsLoss { throw CommandFailure(description: reason) }
+        if let reason = plan.blockedReason, acceptsLoss { throw CommandFailure(reason) }
         if acceptsLoss { try await refounding.takeOver(at: WallClock.now) }
         let startCommand = directory.startCommand(
             sealKeyFile: sealPath, api: ownRecord.apiAddress, peers: ownRecord.peerAddress)

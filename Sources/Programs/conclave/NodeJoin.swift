@@ -118,18 +118,16 @@ struct NodeJoin {
         }
         guard let caFile = settings.joinCAFile else {
             throw CommandFailure(
-                description:
-                    "a pod that joins must know its cluster: give join-authority-file; a member makes it with: conclave cluster authority"
+                "a pod that joins must know its cluster: give join-authority-file; a member makes it with: conclave cluster authority"
             )
         }
         let token = try PrivateFile.readText(file)
         guard (1...JoinProtocol.podTokenBytesMax).contains(token.count) else {
-            throw CommandFailure(description: "'\(file)' has no token of a pod")
+            throw CommandFailure("'\(file)' has no token of a pod")
         }
         guard let caCertificates = try? Certificate.bundle(pem: try TextFile.readPEM(caFile)) else {
             throw CommandFailure(
-                description:
-                    "'\(caFile)' has no certificate in PEM; a member makes it with: conclave cluster authority")
+                "'\(caFile)' has no certificate in PEM; a member makes it with: conclave cluster authority")
         }
         return .pod(token: token, authorities: Set(caCertificates.map(\.sha256)))
     }
@@ -142,17 +140,17 @@ struct NodeJoin {
             text = variable
         } else {
             throw CommandFailure(
-                description: """
-                    no join token: put one into \(EnvironmentVariables.joinToken) or a file (--join-token-file); \
-                    a member makes it with: conclave cluster token create
-                    """)
+                """
+                no join token: put one into \(EnvironmentVariables.joinToken) or a file (--join-token-file); \
+                a member makes it with: conclave cluster token create
+                """)
         }
         guard let token = JoinToken(textFormat: text) else {
             let origin =
                 settings.joinTokenFile.map { "the content of '\($0)'" }
                 ?? "the value of \(EnvironmentVariables.joinToken)"
             throw CommandFailure(
-                description: "\(origin) is not a join token; a member makes one with: conclave cluster token create")
+                "\(origin) is not a join token; a member makes one with: conclave cluster token create")
         }
         return token
     }
@@ -166,8 +164,7 @@ struct NodeJoin {
                 ?? NodeAddress(host: settings.peerHost, port: UInt16(portOrPlaceholder(settings.peerPort))),
             let apiAddress = settings.apiAddress(port: portOrPlaceholder(settings.port))
         else {
-            throw CommandFailure(
-                description: "'\(settings.peerHost)' or '\(settings.host)' is not an address that others can dial")
+            throw CommandFailure("'\(settings.peerHost)' or '\(settings.host)' is not an address that others can dial")
         }
         return JoiningNode(peerAddress: peerAddress, apiAddress: apiAddress, version: Release.version)
     }

@@ -19,12 +19,10 @@ extension NodeProcess {
             return try await start()
         } catch let error as IOError {
             throw CommandFailure(
-                description:
-                    "cannot listen on port \(port) of '\(host)' (\(setting)): \(String(cString: strerror(error.errnoCode)))"
+                "cannot listen on port \(port) of '\(host)' (\(setting)): \(String(cString: strerror(error.errnoCode)))"
             )
         } catch is SocketAddressError.UnknownHost {
-            throw CommandFailure(
-                description: "cannot listen at '\(host)' (\(setting)): no address of this name can be found")
+            throw CommandFailure("cannot listen at '\(host)' (\(setting)): no address of this name can be found")
         }
     }
 

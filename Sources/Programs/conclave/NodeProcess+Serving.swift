@@ -175,7 +175,7 @@ extension NodeProcess {
 
     private func announceAPIAddress(_ server: HTTPServer, _ member: ClusterMember) throws {
         guard let port = server.address.port else {
-            throw CommandFailure(description: "'\(settings.host)' is not an Internet address")
+            throw CommandFailure("'\(settings.host)' is not an Internet address")
         }
         let text = SocketAddress.text(settings.host, port)
         logger.notice(

@@ -60,7 +60,7 @@ struct NodeProcess {
         try directory.repairCAFile(identity.authorityPEM)
         guard let store = try await openVerifiedStore(keyring, region, identity, records: &startupRecords) else {
             if processEvents.stopCause == .closed { try ProcessRestart.restartNow() }
-            if case .node(let reason) = processEvents.stopCause { throw CommandFailure(description: reason) }
+            if case .node(let reason) = processEvents.stopCause { throw CommandFailure(reason) }
             return logger.notice("stopped")
         }
 
@@ -206,9 +206,7 @@ struct NodeProcess {
         guard let record = try store.node(node), record.state != .active, try !canStillVote(node, store) else { return }
         try setAsideRemovedNodeData()
         throw CommandFailure(
-            description:
-                "node \(node) was removed from the cluster and cannot come back; join again with an empty data directory"
-        )
+            "node \(node) was removed from the cluster and cannot come back; join again with an empty data directory")
     }
 
     /// A removed node keeps voting until the membership change commits, since the others may need its vote for that

@@ -63,8 +63,7 @@ struct OperatorInit: AsyncParsableCommand {
     func run() async throws {
         let account = try accountID()
         if noRootKey, accessKeyID != nil {
-            throw CommandFailure(
-                description: "--no-root-key makes no key that --access-key-id could name; give one of them")
+            throw CommandFailure("--no-root-key makes no key that --access-key-id could name; give one of them")
         }
         let key = try noRootKey ? nil : accessKey(of: account)
         try SettingParser.checkNewRegion(region)
@@ -108,7 +107,7 @@ struct OperatorInit: AsyncParsableCommand {
     private func accountID() throws(CommandFailure) -> AccountID {
         let number = account ?? AccountNumber.random()
         guard let id = AccountID(number) else {
-            throw CommandFailure(description: "'\(number)' is not an account: give 12 digits")
+            throw CommandFailure("'\(number)' is not an account: give 12 digits")
         }
         return id
     }
@@ -117,17 +116,15 @@ struct OperatorInit: AsyncParsableCommand {
         guard let accessKeyID else { return .random(account: account.description, generation: 1) }
         guard AccessKey.isWellFormed(id: accessKeyID) else {
             throw CommandFailure(
-                description:
-                    "'\(accessKeyID)' is not an access key id: give 16 to 128 letters and digits that do not begin with ASIA"
+                "'\(accessKeyID)' is not an access key id: give 16 to 128 letters and digits that do not begin with ASIA"
             )
         }
         guard let secret = EnvironmentVariables.secret(EnvironmentVariables.secretAccessKey) else {
-            throw CommandFailure(
-                description: "put the secret of '\(accessKeyID)' into \(EnvironmentVariables.secretAccessKey)")
+            throw CommandFailure("put the secret of '\(accessKeyID)' into \(EnvironmentVariables.secretAccessKey)")
         }
         guard AccessKey.isWellFormed(secret: secret.bytes) else {
             throw CommandFailure(
-                description: "the value of \(EnvironmentVariables.secretAccessKey) is not a secret access key: "
+                "the value of \(EnvironmentVariables.secretAccessKey) is not a secret access key: "
                     + "it must be 40 characters of A-Z, a-z, 0-9, / and +")
         }
         return AccessKey(
@@ -174,7 +171,7 @@ struct OperatorInit: AsyncParsableCommand {
         for command in commands {
             let outcome = try await state.propose(command, in: account)
             if case .failed(let failure) = outcome {
-                throw CommandFailure(description: "the cluster cannot be made: \(failure)")
+                throw CommandFailure("the cluster cannot be made: \(failure)")
             }
         }
         await state.waitUntilVisible()
@@ -214,8 +211,7 @@ struct OperatorInit: AsyncParsableCommand {
             && FileHandles.write(textAfterSecret)
         guard isShown else {
             throw CommandFailure(
-                description:
-                    "the root access key cannot be shown (\(String(cString: strerror(errno)))), so nothing was made")
+                "the root access key cannot be shown (\(String(cString: strerror(errno)))), so nothing was made")
         }
     }
 

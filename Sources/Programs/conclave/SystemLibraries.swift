@@ -15,7 +15,7 @@ enum SystemLibraries {
     static func check(for command: any ParsableCommand.Type) throws {
         guard nodeCommands.contains(where: { self.command(at: $0) == command }) else { return }
         if let problem = OpenSSLLibrary.nodeProblem ?? LMDBLibrary.problem {
-            throw CommandFailure(description: problem)
+            throw CommandFailure(problem)
         }
         // Some FIPS providers have every algorithm, and an upgrade must not stop a node that runs with one.
         if OpenSSLLibrary.isFIPSMode {

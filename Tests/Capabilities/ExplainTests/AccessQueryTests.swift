@@ -1,3 +1,4 @@
+import CommandLine
 import Identities
 import Policies
 import Testing
@@ -239,7 +240,7 @@ struct AccessQueryTests {
     ) async throws {
         let service = try TestService(otherState: [SignInState.description])
         _ = try await service.makeUser("ann")
-        let error = await #expect(throws: OperatorError.self) {
+        let error = await #expect(throws: CommandFailure.self) {
             try await explain(service, principal, action, on: resource)
         }
         #expect(error?.description.contains(sentence) == true, "\(error?.description ?? "")")

@@ -111,7 +111,7 @@ struct FindingTests {
         let isBroken = Mutex(false)
         let checks = [
             FindingMonitor.Check(name: "Failing") {
-                if isBroken.withLock({ $0 }) { throw CommandFailure(description: "a row is damaged") }
+                if isBroken.withLock({ $0 }) { throw CommandFailure("a row is damaged") }
                 return [finding("kept")]
             },
             FindingMonitor.Check(name: "Hanging") {

@@ -29,7 +29,7 @@ extension ApplyFile {
             (["name"] + Self.sections).contains(where: { document[$0] != nil })
         else {
             throw CommandFailure(
-                description: "'\(path)' has neither 'name' nor 'grants', so nothing was changed; "
+                "'\(path)' has neither 'name' nor 'grants', so nothing was changed; "
                     + "'conclave apply --export' prints a file to start from")
         }
         let root = try MappingReader(document, keys: ["name"] + Self.sections, path: path, parentLine: 1)
@@ -52,7 +52,7 @@ extension ApplyFile {
     private static func parse(_ text: String, path: String) throws -> YAMLValue? {
         do { return try YAMLReader.read(text, path: path) } catch {
             guard [": *", "- *", ", *", "[*"].contains(where: { text.contains($0) }) else { throw error }
-            throw CommandFailure(description: "\(error)\nA pattern that begins with * needs quotes: read: '*'")
+            throw CommandFailure("\(error)\nA pattern that begins with * needs quotes: read: '*'")
         }
     }
 

@@ -22,19 +22,19 @@ extension FileSecrets {
         self.init()
         guard let directory else { return }
         guard let root = try Self.resolve(directory) else {
-            throw CommandFailure(description: "'\(directory)' (--secrets-dir) does not exist")
+            throw CommandFailure("'\(directory)' (--secrets-dir) does not exist")
         }
         if file.signIn?.isPublicClient == false, let secret = try Self.read(Self.clientSecretName, in: root) {
             guard SignInSettings.isValid(clientSecret: secret) else {
                 throw CommandFailure(
-                    description: "'\(root)/\(Self.clientSecretName)' must be one line of 1 to 1024 ASCII characters")
+                    "'\(root)/\(Self.clientSecretName)' must be one line of 1 to 1024 ASCII characters")
             }
             clientSecret = secret
         }
         for receiver in file.receivers ?? [] {
             guard let url = try Self.read(receiver.urlFileName, in: root)?.trimmed else { continue }
             do { try await receiver.validate(url: url) } catch {
-                throw CommandFailure(description: "\(receiver.label), with '\(root)/\(receiver.urlFileName)': \(error)")
+                throw CommandFailure("\(receiver.label), with '\(root)/\(receiver.urlFileName)': \(error)")
             }
             urlsByReceiver[receiver.name] = url
         }
@@ -44,7 +44,7 @@ extension FileSecrets {
     private static func read(_ name: String, in root: String) throws -> String? {
         guard let path = try resolve("\(root)/\(name)") else { return nil }
         guard path.hasPrefix(root == "/" ? root : root + "/"), path.hasSuffix("/" + name) else {
-            throw CommandFailure(description: "'\(root)/\(name)' is a link to another file; put the file itself there")
+            throw CommandFailure("'\(root)/\(name)' is a link to another file; put the file itself there")
         }
         var text = try TextFile.read(path)
         while text.last?.isNewline == true { text.removeLast() }
@@ -56,7 +56,7 @@ extension FileSecrets {
         guard let resolved = realpath(path, nil) else {
             let code = errno
             if code == ENOENT { return nil }
-            throw CommandFailure(description: "cannot open '\(path)': \(String(cString: strerror(code)))")
+            throw CommandFailure("cannot open '\(path)': \(String(cString: strerror(code)))")
         }
         defer { free(resolved) }
         return String(cString: resolved)

@@ -38,7 +38,7 @@ struct MappingReader {
     }
 
     func failure(_ message: String, at key: String? = nil) -> CommandFailure {
-        CommandFailure(description: "'\(path)', line \(key.flatMap { entries[$0]?.line } ?? line): \(message)")
+        CommandFailure("'\(path)', line \(key.flatMap { entries[$0]?.line } ?? line): \(message)")
     }
 
     func has(_ key: String) -> Bool { entries[key] != nil }

@@ -9,24 +9,24 @@ extension GrantEditor {
     func normalizedPolicyGrant(_ grant: DeclaredGrant) throws -> DeclaredGrant {
         let pattern = try SecretPattern(grant.pattern)
         guard grant.right != .admin, grant.approval == nil, grant.requireMfa == nil else {
-            throw CommandFailure(description: "admin, require-mfa and approvers are only for a team or a person")
+            throw CommandFailure("admin, require-mfa and approvers are only for a team or a person")
         }
         guard !pattern.usesUsernameVariable || grant.kind == .user || grant.kind == .group else {
-            throw CommandFailure(description: "sessions of a role have no ${aws:username}; use ${aws:SourceIdentity}")
+            throw CommandFailure("sessions of a role have no ${aws:username}; use ${aws:SourceIdentity}")
         }
         if let trust = try grant.repositoryTrust() {
             return DeclaredGrant(trust, right: grant.right, pattern: pattern.text)
         }
         guard let name = try? identities.identity(of: holder(of: grant)).name else {
             throw CommandFailure(
-                description: "the \(grant.kind) does not exist; create it with 'aws iam create-\(grant.kind)'"
+                "the \(grant.kind) does not exist; create it with 'aws iam create-\(grant.kind)'"
                     + (grant.kind == .group ? ", or write 'team' for a group of your identity provider" : ""))
         }
         if grant.kind == .role, let trust = storedTrust(ofRole: name) {
             return DeclaredGrant(trust, right: grant.right, pattern: pattern.text)
         }
         guard grant.kind != .role || name.lowercased() != AccessGrant.roleName else {
-            throw CommandFailure(description: "\(AccessGrant.sharedRoleWarning) Grant to a team or a person.")
+            throw CommandFailure("\(AccessGrant.sharedRoleWarning) Grant to a team or a person.")
         }
         return DeclaredGrant(kind: grant.kind, name: name, right: grant.right, pattern: pattern.text)
     }
@@ -106,7 +106,7 @@ extension GrantEditor {
         }
         let attached = try identities.policyDocuments(of: holder).first { $0.source.arn == policyARN }
         guard policy.matches(document: attached?.document) else {
-            throw CommandFailure(description: "somebody has changed the policy \(policyARN); detach and delete it")
+            throw CommandFailure("somebody has changed the policy \(policyARN); detach and delete it")
         }
     }
 

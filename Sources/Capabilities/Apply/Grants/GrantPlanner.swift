@@ -75,12 +75,12 @@ struct GrantPlanner {
             do {
                 let grant = try editor.normalized(written)
                 guard indexByKey.updateValue(index, forKey: grant.key) == nil else {
-                    throw CommandFailure(description: "the grant appears twice; keep one")
+                    throw CommandFailure("the grant appears twice; keep one")
                 }
                 if let trust = try grant.repositoryTrust() {
                     try editor.checkPin(of: trust)
                     guard trustByRole.updateValue(trust, forKey: trust.roleName) ?? trust == trust else {
-                        throw CommandFailure(description: "give each grant to these jobs the same 'repository-id'")
+                        throw CommandFailure("give each grant to these jobs the same 'repository-id'")
                     }
                 }
                 switch try editor.lookUp(grant) {

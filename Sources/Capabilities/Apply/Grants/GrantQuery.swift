@@ -1,3 +1,4 @@
+internal import CommandLine
 internal import API
 internal import Explain
 internal import Identities
@@ -28,7 +29,7 @@ struct GrantQuery: Codable, Sendable {
     func answer(in account: AccountID, _ services: Services, after node: NodeChanges, call: Call?) throws -> GrantPlan {
         let store = services.state.store
         guard let identities = try services.identities.account(account)?.identities else {
-            throw OperatorError("there is no account \(account)")
+            throw CommandFailure("there is no account \(account)")
         }
         let editor = GrantEditor(
             identities: identities, signIn: try node.signIn ?? store.signInSettings(),

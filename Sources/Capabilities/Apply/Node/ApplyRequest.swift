@@ -1,3 +1,4 @@
+internal import CommandLine
 internal import API
 internal import AuditRecords
 internal import IAM
@@ -56,9 +57,9 @@ enum ApplyRequest: AdminRequest {
         case .setManagedBy(let files, let kind, let name):
             let command: Command? =
                 kind == .provider ? .setManagedBy(files, ofProvider: name) : .setManagedBy(files, ofReceiver: name)
-            guard let command, ManagedBy.isValid(files) else { throw OperatorError("a name is invalid") }
+            guard let command, ManagedBy.isValid(files) else { throw CommandFailure("a name is invalid") }
             guard try await services.stateHandle.proposeAndWait(command) == .done else {
-                throw OperatorError("the \(kind.rawValue) was removed meanwhile")
+                throw CommandFailure("the \(kind.rawValue) was removed meanwhile")
             }
         }
         return AdminHandler.Response()
@@ -66,7 +67,7 @@ enum ApplyRequest: AdminRequest {
 
     private static func apply(_ change: Change<DeclaredGrant>, in account: AccountID, _ services: Services) async throws
     {
-        if let blocker = try services.state.store.applyBlocker() { throw OperatorError(blocker) }
+        if let blocker = try services.state.store.applyBlocker() { throw CommandFailure(blocker) }
         let signIn = try services.state.store.signInSettings()
         do {
             try await AccountManager(services).changeIdentities(account) { identities throws(IdentityFailure) in
@@ -81,11 +82,11 @@ enum ApplyRequest: AdminRequest {
                 }
                 identities = editor.identities
             }
-        } catch let failure as IdentityFailure { throw OperatorError(GrantEditor.message(of: failure)) }
+        } catch let failure as IdentityFailure { throw CommandFailure(GrantEditor.message(of: failure)) }
     }
 
-    private static func accountID(_ text: String) throws(OperatorError) -> AccountID {
-        guard let id = AccountID(text) else { throw OperatorError("'\(text)' is not the number of an account") }
+    private static func accountID(_ text: String) throws(CommandFailure) -> AccountID {
+        guard let id = AccountID(text) else { throw CommandFailure("'\(text)' is not the number of an account") }
         return id
     }
 }

@@ -74,7 +74,7 @@ struct ArchiveVerificationReport: Encodable {
         }
         // Some stores keep listing a folder after its last object has expired.
         guard !coverage.isEmpty || !unrecognizedNames.isEmpty else {
-            throw CommandFailure(description: "the archive's folders are empty; check the bucket's lifecycle rules")
+            throw CommandFailure("the archive's folders are empty; check the bucket's lifecycle rules")
         }
         nodes = coverage.sorted { $0.key < $1.key }.map(NodeReport.init)
         foreignObjects = unrecognizedNames.sorted()

@@ -38,7 +38,7 @@ struct AuditArchive: Sendable {
         }
         guard !foldersByDay.isEmpty else {
             throw CommandFailure(
-                description: "'\(address)' holds no audit archive; give the address that the nodes have as "
+                "'\(address)' holds no audit archive; give the address that the nodes have as "
                     + "audit-archive-url, without a region or a date")
         }
     }
@@ -106,7 +106,7 @@ struct AuditArchive: Sendable {
         var content = [UInt8]()
         try await clients[slot % clients.count].download(object.name) { part, _ in
             guard content.count + part.count <= object.byteCount else {
-                throw CommandFailure(description: "'\(object.name)' was replaced while it was read; try again")
+                throw CommandFailure("'\(object.name)' was replaced while it was read; try again")
             }
             part.withUnsafeBytes { content += $0 }
         }

@@ -4,7 +4,7 @@ internal import CommandLine
 /// The gzip format (RFC 1952) of the archive's objects.
 enum Gzip {
     static func compress(_ uncompressed: [UInt8]) throws -> [UInt8] {
-        let outOfMemoryError = CommandFailure(description: "there is no memory to compress the records")
+        let outOfMemoryError = CommandFailure("there is no memory to compress the records")
         // Allocated on the heap because zlib keeps a pointer to the stream.
         let stream = UnsafeMutablePointer<z_stream>.allocate(capacity: 1)
         defer { stream.deallocate() }

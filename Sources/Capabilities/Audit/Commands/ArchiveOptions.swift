@@ -14,11 +14,10 @@ struct ArchiveOptions: ParsableArguments {
     func open(_ clusterOptions: AdminQueryOptions) async throws -> AuditArchive? {
         guard let address else {
             guard let flag = s3.settingValues.keys.min() else { return nil }
-            throw CommandFailure(description: "--\(flag) is for an archive; give its address too, s3://BUCKET/PREFIX")
+            throw CommandFailure("--\(flag) is for an archive; give its address too, s3://BUCKET/PREFIX")
         }
         guard clusterOptions.dataDir == nil else {
-            throw CommandFailure(
-                description: "--data-dir asks a node, and an address reads the archive; give only one of them")
+            throw CommandFailure("--data-dir asks a node, and an address reads the archive; give only one of them")
         }
         return try await AuditArchive(
             try RawSetting(text: address, origin: "the address").parse(S3Address.parse), try s3.makeSettings())

@@ -66,7 +66,7 @@ struct AuditHandler: ClusterTrails {
             return Data(await TrailRequest.answer(request, from: copier.trail).readableBytesView)
         }
         guard let answer = try? await clusterMember.queryAudit(of: NodeID(node), request) else {
-            throw CommandFailure(description: "it does not answer")
+            throw CommandFailure("it does not answer")
         }
         return Data(answer.readableBytesView)
     }

@@ -75,7 +75,7 @@ package enum TrailRequest: Codable, Sendable {
     case verifyCopy(ChainID, Verification)
 
     static var noTrailError: CommandFailure {
-        CommandFailure(description: "it keeps no audit trail; 'conclave status' says how to switch it on")
+        CommandFailure("it keeps no audit trail; 'conclave status' says how to switch it on")
     }
 
     /// - Returns: An encoded ``TrailAnswer``.
@@ -114,7 +114,7 @@ struct TrailAnswer<Value: Codable>: Codable {
     static func value(in json: Data) throws -> Value {
         let answer = try? JSONDecoder().decode(Self.self, from: json)
         guard let value = answer?.value else {
-            throw CommandFailure(description: answer?.error ?? "its release has no audit trail")
+            throw CommandFailure(answer?.error ?? "its release has no audit trail")
         }
         return value
     }

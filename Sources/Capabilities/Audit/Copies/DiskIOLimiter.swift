@@ -15,7 +15,7 @@ final class DiskIOLimiter: Sendable {
 
     func run<Value: Sendable>(_ work: @escaping @Sendable () throws -> Value) async throws -> Value {
         guard !isHung, runningOperations.withLock({ $0.since.count < Self.runningMax }) else {
-            throw CommandFailure(description: "its disk does not answer")
+            throw CommandFailure("its disk does not answer")
         }
         let operationID = runningOperations.withLock { running in
             running.next += 1

@@ -88,7 +88,7 @@ struct FileRepair {
         async throws
     {
         guard try await trail.recordEvent(AuditFields(.act, action, details).with(.ok)).get() else {
-            throw CommandFailure(description: "this node cannot write its audit trail; fix that first")
+            throw CommandFailure("this node cannot write its audit trail; fix that first")
         }
     }
 
@@ -99,7 +99,7 @@ struct FileRepair {
         let firstRecord = start ?? extent.lowerBound
         let lastRecord = start == nil ? extent.upperBound : try await lastMissingRecord(after: start ?? 0, in: chain)
         guard firstRecord > 0, firstRecord <= lastRecord else {
-            throw CommandFailure(description: "its files have changed meanwhile; run the command again")
+            throw CommandFailure("its files have changed meanwhile; run the command again")
         }
         let sources = [copier.localNodeID] + (try await holders(of: chain, agreeingOn: firstRecord...lastRecord))
         var file: RebuiltFile?
@@ -127,7 +127,7 @@ struct FileRepair {
     }
 
     private static func noGoodCopyError(of record: UInt64) -> CommandFailure {
-        CommandFailure(description: "no node that answers has a good copy of record \(record)")
+        CommandFailure("no node that answers has a good copy of record \(record)")
     }
 
     /// Returns the record range of the finding's file. Closes the file first if it is the newest, since a file must not

@@ -219,7 +219,7 @@ extension TrailCopier {
         // to grow before the copies trigger that limit.
         let requiredByteCount = Self.marginByteCount + (sharesStateDisk ? 2 * reserveByteCount : 0)
         guard freeByteCount >= requiredByteCount else {
-            throw CommandFailure(description: "less than \(requiredByteCount >> 20) MiB are free on their disk")
+            throw CommandFailure("less than \(requiredByteCount >> 20) MiB are free on their disk")
         }
     }
 }

@@ -45,8 +45,7 @@ extension TrailCopier {
             })
         {
             throw CommandFailure(
-                description:
-                    "the other nodes are still copying audit records that only node \(node) has; try again in a minute")
+                "the other nodes are still copying audit records that only node \(node) has; try again in a minute")
         }
         return uncopiedChains.map { storedChain in
             let firstUncopied = max(

@@ -233,7 +233,7 @@ package final class TrailCopier: Sendable {
 
     func copy(of chain: ChainID) throws -> TrailCopy {
         guard let copy = copies[chain] else {
-            throw CommandFailure(description: "it has no copy of the audit trail of node \(chain.node)")
+            throw CommandFailure("it has no copy of the audit trail of node \(chain.node)")
         }
         return copy
     }

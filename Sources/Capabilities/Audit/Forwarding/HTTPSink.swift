@@ -14,7 +14,7 @@ struct HTTPSink: AuditSink {
     static func authorization(in file: String) throws(CommandFailure) -> String {
         let text = try TextFile.read(file).trimmed
         guard !text.isEmpty, text.utf8.allSatisfy({ (0x20..<0x7F).contains($0) }) else {
-            throw CommandFailure(description: "'\(file)' must hold one line, like 'Bearer TOKEN'")
+            throw CommandFailure("'\(file)' must hold one line, like 'Bearer TOKEN'")
         }
         return text
     }
@@ -29,7 +29,7 @@ struct HTTPSink: AuditSink {
         let answer = try await connection.postAndClose(
             url.target, headers: headers, body: ByteBuffer(string: lines.joined(separator: "\n") + "\n"))
         guard (200..<300).contains(answer.status) else {
-            throw CommandFailure(description: "it answers with status \(answer.status)")
+            throw CommandFailure("it answers with status \(answer.status)")
         }
     }
 }

@@ -126,7 +126,6 @@ private final class ClosingHandler: ChannelInboundHandler {
         if let closedAt, .now() - closedAt <= closeTimeout { return completion.succeed() }
         let when = closedAt == nil ? "before the node did" : "seconds after the node did"
         completion.fail(
-            CommandFailure(
-                description: "it closed the connection \(when); if it is a proxy, check the server behind it"))
+            CommandFailure("it closed the connection \(when); if it is a proxy, check the server behind it"))
     }
 }

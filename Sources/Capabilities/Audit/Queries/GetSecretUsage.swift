@@ -55,12 +55,11 @@ struct GetSecretUsage: TrailAdminQuery {
 
     func answer(for viewer: Viewer, from client: AuditClient) async throws -> Answer {
         guard (1...Self.daysMax).contains(days ?? 30) else {
-            throw CommandFailure(description: "the number of days is 1 to \(Self.daysMax)")
+            throw CommandFailure("the number of days is 1 to \(Self.daysMax)")
         }
         guard secret?.hasPrefix("ssm:") != true else {
             throw CommandFailure(
-                description: "usage covers only secrets; for a parameter, use 'conclave audit search --secret ssm:NAME'"
-            )
+                "usage covers only secrets; for a parameter, use 'conclave audit search --secret ssm:NAME'")
         }
         var query = AuditQuery()
         if let secret { try query.require(secret: secret) }
@@ -78,8 +77,7 @@ struct GetSecretUsage: TrailAdminQuery {
                 Secret.init)
             if let secret, cursor.secrets == nil, !cursor.hasSecret {
                 throw CommandFailure(
-                    description:
-                        "there is no secret '\(secret)'; 'conclave audit search --secret' finds deleted ones, too")
+                    "there is no secret '\(secret)'; 'conclave audit search --secret' finds deleted ones, too")
             }
         } else {
             let tally = await cursor.nextTally(.readings, of: query, from: client, for: viewer, gaps: &page.gaps)

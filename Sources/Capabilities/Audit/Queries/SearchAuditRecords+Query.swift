@@ -24,13 +24,13 @@ extension SearchAuditRecords {
         }
         try query.require(anyOf: Self.values(outcome, outcomes)) { query, outcome in
             guard AuditOutcome(rawValue: outcome) != nil else {
-                throw CommandFailure(description: "'\(outcome)' is not an outcome; give ok, denied, failed or unknown")
+                throw CommandFailure("'\(outcome)' is not an outcome; give ok, denied, failed or unknown")
             }
             query.require(outcome, in: .outcome)
         }
         let requests = try Self.values(requestId, requestIds).map { text in
             guard let id = AuditID(text) else {
-                throw CommandFailure(description: "'\(text)' is not the id of a request, which looks like a UUID")
+                throw CommandFailure("'\(text)' is not the id of a request, which looks like a UUID")
             }
             return id
         }
@@ -39,14 +39,14 @@ extension SearchAuditRecords {
         if let since { query.since = try Self.parseTime(since, now: now) }
         if let until { query.until = try Self.parseTime(until, now: now) - 1 }
         guard query.since <= query.until else {
-            throw CommandFailure(description: "--since must be earlier than --until")
+            throw CommandFailure("--since must be earlier than --until")
         }
         return query
     }
 
     static func parseTime(_ text: String, now: Int64) throws(CommandFailure) -> Int64 {
         do { return try Moment(text).millisecondsSince1970(now: now) } catch {
-            throw CommandFailure(description: "'\(text)' \(error.reason)")
+            throw CommandFailure("'\(text)' \(error.reason)")
         }
     }
 
@@ -54,7 +54,7 @@ extension SearchAuditRecords {
     static func values(_ first: String?, _ others: [String]?) throws(CommandFailure) -> [String] {
         let values = (first.map { [$0] } ?? []) + (others ?? [])
         guard others == nil || (1...filterValuesMax).contains(values.count) else {
-            throw CommandFailure(description: "a filter takes 1 to \(filterValuesMax) values; for more, use a pattern")
+            throw CommandFailure("a filter takes 1 to \(filterValuesMax) values; for more, use a pattern")
         }
         return values
     }
@@ -129,8 +129,7 @@ extension AuditQuery {
         throws(CommandFailure)
     {
         guard alternatives.allSatisfy({ $0.pattern.utf8.count <= Self.patternByteCountMax }) else {
-            throw CommandFailure(
-                description: "a name or a pattern is too long for a search; give an ARN, or shorten it with *")
+            throw CommandFailure("a name or a pattern is too long for a search; give an ARN, or shorten it with *")
         }
         require(anyOf: alternatives.map { ($0.field, TextPattern($0.pattern, ignoresCase: ignoringCase)) })
     }

@@ -139,15 +139,13 @@ package struct SearchAuditRecords: TrailAdminQuery {
 
     private func validate(limit: Int, order: Order) throws {
         guard (1...Self.limitMax).contains(limit) else {
-            throw CommandFailure(description: "the limit of a page is 1 to \(Self.limitMax)")
+            throw CommandFailure("the limit of a page is 1 to \(Self.limitMax)")
         }
         if let intervalSeconds,
             !(1...Self.intervalSecondsMax).contains(intervalSeconds) || since == nil || order == .follow
         {
             throw CommandFailure(
-                description:
-                    "interval_seconds is 1 to \(Self.intervalSecondsMax), and needs since and the order newest or oldest"
-            )
+                "interval_seconds is 1 to \(Self.intervalSecondsMax), and needs since and the order newest or oldest")
         }
     }
 

@@ -41,7 +41,7 @@ extension LocalNodeOptions {
         let report = try JSONText.value(SwitchReport.self, from: json)
         if format == .json { FileHandles.print(json) } else { FileHandles.print(report.text) }
         guard report.on == isOn else {
-            throw CommandFailure(description: "somebody has switched the audit trail back meanwhile")
+            throw CommandFailure("somebody has switched the audit trail back meanwhile")
         }
     }
 }

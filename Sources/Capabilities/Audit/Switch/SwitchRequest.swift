@@ -64,7 +64,7 @@ struct SwitchHandler: Sendable {
         let author = "\(LocalCaller.current?.name ?? "an operator") on node \(node.member.node.id)"
         let outcome = try await node.member.proposeAndWait(.setAuditSwitch(SetAuditSwitch(isOn: isOn, by: author)))
         if case .failed(let failure) = outcome {
-            throw CommandFailure(description: "the audit trail was not switched: \(failure); try again")
+            throw CommandFailure("the audit trail was not switched: \(failure); try again")
         }
         // Wait until this node is recording, so that this request itself is audited.
         if isOn, let recording = node.trail?.recording { await switchMonitor?.poll { recording.isOn } }
@@ -74,7 +74,7 @@ struct SwitchHandler: Sendable {
     /// "off" state expires.
     private func waitForNodes() async throws -> SwitchReport {
         guard let auditSwitch = try node.store.auditSwitch() else {
-            throw CommandFailure(description: "the audit trail was never switched")
+            throw CommandFailure("the audit trail was never switched")
         }
         let deadline = ContinuousClock.now + .seconds(auditSwitch.isOn ? RecordingState.leaseSeconds + 1 : 3)
         switchMonitor?.triggerCheck()

@@ -41,8 +41,7 @@ extension BackupCatalog {
         let hasOtherRole = isLatest && timeline.lastIndex != nil && timeline.label.role != state.role
         guard timeline.label.id != state.id || hasOtherRole else { return }
         throw CommandFailure(
-            description:
-                "'\(reader.address(of: snapshot))' is of a restored copy, although the backup does not mark it "
+            "'\(reader.address(of: snapshot))' is of a restored copy, although the backup does not mark it "
                 + "as one; name the snapshot to start from, which 'conclave operator snapshot list' shows for this address"
         )
     }
@@ -59,7 +58,7 @@ extension BackupCatalog {
             timelines.map(\.label.role) == [.superseded]
             ? "a cluster that a successor has replaced" : "several clusters, or of a cluster and its restored copy"
         return CommandFailure(
-            description: "'\(reader.address)' has \(noun) of \(cause); name the snapshot to start from: "
+            "'\(reader.address)' has \(noun) of \(cause); name the snapshot to start from: "
                 + (choices + ["another that 'conclave operator snapshot list' shows"]).joined(separator: ", or "))
     }
 

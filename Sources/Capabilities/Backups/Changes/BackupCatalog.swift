@@ -111,7 +111,7 @@ struct BackupCatalog: Sendable {
     ) throws(CommandFailure) -> String {
         let chosenSchedule = chosenSchedule ?? requiredSnapshot.flatMap(SnapshotName.init)
         guard let newest = snapshots.first else {
-            throw CommandFailure(description: "'\(reader.address)' has no scheduled snapshot; check the address")
+            throw CommandFailure("'\(reader.address)' has no scheduled snapshot; check the address")
         }
         if chosenSchedule == nil, Set(snapshots.map { SnapshotName(of: $0)?.cluster }).count > 1 { throw ambiguity() }
         guard case .time(let time) = point else {
@@ -143,8 +143,7 @@ struct BackupCatalog: Sendable {
         }
         guard let name = candidates.last(where: { requiredSnapshot == nil || $0 == requiredSnapshot }) else {
             throw CommandFailure(
-                description:
-                    "\(time.rfc3339) cannot be reached from '\(requiredSnapshot ?? newest)'; name "
+                "\(time.rfc3339) cannot be reached from '\(requiredSnapshot ?? newest)'; name "
                     + "'\(reader.address(of: candidates.last ?? ""))' instead")
         }
         return name
@@ -168,7 +167,7 @@ struct BackupCatalog: Sendable {
             let earlier = ranges.last(where: { $0.schedule.start < schedule.start && $0.range.start <= time })
         else { throw outOfRange(time, ownRanges) }
         throw CommandFailure(
-            description: "\(time.rfc3339) is before the timeline that a restore, a recovery or a new schedule started, "
+            "\(time.rfc3339) is before the timeline that a restore, a recovery or a new schedule started, "
                 + "and an undo cannot cross timelines; give --since \(start.rfc3339), or restore single items with "
                 + "'conclave operator snapshot restore-secret NAME --at \(min(time, earlier.range.end).rfc3339)'")
     }
@@ -178,8 +177,7 @@ struct BackupCatalog: Sendable {
     {
         guard let end = ranges.map(\.range.end).max() else {
             return CommandFailure(
-                description: "'\(reader.address)' has snapshots but no shipped changes; name a snapshot, without a time"
-            )
+                "'\(reader.address)' has snapshots but no shipped changes; name a snapshot, without a time")
         }
         let spans = ranges.map { "from \($0.range.start.rfc3339) to \($0.range.end.rfc3339)" }
         var remedy = "give a time in there" + (time > end ? ", or 'latest'" : "")
@@ -195,7 +193,6 @@ struct BackupCatalog: Sendable {
                 + "for the last state before it, give --at \(before.range.end.rfc3339)"
         }
         return CommandFailure(
-            description:
-                "\(time.rfc3339) is outside the backup, which reaches \(spans.joined(separator: ", and ")); \(remedy)")
+            "\(time.rfc3339) is outside the backup, which reaches \(spans.joined(separator: ", and ")); \(remedy)")
     }
 }

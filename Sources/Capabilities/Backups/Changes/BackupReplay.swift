@@ -80,7 +80,7 @@ struct BackupReplay: Sendable {
         self.unreadableKeyrings = unreadableKeyrings
         self.base = base
         if let base, base.index != position.appliedIndex {
-            throw CommandFailure(description: "'\(snapshot.address)' has the content of another snapshot")
+            throw CommandFailure("'\(snapshot.address)' has the content of another snapshot")
         }
     }
 
@@ -200,7 +200,7 @@ struct BackupReplay: Sendable {
         guard let name = base?.text(in: timeline.schedule) else { return }
         let stateHash = try await download(name).get().stateHash
         guard try await SharedDirectory.runSerially({ [backup] in try backup.header() }).position.stateHash == stateHash
-        else { throw CommandFailure(description: "'\(snapshot.address)' has the content of another snapshot") }
+        else { throw CommandFailure("'\(snapshot.address)' has the content of another snapshot") }
     }
 
     private func apply(
@@ -285,9 +285,9 @@ struct BackupReplay: Sendable {
             throw CommandFailure(failure)
         } catch let failure as LogSegment.Failure {
             return .failure(
-                CommandFailure(description: "'\(reader.address(ofChangeFile: name))' \(failure)" + keyringNote))
+                CommandFailure("'\(reader.address(ofChangeFile: name))' \(failure)" + keyringNote))
         } catch {
-            return .failure(CommandFailure(description: "\(error)"))
+            return .failure(CommandFailure("\(error)"))
         }
     }
 
@@ -318,6 +318,6 @@ struct BackupReplay: Sendable {
 
 extension CommandFailure {
     fileprivate init(_ failure: StoreAccessFailure) {
-        self.init(description: "\(failure); run the command again when the file can be read")
+        self.init("\(failure); run the command again when the file can be read")
     }
 }

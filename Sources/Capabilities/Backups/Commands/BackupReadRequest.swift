@@ -49,14 +49,14 @@ enum BackupReadRequest: AdminRequest {
         func validatedFileName(_ name: String) throws(CommandFailure) -> String {
             guard name.hasPrefix(SnapshotName.commonPrefix(cluster: state.keyring.clusterID)),
                 !name.utf8.contains(UInt8(ascii: "/"))
-            else { throw CommandFailure(description: "'\(name)' is not a file of this cluster's backup") }
+            else { throw CommandFailure("'\(name)' is not a file of this cluster's backup") }
             return name
         }
         switch self {
         case .locate:
             try await handler.clusterMember.catchUp()
             guard let start = try state.backups().scheduledAt else {
-                throw CommandFailure(description: "the cluster has no snapshot schedule")
+                throw CommandFailure("the cluster has no snapshot schedule")
             }
             let schedule = SnapshotName(cluster: state.keyring.clusterID, scheduledAt: start)
             let index = try state.committedIndex()
@@ -85,7 +85,7 @@ enum BackupReadRequest: AdminRequest {
                 let content = try await store.readChangeFile(try validatedFileName(name))
                 return .init(body: SecretBytes(copying: content.span.bytes))
             } catch let failure as StoreAccessFailure {
-                throw CommandFailure(description: failure.description)
+                throw CommandFailure(failure.description)
             }
         }
     }

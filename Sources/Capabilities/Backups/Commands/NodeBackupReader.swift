@@ -41,7 +41,7 @@ struct NodeBackupReader: BackupReader {
         catalog: BackupCatalog, name: String, timeline: Timeline
     ) {
         if case .time(let time) = point, time > WallClock.now {
-            throw CommandFailure(description: "\(time.rfc3339) is in the future; check its time zone")
+            throw CommandFailure("\(time.rfc3339) is in the future; check its time zone")
         }
         if !mustReachPresent, case .time(let time) = point {
             let catalog = try await BackupCatalog(self, cluster: schedule.cluster)
@@ -89,7 +89,7 @@ struct NodeBackupReader: BackupReader {
         }
         let status = try DescribeBackups().send(client)
         let cause = status.lag?.failure ?? status.saveFailure ?? "'conclave status' shows why"
-        throw CommandFailure(description: "the backup in '\(address)' lags, and lacks the latest changes (\(cause))")
+        throw CommandFailure("the backup in '\(address)' lags, and lacks the latest changes (\(cause))")
     }
 
     // MARK: BackupReader

@@ -72,10 +72,10 @@ extension SnapshotCommands {
                     result = try await restore(try findParameter(in: store, from: source), from: store, present)
                 }
             } catch let missing as KeyChoice.Missing {
-                throw CommandFailure(description: "'\(name)' is not restored: \(missing)")
+                throw CommandFailure("'\(name)' is not restored: \(missing)")
             } catch let failure as KeyFailure {
                 throw CommandFailure(
-                    description: "'\(name)' cannot move to its present KMS key: \(failure); "
+                    "'\(name)' cannot move to its present KMS key: \(failure); "
                         + "to keep the backup's key, give --kms-key earlier")
             }
             FileHandles.print(node.format == .json ? JSONText.line(result) : result.text)
@@ -102,8 +102,7 @@ extension SnapshotCommands {
             } else if let reader = try NodeBackupReader(of: cluster) {
                 start = try await reader.findSnapshot(for: point)
             } else {
-                throw CommandFailure(
-                    description: "this node has no continuous backup; name a snapshot or a backup with --from")
+                throw CommandFailure("this node has no continuous backup; name a snapshot or a backup with --from")
             }
             let store = try await cluster.replay(start, to: point).store
             let time = if case .time(let time) = point { time.rfc3339 } else { "its end" }
@@ -143,7 +142,7 @@ extension SnapshotCommands {
             _ present: PresentProtection
         ) async throws -> RestoreResult {
             guard let target = SecretName(newName ?? saved.secret.record.name.rawValue) else {
-                throw CommandFailure(description: "'\(newName ?? "")' (--as) cannot be the name of a secret")
+                throw CommandFailure("'\(newName ?? "")' (--as) cannot be the name of a secret")
             }
             do {
                 let existing = try present.store.wholeSecret(SecretKey(account: saved.secret.arn.account, name: target))
@@ -168,7 +167,7 @@ extension SnapshotCommands {
                     notes: try notes + saved.restoreNotes + present.qualify(protection.notes, from: store))
             } catch let change as SecretRestoration.ConcurrentChange {
                 throw CommandFailure(
-                    description: "'\(target.rawValue)' is only partly restored: \(change); "
+                    "'\(target.rawValue)' is only partly restored: \(change); "
                         + "use --as to restore it under another name")
             } catch let failure as StoreFailure {
                 let alternative = "use --as to restore it under another name"
@@ -181,7 +180,7 @@ extension SnapshotCommands {
                             + alternative
                     default: "cannot be restored: \(failure)"
                     }
-                throw CommandFailure(description: "'\(target.rawValue)' \(reason)")
+                throw CommandFailure("'\(target.rawValue)' \(reason)")
             }
         }
 
@@ -190,7 +189,7 @@ extension SnapshotCommands {
         {
             let target = newName.map { NameSelection($0).name } ?? saved.id.name.path
             guard let id = ParameterID(account: saved.id.account, name: target, in: store.scope)
-            else { throw CommandFailure(description: "'\(newName ?? name)' (--as) cannot be the name of a parameter") }
+            else { throw CommandFailure("'\(newName ?? name)' (--as) cannot be the name of a parameter") }
             let reason: String
             do {
                 var saved = saved
@@ -219,7 +218,7 @@ extension SnapshotCommands {
                     (failure.parameterRefusalText ?? "\(failure)")
                     + (failure.isParameterNameTaken ? "; use --as to restore it under another name" : "")
             }
-            throw CommandFailure(description: "'\(id.name.displayName)' cannot be restored: \(reason)")
+            throw CommandFailure("'\(id.name.displayName)' cannot be restored: \(reason)")
         }
 
         /// Opens the snapshot with the given seal, with one of this node's seals, or else with the cluster's current
@@ -230,8 +229,7 @@ extension SnapshotCommands {
             let sealedKeyrings = try Backup.keyrings(path: path)
             if let otherClusterID = sealedKeyrings.map(\.clusterID).first(where: { $0 != keyring.clusterID }) {
                 throw CommandFailure(
-                    description:
-                        "'\(snapshot.address)' is of cluster \(otherClusterID), and this one is \(keyring.clusterID); restore it as a cluster of its own, "
+                    "'\(snapshot.address)' is of cluster \(otherClusterID), and this one is \(keyring.clusterID); restore it as a cluster of its own, "
                         + "and copy the secret from there")
             }
             if seal.isKeyFileOverridden {
@@ -270,7 +268,7 @@ extension SnapshotCommands {
             try requireOneAccount(matches.map { $0.id.arn(in: store.scope) }, kind: "parameter", in: source)
             guard let parameter = matches.first else {
                 throw CommandFailure(
-                    description: selection.isForParameters
+                    selection.isForParameters
                         ? "\(source) has no parameter '\(name)'"
                         : "\(source) has no secret '\(name)', and no parameter of that name")
             }
@@ -280,7 +278,7 @@ extension SnapshotCommands {
         private func requireOneAccount(_ arns: [String], kind: String, in source: String) throws(CommandFailure) {
             guard arns.count > 1 else { return }
             throw CommandFailure(
-                description: "\(source) has a \(kind) '\(name)' in \(arns.count) accounts; give the ARN of one: "
+                "\(source) has a \(kind) '\(name)' in \(arns.count) accounts; give the ARN of one: "
                     + arns.joined(separator: ", "))
         }
     }

@@ -39,8 +39,7 @@ struct RestoreSource {
         let directory = DataDirectory(path: arguments.file)
         if directory.hasNode {
             guard isSalvage else {
-                throw CommandFailure(
-                    description: "'\(directory.path)' is a node's data directory; to read that, add --salvage")
+                throw CommandFailure("'\(directory.path)' is a node's data directory; to read that, add --salvage")
             }
             try directory.lock()
             sealKey = try await seal.key(for: [try SealedKeyring(path: directory.keyringFile)], keyFile: sealKeyFile)
@@ -52,9 +51,7 @@ struct RestoreSource {
         }
         if isSalvage, directory.path.hasSuffix("data.mdb") || access(directory.path + "/data.mdb", F_OK) == 0 {
             throw CommandFailure(
-                description:
-                    "'\(directory.path)' is only the state of a node; give its whole data directory, which has the keys"
-            )
+                "'\(directory.path)' is only the state of a node; give its whole data directory, which has the keys")
         }
         let snapshot = try await arguments.source.fetch(into: Self.downloadDirectory(beside: target))
         let backup: Backup
@@ -192,7 +189,7 @@ struct RestoreSource {
             let remedy =
                 interruption.restorableUntil.map { "give --at \($0.rfc3339)" }
                 ?? "leave out --at for the snapshot alone"
-            throw CommandFailure(description: "\(interruption); if you have no other copy of that file, \(remedy)")
+            throw CommandFailure("\(interruption); if you have no other copy of that file, \(remedy)")
         }
     }
 

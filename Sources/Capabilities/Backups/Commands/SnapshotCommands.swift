@@ -45,7 +45,7 @@ extension LocalSnapshot {
         } catch KeyringError.wrongSeal {
             throw CommandFailure(wrongSeal: seal, sealKeyFile: sealKeyFile, for: sealedKeyrings, at: address)
         } catch KeyringError.notAuthentic {
-            throw CommandFailure(description: "the keys in '\(address)' were altered; use another copy")
+            throw CommandFailure("the keys in '\(address)' were altered; use another copy")
         }
     }
 
@@ -63,8 +63,7 @@ extension LocalSnapshot {
         do { return SnapshotReport(try backup.verify(schema: schema), file: address) } catch {
             guard file != nil else { throw error }
             // Name the downloaded object, since the operator may have given only a prefix.
-            throw CommandFailure(
-                description: "'\(address)': \(error) ('conclave operator snapshot list' shows the others)")
+            throw CommandFailure("'\(address)': \(error) ('conclave operator snapshot list' shows the others)")
         }
     }
 }
@@ -76,7 +75,7 @@ extension CommandFailure {
         let requiredSealText =
             names == SealLabel.initial.name
             ? "the seal key of a node that was in the cluster then" : "one of its seals: \(names)"
-        self.init(description: "\(givenSealText) does not open '\(address)'; give \(requiredSealText)")
+        self.init("\(givenSealText) does not open '\(address)'; give \(requiredSealText)")
     }
 }
 
@@ -153,7 +152,7 @@ extension SnapshotCommands {
             let keyring = try client.keyring(keyFile: try directory.sealKeyFile(flag: sealKeyFile))
             let seals = client.rootSeals()
             let keysRotatedError = CommandFailure(
-                description: "the cluster got new keys just as the snapshot began, so it is not saved; try again")
+                "the cluster got new keys just as the snapshot began, so it is not saved; try again")
             guard seals.allSatisfy(keyring.matchesRootKey) else { throw keysRotatedError }
             let progress = ProgressLine("Saving the snapshot")
             defer { progress.end() }
@@ -186,8 +185,7 @@ extension SnapshotCommands {
                 throw keysRotatedError
             } catch let error as SnapshotError where error == .truncated || error == .notASnapshot {
                 throw CommandFailure(
-                    description:
-                        "the snapshot broke off: the node ended, or nobody took the next piece for 30 seconds; look at the node's log, then try again"
+                    "the snapshot broke off: the node ended, or nobody took the next piece for 30 seconds; look at the node's log, then try again"
                 )
             }
         }
@@ -206,8 +204,7 @@ extension SnapshotCommands {
         func run() async throws {
             let path = try DataDirectory.explicitSealKeyFile(flag: seal.sealKeyFile)
             guard path != nil || seal.isKeyFileOverridden else {
-                throw CommandFailure(
-                    description: "no seal key: give --seal-key-file, CONCLAVE_SEAL_KEY_FILE, --shares or --seal")
+                throw CommandFailure("no seal key: give --seal-key-file, CONCLAVE_SEAL_KEY_FILE, --shares or --seal")
             }
             let snapshot = try await arguments.source.fetch(into: EnvironmentVariables.text("TMPDIR") ?? "/tmp")
             defer { withExtendedLifetime(snapshot) {} }

@@ -72,7 +72,7 @@ extension SnapshotCommands {
         func run() async throws {
             let point = try moment.map { try RestorePoint($0, option: "--at") }
             guard point == nil || !isSalvage else {
-                throw CommandFailure(description: "--salvage reads one file, and cannot be combined with --at")
+                throw CommandFailure("--salvage reads one file, and cannot be combined with --at")
             }
             let directory = try DataDirectory(flag: dataDir)
             // A data directory that is being salvaged may contain its own seal key.
@@ -87,8 +87,7 @@ extension SnapshotCommands {
                 let isLeftover =
                     !directory.hasNode && directory.entryNames(excluding: sealPath).isSuperset(of: ["lock", "state"])
                 throw CommandFailure(
-                    description:
-                        "'\(directory.path)' is not empty (it has '\(existingEntry)'); restore into a new directory"
+                    "'\(directory.path)' is not empty (it has '\(existingEntry)'); restore into a new directory"
                         + (isLeftover
                             ? ", or, if an interrupted restore left this one, delete all but its seal key" : ""))
             }
@@ -118,8 +117,7 @@ extension SnapshotCommands {
                 let remedy =
                     isSalvage
                     ? "restore a snapshot instead" : "use another snapshot, or restore this one with --salvage"
-                throw CommandFailure(
-                    description: "'\(arguments.file)' holds a damaged state: \(damage.cause); \(remedy)")
+                throw CommandFailure("'\(arguments.file)' holds a damaged state: \(damage.cause); \(remedy)")
             }
             let isText = arguments.format == .text
             if isText { FileHandles.print(source.report.map { restored.text(from: $0) } ?? restored.salvageText) }
@@ -173,7 +171,7 @@ extension SnapshotCommands {
             progress.update("Making the first node")
             try store.separateFromOriginal(isSalvaged: isSalvage)
             guard let id = try store.clusterRecord()?.nextNodeID else {
-                throw CommandFailure(description: "'\(arguments.file)' was saved before its cluster was made")
+                throw CommandFailure("'\(arguments.file)' was saved before its cluster was made")
             }
             let data = try NodeData(directory: directory, store: store, node: id, reserveFreeByteCount: 0)
             let key = try PrivateKey.generateP256()

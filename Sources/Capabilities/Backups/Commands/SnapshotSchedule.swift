@@ -39,11 +39,11 @@ extension SnapshotCommands {
 
         func run() async throws {
             guard !isOff || (interval == nil && keptCount == nil && isContinuous == nil) else {
-                throw CommandFailure(description: "--disable cannot be combined with other options")
+                throw CommandFailure("--disable cannot be combined with other options")
             }
-            guard keptCount == nil || interval != nil else { throw CommandFailure(description: "--keep needs --every") }
+            guard keptCount == nil || interval != nil else { throw CommandFailure("--keep needs --every") }
             guard keptCount != 0 else {
-                throw CommandFailure(description: "at least one snapshot must be kept (--keep)")
+                throw CommandFailure("at least one snapshot must be kept (--keep)")
             }
             if isOff {
                 _ = try node.sendRequest(BackupRequest.schedule(intervalSeconds: 0, keptCount: 0))
@@ -63,7 +63,7 @@ extension SnapshotCommands {
             if let duration = DurationText(text), duration.mayMeanMonths, let reason = duration.warning {
                 let current = try? node.sendRequest(BackupRequest.status).decoded(BackupStatus.self)
                 guard current?.intervalSeconds.map(Int64.init) == duration.seconds else {
-                    throw CommandFailure(description: "'\(text)' (--every) \(reason)")
+                    throw CommandFailure("'\(text)' (--every) \(reason)")
                 }
             }
             return try DurationText.seconds(text, option: "--every", max: ScheduleSettings.intervalSecondsMax)
@@ -73,13 +73,13 @@ extension SnapshotCommands {
             let seconds = try interval.map(parseInterval)
             // A node of an earlier release would ignore the option.
             if isContinuous != nil, try node.status().status.level ?? 0 < FeatureLevel.v0_10.rawValue {
-                throw CommandFailure(description: "\(ProposalFailure.needsUpgrade)")
+                throw CommandFailure("\(ProposalFailure.needsUpgrade)")
             }
             let current =
                 seconds != nil && keptCount != nil
                 ? nil : try node.sendRequest(BackupRequest.status).decoded(BackupStatus.self)
             guard let intervalSeconds = seconds.map(UInt32.init) ?? current?.intervalSeconds else {
-                throw CommandFailure(description: "there is no schedule yet; give --every too")
+                throw CommandFailure("there is no schedule yet; give --every too")
             }
             _ = try node.sendRequest(
                 BackupRequest.schedule(

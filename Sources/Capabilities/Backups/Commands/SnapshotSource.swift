@@ -30,7 +30,7 @@ struct SnapshotSource {
         guard let name else { return try await fetchNewest(in: store, of: cluster) }
         guard try await store.retryingAfterThrottling({ try await store.contains(name) }) else {
             throw CommandFailure(
-                description: "there is no '\(text)'; for the newest snapshot under a prefix, end the address with '/'")
+                "there is no '\(text)'; for the newest snapshot under a prefix, end the address with '/'")
         }
         return try await store.fetch(name)
     }
@@ -45,8 +45,7 @@ struct SnapshotSource {
             guard S3Address.hasScheme(by: text) else {
                 _ = try Self.regularFilePath(text)
                 throw CommandFailure(
-                    description:
-                        "'\(text)' is not a scheduled snapshot, so no changes follow it; with a time, give the "
+                    "'\(text)' is not a scheduled snapshot, so no changes follow it; with a time, give the "
                         + "schedule's directory or s3://BUCKET/PREFIX/")
             }
             (store, name) = (try self.store(scratchDirectory: directory, keepingFree: reserveByteCount), nil)
@@ -59,8 +58,7 @@ struct SnapshotSource {
         }
         let snapshot = try catalog.snapshot(for: point, named: name)
         guard catalog.snapshots.contains(snapshot), let schedule = SnapshotName(of: snapshot) else {
-            throw CommandFailure(
-                description: "there is no '\(text)'; 'conclave operator snapshot list' shows the snapshots")
+            throw CommandFailure("there is no '\(text)'; 'conclave operator snapshot list' shows the snapshots")
         }
         if point == .latest, let warning = catalog.unrestorableChangesWarning(after: schedule) {
             progress.end()
@@ -90,8 +88,7 @@ struct SnapshotSource {
     func store(scratchDirectory: String, keepingFree reserveByteCount: Int = 0) throws -> any SnapshotStore {
         guard S3Address.hasScheme(by: text) else {
             guard isDirectory else {
-                throw CommandFailure(
-                    description: "'\(text)' is neither a directory nor an address like s3://BUCKET/PREFIX/")
+                throw CommandFailure("'\(text)' is neither a directory nor an address like s3://BUCKET/PREFIX/")
             }
             return DirectoryStore(address: text.count > 1 && text.hasSuffix("/") ? String(text.dropLast()) : text)
         }
@@ -113,8 +110,7 @@ struct SnapshotSource {
         let catalog = try await BackupCatalog(snapshotsIn: store, cluster: cluster)
         guard let first = catalog.snapshots.first else {
             throw CommandFailure(
-                description:
-                    "'\(text)' has no scheduled snapshot\(cluster == nil ? "" : " of this cluster"); check the address")
+                "'\(text)' has no scheduled snapshot\(cluster == nil ? "" : " of this cluster"); check the address")
         }
         if catalog.timelines.isEmpty, catalog.snapshots == [first] { return try await store.fetch(first) }
         guard let name = catalog.latestTimeline.flatMap(catalog.newestSnapshot) else {
@@ -142,12 +138,11 @@ struct SnapshotSource {
         var status = stat()
         guard file != "-", stat(file, &status) != 0 || status.st_mode & S_IFMT == S_IFREG else {
             throw CommandFailure(
-                description:
-                    "'\(file)' is not a regular file, and a snapshot is read more than once; save it to a file first, or name one in a directory"
+                "'\(file)' is not a regular file, and a snapshot is read more than once; save it to a file first, or name one in a directory"
             )
         }
         guard let path = SnapshotTarget.resolve(file) else {
-            throw CommandFailure(description: "cannot open '\(file)': \(String(cString: strerror(errno)))")
+            throw CommandFailure("cannot open '\(file)': \(String(cString: strerror(errno)))")
         }
         return path
     }

@@ -15,9 +15,7 @@ enum SnapshotTarget: Equatable {
     init(_ name: String) throws(CommandFailure) {
         guard !S3Address.hasScheme(by: name) else {
             throw CommandFailure(
-                description:
-                    "only scheduled snapshots go to S3; set snapshot-url on the nodes, or save to a file and upload that"
-            )
+                "only scheduled snapshots go to S3; set snapshot-url on the nodes, or save to a file and upload that")
         }
         var status = stat()
         var stdoutStatus = stat()
@@ -30,17 +28,14 @@ enum SnapshotTarget: Equatable {
         if name == "-" || isStandardOutput {
             guard isatty(STDOUT_FILENO) == 0 else {
                 throw CommandFailure(
-                    description:
-                        "a snapshot is binary and is not written to a terminal; name a file, or redirect it with > or |"
-                )
+                    "a snapshot is binary and is not written to a terminal; name a file, or redirect it with > or |")
             }
             self = .stream(STDOUT_FILENO)
             return
         }
         guard exists else {
             guard lstat(name, &status) != 0 else {
-                throw CommandFailure(
-                    description: "'\(name)' is a link to nothing; is the disk that it leads to mounted?")
+                throw CommandFailure("'\(name)' is a link to nothing; is the disk that it leads to mounted?")
             }
             self = .file(name)
             return
@@ -48,14 +43,13 @@ enum SnapshotTarget: Equatable {
         switch status.st_mode & S_IFMT {
         case S_IFREG where Self.holdsKeys(name):
             throw CommandFailure(
-                description:
-                    "'\(name)' looks like a seal key or another file that a node cannot do without; name another file")
+                "'\(name)' looks like a seal key or another file that a node cannot do without; name another file")
         case S_IFREG: self = .file(Self.resolve(name) ?? name)
-        case S_IFDIR: throw CommandFailure(description: "'\(name)' is a directory; name a file in it")
+        case S_IFDIR: throw CommandFailure("'\(name)' is a directory; name a file in it")
         default:
             let descriptor = open(name, O_WRONLY | O_CLOEXEC)
             guard descriptor >= 0 else {
-                throw CommandFailure(description: "cannot open '\(name)': \(String(cString: strerror(errno)))")
+                throw CommandFailure("cannot open '\(name)': \(String(cString: strerror(errno)))")
             }
             self = .stream(descriptor)
         }

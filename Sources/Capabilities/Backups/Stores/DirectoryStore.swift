@@ -23,9 +23,7 @@ struct DirectoryStore: SnapshotStore {
                     default: "name another in the configuration of every node"
                     }
                 throw CommandFailure(
-                    description:
-                        "cannot use the snapshot-directory '\(address)': \(String(cString: strerror(errno))); \(advice)"
-                )
+                    "cannot use the snapshot-directory '\(address)': \(String(cString: strerror(errno))); \(advice)")
             }
         }
     }
@@ -39,17 +37,14 @@ struct DirectoryStore: SnapshotStore {
         try await SharedDirectory.runWithTimeout {
             guard let names = try? FileManager.default.contentsOfDirectory(atPath: address) else {
                 throw CommandFailure(
-                    description:
-                        "cannot read the snapshot-directory '\(address)'; create the directory, or mount its file system"
-                )
+                    "cannot read the snapshot-directory '\(address)'; create the directory, or mount its file system")
             }
             return try names.filter { $0.hasPrefix(prefix) }.compactMap { name in
                 var status = stat()
                 guard stat(address(of: name), &status) != 0 else { return (name, status.st_size) }
                 // The leader may have deleted it just now. After any other error it must not count as absent.
                 guard errno != ENOENT else { return nil }
-                throw CommandFailure(
-                    description: "cannot read '\(address(of: name))': \(String(cString: strerror(errno)))")
+                throw CommandFailure("cannot read '\(address(of: name))': \(String(cString: strerror(errno)))")
             }
         }
     }
@@ -71,8 +66,7 @@ struct DirectoryStore: SnapshotStore {
         return try await SharedDirectory.runListing {
             guard access(folder, F_OK) == 0 || errno != ENOENT || access(address, F_OK) != 0 else { return [] }
             guard let names = try? FileManager.default.contentsOfDirectory(atPath: folder) else {
-                throw CommandFailure(
-                    description: "cannot read '\(folder)'; mount its file system, and let this user read it")
+                throw CommandFailure("cannot read '\(folder)'; mount its file system, and let this user read it")
             }
             return names.filter { $0.hasPrefix(prefix) && $0 > start }.map { name in
                 var status = stat()
@@ -93,7 +87,7 @@ struct DirectoryStore: SnapshotStore {
                     guard code == ENOENT else { throw StoreAccessFailure(description: failure.description) }
                     throw SnapshotError.file(failure)
                 }
-                throw CommandFailure(description: "'\(path)' is a symbolic link; replace it with the file itself")
+                throw CommandFailure("'\(path)' is a symbolic link; replace it with the file itself")
             }
             defer { close(descriptor) }
             let input = try SnapshotInput(path: "/proc/self/fd/\(descriptor)")
@@ -123,8 +117,7 @@ struct DirectoryStore: SnapshotStore {
             DiskSpace(path: address, reserveByteCount: 2 * reserve.byteCount).isLow
         else { return }
         throw CommandFailure(
-            description:
-                "the snapshot-directory '\(address)' is on the disk of the node's data, which is nearly full; "
+            "the snapshot-directory '\(address)' is on the disk of the node's data, which is nearly full; "
                 + "free some space, or move the directory")
     }
 

@@ -68,8 +68,7 @@ final class S3Store: SnapshotStore {
             corruptObjects.withLock { _ = $0.insert(name) }
             let extraAdvice = (try? await deleteCorruptObjects()) == nil ? ", and delete that object" : ""
             throw CommandFailure(
-                description:
-                    "the store returns other bytes for '\(address(of: name))' than it was given; check the store\(extraAdvice)"
+                "the store returns other bytes for '\(address(of: name))' than it was given; check the store\(extraAdvice)"
             )
         } catch {
             // If this fails too, the object stays. It is complete: the store has checked the hash of each part.
@@ -143,7 +142,7 @@ final class S3Store: SnapshotStore {
         } catch let failure as ClientFailure {
             let text = failure.withContext("cannot download '\(address(ofChangeFile: name))'").description
             // An empty object has no range to download.
-            if ["NoSuchKey", "InvalidRange"].contains(failure.code) { throw CommandFailure(description: text) }
+            if ["NoSuchKey", "InvalidRange"].contains(failure.code) { throw CommandFailure(text) }
             throw StoreAccessFailure(description: text, isRetryable: failure.isRetryable)
         }
         return content
@@ -191,7 +190,7 @@ final class S3Store: SnapshotStore {
     private func withErrorContext<Result>(_ action: String, _ body: () async throws -> Result) async throws -> Result {
         do { return try await body() } catch let failure as ClientFailure {
             let advice = failure.isThrottling ? "; try again later" : ""
-            throw CommandFailure(description: failure.withContext("cannot \(action)").description + advice)
+            throw CommandFailure(failure.withContext("cannot \(action)").description + advice)
         }
     }
 }

@@ -74,7 +74,7 @@ extension BackupReader {
     func address(ofChangeFile name: String) -> String { address(of: "\(Self.changesFolder)/\(name)") }
 
     func oversizeFailure(_ name: String) -> CommandFailure {
-        CommandFailure(description: "'\(address(ofChangeFile: name))' is too large to be a file of a backup")
+        CommandFailure("'\(address(ofChangeFile: name))' is too large to be a file of a backup")
     }
 }
 

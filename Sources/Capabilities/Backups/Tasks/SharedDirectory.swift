@@ -26,7 +26,7 @@ enum SharedDirectory {
         let promise = eventLoop.makePromise(of: Result.self)
         let timer = eventLoop.scheduleTask(in: timeout) {
             promise.fail(
-                CommandFailure(description: "the snapshot-directory does not answer; is the machine that has it up?"))
+                CommandFailure("the snapshot-directory does not answer; is the machine that has it up?"))
         }
         defer { timer.cancel() }
         return try await run(on: shortOperationThread, promise, body)

@@ -30,7 +30,7 @@ extension SharedSnapshots {
                 case (_, let failure?): "the last try failed: \(failure.reason)"
                 case (_, nil): "try again when the first one is saved"
                 }
-            throw CommandFailure(description: "the cluster has saved no snapshot yet; \(cause)")
+            throw CommandFailure("the cluster has saved no snapshot yet; \(cause)")
         }
         let snapshotStore = try requireSnapshotStore()
         let expected = try store.isShipping(backups) && store.isTrusted ? member.node.committedChecksum : nil
@@ -56,9 +56,9 @@ extension SharedSnapshots {
             if let expected { result.entries = try await drillChanges(of: replay, in: scratch, expecting: expected) }
             return result
         } catch KeyringError.wrongSeal {
-            throw CommandFailure(description: "'\(address)' cannot be restored: no seal of this node opens its keys")
+            throw CommandFailure("'\(address)' cannot be restored: no seal of this node opens its keys")
         } catch let error as SnapshotError {
-            throw CommandFailure(description: "'\(address)' cannot be restored: \(error)")
+            throw CommandFailure("'\(address)' cannot be restored: \(error)")
         }
     }
 

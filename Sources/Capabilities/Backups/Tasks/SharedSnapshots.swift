@@ -51,8 +51,7 @@ final class SharedSnapshots: Sendable {
     func requireSnapshotStore() throws -> any SnapshotStore {
         guard let snapshotStore = settings.store else {
             throw CommandFailure(
-                description:
-                    "\(Self.noDirectoryMessage) and no snapshot-url; name the same place in the configuration of every node, and restart it"
+                "\(Self.noDirectoryMessage) and no snapshot-url; name the same place in the configuration of every node, and restart it"
             )
         }
         return snapshotStore
@@ -77,8 +76,7 @@ final class SharedSnapshots: Sendable {
         }
         if try await snapshotStore.contains(name) { return nil }
         return CommandFailure(
-            description:
-                "the newest snapshot is not here, '\(snapshotStore.address(of: name))'; \(snapshotStore.missingSnapshotHint)"
+            "the newest snapshot is not here, '\(snapshotStore.address(of: name))'; \(snapshotStore.missingSnapshotHint)"
         )
     }
 
@@ -86,7 +84,7 @@ final class SharedSnapshots: Sendable {
     func save(_ backups: BackupRecord, at time: Timestamp) async throws -> SnapshotReport {
         try await requireReachableStore(backups)
         guard let schedule = backups.schedule, let names = namingScheme(backups) else {
-            throw CommandFailure(description: "the schedule of snapshots has ended")
+            throw CommandFailure("the schedule of snapshots has ended")
         }
         let snapshotStore = try requireSnapshotStore()
         let name = names.fileName(at: time)

@@ -74,7 +74,7 @@ final class BackupHistory: ChangeHistory, ReplayObserver {
             progress.update("Reading the changes", done: $0, of: $1)
         }
         guard try store.committedIndex() >= reader.committedIndex else {
-            throw CommandFailure(description: "the backup in '\(reader.address)' has a gap after \(end.rfc3339)")
+            throw CommandFailure("the backup in '\(reader.address)' has a gap after \(end.rfc3339)")
         }
         return history
     }

@@ -54,7 +54,7 @@ struct UndoCommand<Main: Program>: AsyncParsableCommand {
     private func parsePrefixes() throws(CommandFailure) -> [NameSelection] {
         let prefixes = try prefix.map { text throws(CommandFailure) in try NameSelection(prefix: text) }
         guard !prefixes.contains(where: { $0.name.isEmpty }) else {
-            throw CommandFailure(description: "--prefix is empty; leave it out to undo the changes of all names")
+            throw CommandFailure("--prefix is empty; leave it out to undo the changes of all names")
         }
         return prefixes
     }
@@ -69,7 +69,7 @@ struct UndoCommand<Main: Program>: AsyncParsableCommand {
         let now = WallClock.now
         let givenTime = try RestorePoint.time(since, option: "--since", now: now)
         guard givenTime <= now else {
-            throw CommandFailure(description: "\(givenTime.rfc3339) is in the future; check its time zone")
+            throw CommandFailure("\(givenTime.rfc3339) is in the future; check its time zone")
         }
         let cluster = try RunningCluster(node, seal: seal, schema: Main.schema)
         let directory = cluster.client.directory.path
@@ -109,20 +109,18 @@ struct UndoCommand<Main: Program>: AsyncParsableCommand {
         FileHandles.print(node.format == .json ? JSONText.line(report) : report.resultText)
         if let interruption {
             throw CommandFailure(
-                description:
-                    "the undo stopped: \(interruption); to finish it, run it again with --since \(report.since)")
+                "the undo stopped: \(interruption); to finish it, run it again with --since \(report.since)")
         }
         let failureCount = report.count(of: .failed)
         guard failureCount == 0 else {
             throw CommandFailure(
-                description:
-                    "the cluster refused \(failureCount) of the items; remove the cause, and run this again with --since \(report.since)"
+                "the cluster refused \(failureCount) of the items; remove the cause, and run this again with --since \(report.since)"
             )
         }
         let partialCount = report.count(of: .partial)
         guard partialCount == 0 else {
             throw CommandFailure(
-                description: "clients changed \(partialCount) of the secrets while they were restored; "
+                "clients changed \(partialCount) of the secrets while they were restored; "
                     + "for a new plan, run this again with --since \(report.since)")
         }
     }
@@ -146,8 +144,7 @@ struct UndoCommand<Main: Program>: AsyncParsableCommand {
                 return try await BackupHistory.read(selection, from: reader, of: cluster)
             }
         } catch  where error is CommandFailure || error is BackupReplay.Interruption {
-            throw CommandFailure(
-                description: "\(error); to undo what the version history still has, add --versions-only")
+            throw CommandFailure("\(error); to undo what the version history still has, add --versions-only")
         }
         warn((versionsOnly ? "" : "the cluster has no continuous backup: ") + VersionHistory.limits)
         return try VersionHistory(selection, in: try cluster.currentState())
@@ -193,8 +190,7 @@ struct UndoCommand<Main: Program>: AsyncParsableCommand {
             let arns = Set(try history.authors().flatMap(PrincipalName(name).identities)).sorted()
             guard arns.count <= 1 else {
                 throw CommandFailure(
-                    description:
-                        "--principal \(name) matches \(arns.count) callers; give the ARN of each that you mean: "
+                    "--principal \(name) matches \(arns.count) callers; give the ARN of each that you mean: "
                         + arns.prefix(10).joined(separator: ", "))
             }
             if let arn = arns.first { FileHandles.printToStandardError("--principal \(name) is \(arn).") }
@@ -224,8 +220,7 @@ struct UndoCommand<Main: Program>: AsyncParsableCommand {
         guard !authors.isEmpty, !authors.contains(where: planner.selection.includes(author:)) else { return }
         let listed = authors.prefix(10)
         throw CommandFailure(
-            description:
-                "no change is known to be by \(principal.joined(separator: " or ")); check --principal. The known authors are "
+            "no change is known to be by \(principal.joined(separator: " or ")); check --principal. The known authors are "
                 + listed.joined(separator: ", ")
                 + (authors.count > listed.count ? " and \(authors.count - listed.count) more" : ""))
     }

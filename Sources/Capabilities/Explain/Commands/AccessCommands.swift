@@ -88,8 +88,7 @@ struct AccessCommands: AsyncParsableCommand {
             var context: [String: [String]] = [:]
             for pair in pairs {
                 guard let separator = pair.firstIndex(of: "="), separator != pair.startIndex else {
-                    throw CommandFailure(
-                        description: "'\(pair)' is not a condition key with a value, like aws:SourceIp=10.1.2.3")
+                    throw CommandFailure("'\(pair)' is not a condition key with a value, like aws:SourceIp=10.1.2.3")
                 }
                 context[String(pair[..<separator]), default: []].append(String(pair[pair.index(after: separator)...]))
             }

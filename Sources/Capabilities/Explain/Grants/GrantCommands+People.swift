@@ -40,8 +40,7 @@ extension AccessCommands.Grant {
         result.replaced?.warnOfConsequences(replacedBy: result.grant)
         for warning in result.warnings { FileHandles.printToStandardError("Warning: \(warning.asOneLine)") }
         guard !target.showNames || result.grant.showNames == true else {
-            throw CommandFailure(
-                description: "the grant was made without --show-names, which needs Conclave 0.11.0 on all nodes")
+            throw CommandFailure("the grant was made without --show-names, which needs Conclave 0.11.0 on all nodes")
         }
         if let pattern { await client.warnIfNothingMatches(pattern) }
     }
@@ -69,7 +68,7 @@ extension AccessCommands.Revoke {
         for removed in answer.list("Removed") { GrantRow(removed).warnOfConsequences() }
         guard result.changed else {
             throw CommandFailure(
-                description: "there is no such grant, so nothing was changed; 'conclave access list' shows the grants")
+                "there is no such grant, so nothing was changed; 'conclave access list' shows the grants")
         }
     }
 }
@@ -93,7 +92,7 @@ extension AccessCommands {
                 return try await options.client(retryPolicy: .query).listAll("Grants", of: ListAccessGrants.name).map(
                     GrantRow.init)
             } catch let failure as ClientFailure where failure.code == "AccessDeniedException" {
-                throw CommandFailure(description: "\(failure). Your own teams and grants: conclave whoami")
+                throw CommandFailure("\(failure). Your own teams and grants: conclave whoami")
             }
         }
 

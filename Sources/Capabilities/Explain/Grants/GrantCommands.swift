@@ -70,7 +70,7 @@ extension AccessCommands {
             let (grantee, grant, repository) = try await target.resolve(options)
             if let repository, try await !repository.exists() {
                 throw CommandFailure(
-                    description: "\(repository.trust.label) has no grants, so nothing was changed; "
+                    "\(repository.trust.label) has no grants, so nothing was changed; "
                         + "'conclave access list' shows the grants")
             }
             let arn = try await grantee.arn()
@@ -101,8 +101,7 @@ extension AccessCommands {
                 lines.map { $0.asOneLine + "\n" }.joined())
             guard changed else {
                 throw CommandFailure(
-                    description:
-                        "\(grantee.displayName) has no grant --\(grant.access) \(grant.pattern.text.shellQuoted), so nothing was changed; "
+                    "\(grantee.displayName) has no grant --\(grant.access) \(grant.pattern.text.shellQuoted), so nothing was changed; "
                         + "give the same options as to 'conclave access grant'")
             }
         }

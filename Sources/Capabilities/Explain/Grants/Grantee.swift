@@ -27,7 +27,7 @@ struct Grantee {
         else {
             let command = kind == .role ? "conclave sign-in grant" : "aws iam create-\(kind.rawValue.lowercased())"
             throw CommandFailure(
-                description: "\(displayName) does not exist; check the name, or create it with '\(command)'"
+                "\(displayName) does not exist; check the name, or create it with '\(command)'"
                     + (kind == .group ? "; for a group of your identity provider, use --team" : "")
                     + (kind == .role ? " for people; for CI jobs, use --github or --gitlab instead of --role" : ""))
         }
@@ -95,9 +95,7 @@ struct Grantee {
             isAttached ? false : try await iam("CreatePolicy", policyParameters, ignoring: "EntityAlreadyExists") != nil
         guard grant.matches(document: try await managedPolicy(grant.managedARN)) else {
             throw CommandFailure(
-                description:
-                    "somebody has changed the policy \(grant.managedARN); detach and delete it, and run the command again"
-            )
+                "somebody has changed the policy \(grant.managedARN); detach and delete it, and run the command again")
         }
         if isAttached { return false }
         if try await callForGrantee(
@@ -107,9 +105,7 @@ struct Grantee {
         }
         if isNew { await deleteIfUnused(grant) }
         throw CommandFailure(
-            description:
-                "\(displayName) has no room for another policy; revoke some grants, and grant a pattern that covers them"
-        )
+            "\(displayName) has no room for another policy; revoke some grants, and grant a pattern that covers them")
     }
 
     /// - Returns: Whether there was such a grant.

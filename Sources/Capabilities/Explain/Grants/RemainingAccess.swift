@@ -59,7 +59,7 @@ struct RemainingAccess {
                 else { continue }
                 secretCount += 1
                 guard secretCount <= Self.secretsMax else {
-                    throw CommandFailure(description: "only the first \(Self.secretsMax) were read")
+                    throw CommandFailure("only the first \(Self.secretsMax) were read")
                 }
                 let answer = try await client.call("GetResourcePolicy") { $0.member("SecretId", arn) }.successBody()
                 collectStatements(answer["ResourcePolicy"]?.text, "the policy of the secret \(name)") {

@@ -108,7 +108,7 @@ struct SecretGrantOptions: ParsableArguments {
     func pattern() throws(CommandFailure) -> SecretPattern? {
         guard let text = (read + write).first?.asOneLine else { return nil }
         do { return try SecretPattern(NameSelection(text).patternText) } catch {
-            throw CommandFailure(description: "'\(text)' (--\(access)) \(error.reason)")
+            throw CommandFailure("'\(text)' (--\(access)) \(error.reason)")
         }
     }
 
@@ -140,19 +140,17 @@ struct SecretGrantOptions: ParsableArguments {
         let kind: Grantee.Kind = !user.isEmpty ? .user : !group.isEmpty ? .group : .role
         guard let pattern = try pattern() else { throw ValidationError("Give --read or --write.") }
         if trust != nil, pattern.hasVariables {
-            throw CommandFailure(description: "a grant to a repository takes no policy variable; name the folder")
+            throw CommandFailure("a grant to a repository takes no policy variable; name the folder")
         }
         if kind == .role, pattern.usesUsernameVariable {
             throw CommandFailure(
-                description:
-                    "sessions of a role have no ${aws:username}; for the person who signs in, use ${aws:SourceIdentity}"
-            )
+                "sessions of a role have no ${aws:username}; for the person who signs in, use ${aws:SourceIdentity}")
         }
         let client = try options.client(retryPolicy: .conflicts)
         let callerARNFields = try await client.callerARN().split(separator: ":", omittingEmptySubsequences: false).map(
             String.init)
         guard callerARNFields.count > 4 else {
-            throw CommandFailure(description: "the endpoint does not say who calls it; check --endpoint-url")
+            throw CommandFailure("the endpoint does not say who calls it; check --endpoint-url")
         }
         return (
             Grantee(kind: kind, name: trust?.roleName ?? (role + user + group)[0], client: client),

@@ -25,12 +25,12 @@ struct RepositoryRole {
         guard let role = try await fetchRole() else { return Plan(trust: trust, existing: nil) }
         guard let existing = storedTrust(of: role) else {
             throw CommandFailure(
-                description: "the role \(trust.roleName) was written or edited by hand, and may trust others; "
+                "the role \(trust.roleName) was written or edited by hand, and may trust others; "
                     + "delete it, or grant to it with --role")
         }
         if let pinned = existing.repositoryID, let requested = trust.repositoryID, pinned != requested {
             throw CommandFailure(
-                description: "\(trust.label) is pinned to the ID \(pinned), not \(requested); "
+                "\(trust.label) is pinned to the ID \(pinned), not \(requested); "
                     + "if the repository was created anew, revoke its grants first")
         }
         return Plan(trust: existing.repositoryID == nil ? trust : existing, existing: existing)

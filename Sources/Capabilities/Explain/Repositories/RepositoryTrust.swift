@@ -33,19 +33,19 @@ package struct RepositoryTrust: Hashable, Sendable {
         issuerURL: String?
     ) throws(CommandFailure) {
         guard let issuer = Issuer(url: issuerURL ?? "https://\(platform.publicIssuer)") else {
-            throw CommandFailure(description: "the issuer is not a URL like https://gitlab.example.org")
+            throw CommandFailure("the issuer is not a URL like https://gitlab.example.org")
         }
         try Self.check(repository: repository, on: platform)
         guard branch != nil || environment != nil else {
-            throw CommandFailure(description: "a grant to a repository needs a branch, an environment, or both")
+            throw CommandFailure("a grant to a repository needs a branch, an environment, or both")
         }
         try Self.check(branch, of: "branch", forbidding: " ~^:[")
         try Self.check(environment, of: "environment", forbidding: "")
         guard branch?.hasPrefix("refs/") != true else {
-            throw CommandFailure(description: "give the branch without refs/heads/; for tags, give only an environment")
+            throw CommandFailure("give the branch without refs/heads/; for tags, give only an environment")
         }
         if let repositoryID, UInt64(repositoryID).map(String.init) != repositoryID {
-            throw CommandFailure(description: "the repository's ID is a number, not '\(repositoryID.asOneLine)'")
+            throw CommandFailure("the repository's ID is a number, not '\(repositoryID.asOneLine)'")
         }
         self.platform = platform
         self.issuer = issuer.name
@@ -72,7 +72,7 @@ package struct RepositoryTrust: Hashable, Sendable {
             repository.allSatisfy({ $0.isASCII && ($0.isLetter || $0.isNumber || "-_./".contains($0)) })
         else {
             throw CommandFailure(
-                description: "'\(repository.asOneLine)' is not one repository; "
+                "'\(repository.asOneLine)' is not one repository; "
                     + "give its path, like acme/shop, without host, .git or wildcards")
         }
     }
@@ -84,7 +84,7 @@ package struct RepositoryTrust: Hashable, Sendable {
         let forbidden = name.unicodeScalars.first(where: (#"*?$"\"# + others).unicodeScalars.contains)
         guard forbidden == nil, (1...nameByteCountMax).contains(name.utf8.count), name == name.asOneLine.trimmed else {
             throw CommandFailure(
-                description: "'\(name.asOneLine)' cannot be the \(kind) of a grant; give one exact name"
+                "'\(name.asOneLine)' cannot be the \(kind) of a grant; give one exact name"
                     + (forbidden.map { ", without '\($0)'" } ?? " of up to \(nameByteCountMax) bytes"))
         }
     }

@@ -1,3 +1,4 @@
+internal import CommandLine
 internal import API
 internal import Access
 internal import AccessRequests
@@ -111,7 +112,7 @@ struct AccountPrincipals {
 
     private func localPrincipal(_ name: AnalyzedPrincipal.Name) throws -> AnalyzedPrincipal? {
         let caller: QueriedCaller
-        do { caller = try QueriedCaller(name.text, services) } catch is OperatorError { return nil }
+        do { caller = try QueriedCaller(name.text, services) } catch is CommandFailure { return nil }
         let identities = caller.account.identities
         guard !identities.isDisabled, let permissions = CallerPermissions(caller.principal, in: caller.account) else {
             return nil

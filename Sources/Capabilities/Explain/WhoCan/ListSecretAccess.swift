@@ -27,7 +27,7 @@ struct ListSecretAccess: AdminQuery {
             return try await parameterAnswer(for: viewer, services)
         }
         // Use the same error for a missing and a forbidden secret, so that it does not reveal what exists.
-        let notFoundError = OperatorError(
+        let notFoundError = CommandFailure(
             "there is no secret '\(secret)'" + (viewer.account == nil ? "" : " that you may describe"))
         guard let foundSecret = try await runBlocking({ try findSecret(for: viewer.account, services) }),
             await viewer.canDescribe(foundSecret.arn)
@@ -43,7 +43,7 @@ struct ListSecretAccess: AdminQuery {
     func send(_ node: AdminClient) throws -> SecretAccess { try node.query(self) }
 
     private func parameterAnswer(for viewer: Viewer, _ services: Services) async throws -> SecretAccess {
-        let notFoundError = OperatorError(
+        let notFoundError = CommandFailure(
             "there is no parameter '\(secret)' in this region" + (viewer.account == nil ? "" : " that you may describe")
         )
         guard let id = try await runBlocking({ try findParameter(for: viewer.account, services) }),
@@ -68,7 +68,7 @@ struct ListSecretAccess: AdminQuery {
             .filter { !isARN || $0.arn(in: services.scope) == text }
             .filter { try !services.state.store.versionKeys(of: $0).isEmpty }
         guard matches.count <= 1 else {
-            throw OperatorError(
+            throw CommandFailure(
                 "\(matches.count) accounts have a parameter '\(secret)': give an ARN, such as "
                     + matches[0].arn(in: services.scope))
         }
@@ -81,7 +81,7 @@ struct ListSecretAccess: AdminQuery {
     )? {
         let identifier = SecretIdentifier(secret, in: services.scope)
         if case .elsewhere(_, let region) = identifier {
-            throw OperatorError(
+            throw CommandFailure(
                 "'\(secret)' is a secret of the region \(region): ask a node of that region, this one is of \(services.scope.region)"
             )
         }
@@ -94,7 +94,7 @@ struct ListSecretAccess: AdminQuery {
             if matches.last?.arn != arn { matches.append((address, arn)) }
         }
         guard matches.count <= 1 else {
-            throw OperatorError(
+            throw CommandFailure(
                 "\(matches.count) accounts have a secret '\(secret)': give an ARN, such as \(matches[0].arn) or \(matches[1].arn)"
             )
         }

@@ -24,7 +24,7 @@ extension AccessCommands {
             while let token = result.nextToken {
                 let page = try await transport.send(ListSecretAccess(secret: secret, nextToken: token))
                 guard page.secret == result.secret else {
-                    throw CommandFailure(description: "the secret was replaced meanwhile; run the command again")
+                    throw CommandFailure("the secret was replaced meanwhile; run the command again")
                 }
                 result.principals += page.principals
                 result.nextToken = page.nextToken

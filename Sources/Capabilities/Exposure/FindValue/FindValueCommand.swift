@@ -77,7 +77,7 @@ struct FindValueCommand: ParsableCommand {
             }
         }
         guard result.otherRegions != nil else {
-            throw CommandFailure(description: "the node ended the search early; look at its log")
+            throw CommandFailure("the node ended the search early; look at its log")
         }
         return result
     }

@@ -19,7 +19,7 @@ struct FindValueRequest: AdminRequest {
 
     func answer(on node: NodeContext) async throws -> AdminHandler.Response {
         guard let matcher = ValueMatcher(value.withUnsafeBytes { SecretBytes(copying: $0) }) else {
-            throw CommandFailure(description: "the value is empty; pipe it into the command, or type it at the prompt")
+            throw CommandFailure("the value is empty; pipe it into the command, or type it at the prompt")
         }
         // The search is for emergencies, so it also runs without a quorum.
         let isCurrent = (try? await node.member.stateHandle.catchUpUnlessStalled()) != nil

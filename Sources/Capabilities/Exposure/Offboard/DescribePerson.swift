@@ -43,7 +43,7 @@ struct DescribePerson: AdminQuery {
 
     func answer(for viewer: Viewer, on node: NodeContext) async throws -> Answer {
         guard (1...300).contains(person.utf8.count) else {
-            throw OperatorError("name the person by their address, or by the provider's subject")
+            throw CommandFailure("name the person by their address, or by the provider's subject")
         }
         try await node.member.stateHandle.catchUpUnlessStalled()
         var cursor =
@@ -127,7 +127,7 @@ struct DescribePerson: AdminQuery {
                 || access.remaining.contains(where: { $0.kind == "person" })
         else {
             let similar = Spelling.nearest(to: person, among: Set(sessions.map(\.person.name)).sorted()).prefix(5)
-            throw OperatorError(
+            throw CommandFailure(
                 "nobody called '\(person)' has a session, a grant, a request or a recorded sign-in"
                     + (account == nil ? "" : " in your account")
                     + (isTrailComplete ? "" : ", but the audit trail is off or incomplete")

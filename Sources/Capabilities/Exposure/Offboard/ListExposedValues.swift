@@ -1,3 +1,4 @@
+internal import CommandLine
 internal import API
 internal import Access
 internal import Audit
@@ -67,7 +68,7 @@ struct ListExposedValues: AdminQuery {
     func answer(for viewer: Viewer, on node: NodeContext) async throws -> Answer {
         let names = sessionNames + [subject].compactMap { $0 }
         guard (1...Self.nameCountMax).contains(names.count), names.allSatisfy({ $0.utf8.count <= 300 }) else {
-            throw OperatorError("give the subject and the session names that DescribePerson returns")
+            throw CommandFailure("give the subject and the session names that DescribePerson returns")
         }
         let person = PersonNames(subject: subject, sessionNames: sessionNames)
         let account = viewer.account?.description

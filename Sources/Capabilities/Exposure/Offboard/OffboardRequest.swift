@@ -47,7 +47,7 @@ enum OffboardRequest: AdminRequest {
         case .endRequest(let account, let id):
             let command = Command(AccessRequestCommand.end([id], by: "an operator"))
             let outcome = try await state.proposeAndWait(command, in: try Self.accountID(account))
-            guard outcome == .done else { throw OperatorError("the cluster refused the change (\(outcome))") }
+            guard outcome == .done else { throw CommandFailure("the cluster refused the change (\(outcome))") }
         case .removeGrants(let account, let person):
             let grantees = [AccessGrant.Grantee(person: person)].compactMap { $0 }
             try await AccountManager(services).changeIdentities(try Self.accountID(account)) {
@@ -58,9 +58,9 @@ enum OffboardRequest: AdminRequest {
                 AuditRecordBuilder.current?.add { $0.add(secret: secret) }
             }
             let rotatability = try Rotatability(of: arn, services)
-            if let notRotatableReason = rotatability.notRotatableReason { throw OperatorError(notRotatableReason) }
+            if let notRotatableReason = rotatability.notRotatableReason { throw CommandFailure(notRotatableReason) }
             if case .ready(let report) = rotatability, try await !state.startRotation(of: report, token: .random()) {
-                throw OperatorError("the secret has just changed; run the command again")
+                throw CommandFailure("the secret has just changed; run the command again")
             }
         case .rotationProgress(let arn):
             guard case .inProgress(let isFailing) = try Rotatability(of: arn, services) else {
@@ -71,8 +71,8 @@ enum OffboardRequest: AdminRequest {
         return AdminHandler.Response()
     }
 
-    private static func accountID(_ text: String) throws(OperatorError) -> AccountID {
-        guard let id = AccountID(text) else { throw OperatorError("'\(text)' is not an account") }
+    private static func accountID(_ text: String) throws(CommandFailure) -> AccountID {
+        guard let id = AccountID(text) else { throw CommandFailure("'\(text)' is not an account") }
         return id
     }
 }

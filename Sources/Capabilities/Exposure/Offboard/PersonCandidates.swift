@@ -1,3 +1,4 @@
+internal import CommandLine
 internal import API
 internal import AccessRequests
 internal import AuditRecords
@@ -88,7 +89,7 @@ struct PersonCandidates: Codable, Sendable {
 
     /// - Returns: Nil if nobody has the name.
     /// - Throws: If the name is ambiguous, or nobody's verified name.
-    func choose() throws(OperatorError) -> Candidate? {
+    func choose() throws(CommandFailure) -> Candidate? {
         if let exact = candidates.first(where: { $0.subject == name }) { return exact }
         guard !isSubject, !candidates.isEmpty else { return nil }
         let verified = candidates.filter(hasVerifiedName)
@@ -98,7 +99,7 @@ struct PersonCandidates: Codable, Sendable {
             return (candidate.subject ?? "")
                 + (otherNames.isEmpty ? "" : " (\(otherNames.sorted().joined(separator: ", ")))")
         }
-        throw OperatorError(
+        throw CommandFailure(
             (verified.isEmpty ? "'\(name)' is not a verified name" : "\(verified.count) people are called '\(name)'")
                 + "; look the person up at the provider, and give their subject: \(choices.joined(separator: " or "))")
     }

@@ -1,7 +1,9 @@
+internal import CommandLine
 package import API
 package import Access
 package import Identities
 internal import Keyring
+internal import Operator
 package import State
 
 /// Lets the operator list and change the cluster's accounts. AWS's clients cannot do this, since each acts within one
@@ -37,7 +39,7 @@ package struct AccountManager: Sendable {
         if let alias { try await validateAlias(alias) }
         let outcome = try await services.stateHandle.propose(.createAccount, in: account)
         guard outcome != .failed(.accountAlreadyExists) else {
-            throw OperatorError(
+            throw CommandFailure(
                 "there is an account \(account) already; 'conclave operator account root-key \(account)' makes another key for it"
             )
         }
@@ -50,7 +52,7 @@ package struct AccountManager: Sendable {
             }
             return try await createRootKey(of: number)
         } catch {
-            throw OperatorError(
+            throw CommandFailure(
                 "the account \(account) was created, but its setup is incomplete (\(error)); 'conclave operator account root-key \(account)' makes its key"
             )
         }
@@ -63,12 +65,12 @@ package struct AccountManager: Sendable {
 
     private func validateAlias(_ alias: String) async throws {
         guard IAMText.Rule.accountAlias.matches(alias) else {
-            throw OperatorError(
+            throw CommandFailure(
                 "'\(alias)' is not a name for an account: give 3 to 63 lower-case letters, digits and single hyphens inside"
             )
         }
         if let existingAccount = try await list().first(where: { $0.alias == alias }) {
-            throw OperatorError(
+            throw CommandFailure(
                 "the account \(existingAccount.account) is called '\(alias)' already; choose another name")
         }
     }
@@ -80,7 +82,7 @@ package struct AccountManager: Sendable {
     {
         for _ in 0..<Authorizer.attemptsMax {
             try await services.stateHandle.catchUpUnlessStalled()
-            guard let account = try services.identities.account(id) else { throw OperatorError.noAccount(id) }
+            guard let account = try services.identities.account(id) else { throw CommandFailure.noAccount(id) }
             var identities = account.identities
             try change(&identities)
             let command = account.changeCommand(to: identities)
@@ -88,7 +90,7 @@ package struct AccountManager: Sendable {
             let outcome = try await services.stateHandle.propose(.changeIdentities(command), in: id)
             if outcome != .failed(.accessChanged) { return try throwIfFailed(outcome, id) }
         }
-        throw OperatorError("somebody else keeps changing the account \(id); try again")
+        throw CommandFailure("somebody else keeps changing the account \(id); try again")
     }
 
     // MARK: Root keys
@@ -107,9 +109,9 @@ package struct AccountManager: Sendable {
     package func disableRootKey(_ id: String, of number: String) async throws {
         let account = try Self.parseAccountID(number)
         try await services.stateHandle.catchUpUnlessStalled()
-        guard try services.identities.account(account) != nil else { throw OperatorError.noAccount(account) }
+        guard try services.identities.account(account) != nil else { throw CommandFailure.noAccount(account) }
         guard let key = try services.state.store.accessKey(id), key.account == account else {
-            throw OperatorError(
+            throw CommandFailure(
                 "'\(id)' is not a root key of the account \(account); 'conclave operator account list' lists the root keys"
             )
         }
@@ -122,19 +124,19 @@ package struct AccountManager: Sendable {
 
     // MARK: Numbers and outcomes
 
-    private static func parseAccountID(_ number: String) throws(OperatorError) -> AccountID {
+    private static func parseAccountID(_ number: String) throws(CommandFailure) -> AccountID {
         guard let account = AccountID(number), account != .nobody else {
-            throw OperatorError("'\(number)' is not the number of an account: give 12 digits that are not all 0")
+            throw CommandFailure("'\(number)' is not the number of an account: give 12 digits that are not all 0")
         }
         return account
     }
 
-    private func throwIfFailed(_ outcome: Outcome, _ account: AccountID) throws(OperatorError) {
+    private func throwIfFailed(_ outcome: Outcome, _ account: AccountID) throws(CommandFailure) {
         guard case .failed(let failure) = outcome else { return }
         if failure == .accountNotFound { throw .noAccount(account) }
         if let home = services.state.store.homeCluster(namedBy: failure) {
-            throw OperatorError("region \(home) is home to the account \(account); change it there")
+            throw CommandFailure("region \(home) is home to the account \(account); change it there")
         }
-        throw OperatorError("the cluster refused the change: \(failure)")
+        throw CommandFailure("the cluster refused the change: \(failure)")
     }
 }

@@ -1,6 +1,8 @@
+internal import CommandLine
 internal import API
 internal import Access
 internal import Identities
+internal import Operator
 internal import Providers
 internal import State
 
@@ -28,7 +30,7 @@ extension AccountManager {
     /// Replaces the provider's registered key set.
     package func setProviderKeys(_ text: String, of arn: String) async throws {
         let keySet: JSONWebKeySet
-        do throws(JSONWebKeySetError) { keySet = try JSONWebKeySet(text) } catch { throw OperatorError("\(error)") }
+        do throws(JSONWebKeySetError) { keySet = try JSONWebKeySet(text) } catch { throw CommandFailure("\(error)") }
         try await services.stateHandle.catchUpUnlessStalled()
         _ = try provider(arn)
         try await changeIdentities(try Self.account(ofProvider: arn)) { identities throws(IdentityFailure) in
@@ -46,18 +48,18 @@ extension AccountManager {
 
     private func provider(_ arn: String) throws -> OpenIDProvider {
         let id = try Self.account(ofProvider: arn)
-        guard let account = try services.identities.account(id) else { throw OperatorError.noAccount(id) }
+        guard let account = try services.identities.account(id) else { throw CommandFailure.noAccount(id) }
         do throws(IdentityFailure) { return try account.identities.openIDProvider(arn) } catch {
-            throw OperatorError(
+            throw CommandFailure(
                 "there is no \(arn); 'aws iam list-open-id-connect-providers' shows those that there are")
         }
     }
 
-    private static func account(ofProvider arn: String) throws(OperatorError) -> AccountID {
+    private static func account(ofProvider arn: String) throws(CommandFailure) -> AccountID {
         let fields = arn.split(separator: ":", maxSplits: 5, omittingEmptySubsequences: false)
         guard fields.count == 6, fields[5].hasPrefix("oidc-provider/"), let account = AccountID(String(fields[4]))
         else {
-            throw OperatorError(
+            throw CommandFailure(
                 "'\(arn)' is not the ARN of a provider, like arn:aws:iam::123456789012:oidc-provider/kubernetes.example.org"
             )
         }

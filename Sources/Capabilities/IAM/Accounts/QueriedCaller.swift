@@ -1,3 +1,4 @@
+internal import CommandLine
 package import API
 package import Access
 package import Identities
@@ -28,12 +29,12 @@ package struct QueriedCaller: RequestOrigin {
     /// - Parameter text: The ARN of a user, a role, a role session or an account's root; or a ``PrincipalName`` that
     ///   identifies exactly one of them.
     /// - Parameter onlyAccount: The account in which to look up a name; nil for all.
-    /// - Throws: ``OperatorError``, or a storage error if the state cannot be read.
+    /// - Throws: ``CommandFailure``, or a storage error if the state cannot be read.
     package init(_ text: String, _ services: Services, in onlyAccount: AccountID? = nil) throws {
         let arn = try text.contains(":") ? text : Self.arn(ofName: text, services, in: onlyAccount) ?? text
         let scope = services.scope
         let fields = arn.split(separator: ":", maxSplits: 5, omittingEmptySubsequences: false).map { String($0) }
-        let invalidPrincipal = OperatorError(
+        let invalidPrincipal = CommandFailure(
             "'\(arn)' is not a principal: give the ARN of a user, a role, a session in a role or the root of an account, such as "
                 + "arn:\(scope.partition):iam::123456789012:user/NAME, or the name of a person who is signed in")
         guard fields.count == 6, fields[0] == "arn", fields[1] == scope.partition, fields[3].isEmpty,
@@ -41,7 +42,7 @@ package struct QueriedCaller: RequestOrigin {
         else {
             throw invalidPrincipal
         }
-        guard let account = try services.identities.account(id) else { throw OperatorError.noAccount(id) }
+        guard let account = try services.identities.account(id) else { throw CommandFailure.noAccount(id) }
         let path = fields[5].split(separator: "/", omittingEmptySubsequences: false).map { String($0) }
         let now = services.now()
         let (kind, identityID): (Principal.Kind, String?)
@@ -137,7 +138,7 @@ package struct QueriedCaller: RequestOrigin {
             arns += candidateARNs.compactMap { $0 }
         }
         guard arns.count <= 1 else {
-            throw OperatorError(
+            throw CommandFailure(
                 "\(arns.count) callers have the name '\(name)': give an ARN, such as \(arns[0]) or \(arns[1])")
         }
         return arns.first
@@ -154,14 +155,14 @@ package struct QueriedCaller: RequestOrigin {
     private static func findIdentity(
         _ kind: String, _ name: String, _ arn: String?, in account: AccountID,
         _ lookup: (String) throws(IdentityFailure) -> Identity
-    ) throws(OperatorError) -> Identity {
+    ) throws(CommandFailure) -> Identity {
         let identity: Identity
         do throws(IdentityFailure) { identity = try lookup(name) } catch {
-            throw OperatorError(
+            throw CommandFailure(
                 "the account \(account) has no \(kind) '\(name)'; 'aws iam list-\(kind)s' shows those that there are")
         }
         if let arn, arn != identity.arn {
-            throw OperatorError("there is no \(arn); the \(kind) \(identity.name) is \(identity.arn)")
+            throw CommandFailure("there is no \(arn); the \(kind) \(identity.name) is \(identity.arn)")
         }
         return identity
     }

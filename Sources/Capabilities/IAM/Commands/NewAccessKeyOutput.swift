@@ -23,8 +23,7 @@ struct NewAccessKeyOutput {
             }
         guard didWrite else {
             throw CommandFailure(
-                description:
-                    "the key is made, but cannot be shown (\(String(cString: strerror(errno)))); deactivate it and make another one with "
+                "the key is made, but cannot be shown (\(String(cString: strerror(errno)))); deactivate it and make another one with "
                     + "'conclave operator account root-key'")
         }
     }

@@ -69,8 +69,7 @@ package struct ClusterPods: AsyncParsableCommand {
                 let file = identityFile
                     ?? EnvironmentVariables.text(EnvironmentVariables.name(of: "join-identity-file"))
             else {
-                throw CommandFailure(
-                    description: "no token of a pod: run this in a pod that is a node, or give --identity-file")
+                throw CommandFailure("no token of a pod: run this in a pod that is a node, or give --identity-file")
             }
             let text = try PrivateFile.readText(file).unwipedString
             let keySet = try keys.map { try JSONWebKeySet.read($0) }

@@ -99,6 +99,6 @@ extension PodTrust {
 
     private static func failure(_ error: WebIdentityFailure, of file: String) -> CommandFailure {
         let reason = error == .unknownKey || error == .invalid ? "none of the given keys has signed it" : error.message
-        return CommandFailure(description: "'\(file)' is no token that a pod can join with: \(reason)")
+        return CommandFailure("'\(file)' is no token that a pod can join with: \(reason)")
     }
 }

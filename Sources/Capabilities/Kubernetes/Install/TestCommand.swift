@@ -20,8 +20,7 @@ struct TestCommand: AsyncParsableCommand {
             let secret = EnvironmentVariables.secret("AWS_SECRET_ACCESS_KEY")
         else {
             throw CommandFailure(
-                description:
-                    "no access key: put AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY into the administrator's Secret")
+                "no access key: put AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY into the administrator's Secret")
         }
         let key = AccessCredentials(accessKeyID: id, secret: secret)
         let token = UUID().uuidString.lowercased()
@@ -32,7 +31,7 @@ struct TestCommand: AsyncParsableCommand {
             func call(_ operation: String, _ write: (inout JSONWriter) -> Void) async throws -> SecretsAnswer {
                 let answer = try await connection.call(operation, as: key, region: cluster.region, write)
                 guard answer.status == 200 else {
-                    throw CommandFailure(description: "\(operation) failed: \(answer.refusal)")
+                    throw CommandFailure("\(operation) failed: \(answer.refusal)")
                 }
                 return answer
             }
@@ -47,7 +46,7 @@ struct TestCommand: AsyncParsableCommand {
                 json.member("ForceDeleteWithoutRecovery", true)
             }
             guard readValue == value else {
-                throw CommandFailure(description: "\(name) was read back with another value; run 'conclave status'")
+                throw CommandFailure("\(name) was read back with another value; run 'conclave status'")
             }
         }
         FileHandles.print("Wrote, read and deleted the secret \(name).\n")

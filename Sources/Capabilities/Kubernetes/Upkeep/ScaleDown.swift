@@ -23,8 +23,7 @@ enum ScaleDown {
         guard let next = members.filter(isSurplus).min(by: { removalOrder($0) < removalOrder($1) }) else { return nil }
         let remainingMembers = members.filter { !isSurplus($0) }
         guard 2 * remainingMembers.count(where: \.isServing) > remainingMembers.count else {
-            throw CommandFailure(
-                description: "node \(next.id) is removed only when a majority of the nodes that stay answers")
+            throw CommandFailure("node \(next.id) is removed only when a majority of the nodes that stay answers")
         }
         return next.id
     }

@@ -66,8 +66,7 @@ struct NotifyCommands: AsyncParsableCommand {
 
         func run() async throws {
             guard !urlFile.contains("://") else {
-                throw CommandFailure(
-                    description: "--url-file takes a file that holds the URL, or '-', because the URL is a secret")
+                throw CommandFailure("--url-file takes a file that holds the URL, or '-', because the URL is a secret")
             }
             let url = try TextFile.read(urlFile == "-" ? "/dev/stdin" : urlFile).split(whereSeparator: \.isWhitespace)
             let caCertificates = try caFile.map { try CAFile.certificates(in: $0, of: "receiver") }

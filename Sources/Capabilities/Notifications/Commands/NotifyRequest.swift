@@ -69,23 +69,21 @@ enum NotifyRequest: AdminRequest {
             try Self.validate(name: name)
             _ = try Self.endpoint(of: url)
             guard caCertificates?.utf8.count ?? 0 <= Receiver.caByteCountMax else {
-                throw CommandFailure(
-                    description: "--ca-file has more than 64 KiB of certificates; give only the receiver's CA")
+                throw CommandFailure("--ca-file has more than 64 KiB of certificates; give only the receiver's CA")
             }
         }
     }
 
     private static func validate(name: String) throws(CommandFailure) {
         guard Receiver.isValid(name: name) else {
-            throw CommandFailure(
-                description: "a receiver's name has 1 to \(Receiver.nameByteCountMax) letters, digits, '-' or '_'")
+            throw CommandFailure("a receiver's name has 1 to \(Receiver.nameByteCountMax) letters, digits, '-' or '_'")
         }
     }
 
     private static func endpoint(of url: String) throws(CommandFailure) -> APIEndpoint {
         guard url.utf8.count <= Receiver.urlByteCountMax, let endpoint = HTTPSURL(url)?.endpoint else {
             throw CommandFailure(
-                description: "--url-file must hold one URL like https://hooks.example.org/path, without a user name, "
+                "--url-file must hold one URL like https://hooks.example.org/path, without a user name, "
                     + "and of at most \(Receiver.urlByteCountMax) characters; HTTPS is required")
         }
         return endpoint
@@ -99,7 +97,7 @@ enum NotifyRequest: AdminRequest {
         let isPaused = try node.store.areRotationsPaused()
         func receiver(named name: String) throws -> Receiver {
             guard let receiver = receivers.first(where: { $0.name == name }) else {
-                throw OperatorError("there is no receiver '\(name)'; 'conclave notify list' shows all")
+                throw CommandFailure("there is no receiver '\(name)'; 'conclave notify list' shows all")
             }
             return receiver
         }
@@ -128,9 +126,9 @@ enum NotifyRequest: AdminRequest {
             return AdminHandler.Response(json: ListResponse(receivers: rows, paused: isPaused))
         case .test(let name):
             let receiver = try receiver(named: name)
-            guard !isPaused else { throw OperatorError(Self.pausedMessage) }
+            guard !isPaused else { throw CommandFailure(Self.pausedMessage) }
             let message = Message(timestamp: handle.now.secondsText, events: [Event(type: .test)])
-            do { try await sender.send(message, to: receiver) } catch { throw OperatorError(error.description) }
+            do { try await sender.send(message, to: receiver) } catch { throw CommandFailure(error.description) }
         case .remove(let name):
             try await Self.propose(.remove(name: try receiver(named: name).name), on: node)
         }
@@ -139,19 +137,19 @@ enum NotifyRequest: AdminRequest {
 
     private static func checkCanAdd(_ name: String, at endpoint: APIEndpoint, to receivers: [Receiver]) async throws {
         guard !receivers.contains(where: { $0.name == name }) else {
-            throw OperatorError("the receiver '\(name)' exists; to change it, first run 'conclave notify remove'")
+            throw CommandFailure("the receiver '\(name)' exists; to change it, first run 'conclave notify remove'")
         }
         guard receivers.count < Receiver.countMax else {
-            throw OperatorError("a cluster has at most \(Receiver.countMax) receivers; remove one first")
+            throw CommandFailure("a cluster has at most \(Receiver.countMax) receivers; remove one first")
         }
         do { try await Sender.refuseForbidden(host: endpoint.address.host) } catch {
-            throw OperatorError("\(error); for a receiver on the nodes' own machines, write 127.0.0.1")
+            throw CommandFailure("\(error); for a receiver on the nodes' own machines, write 127.0.0.1")
         }
     }
 
     private static func propose(_ command: NotificationCommand, on node: NodeContext) async throws {
         guard try await node.member.proposeAndWait(Command(command)) == .done else {
-            throw OperatorError("nothing was changed, because the cluster changed meanwhile; run the command again")
+            throw CommandFailure("nothing was changed, because the cluster changed meanwhile; run the command again")
         }
     }
 }

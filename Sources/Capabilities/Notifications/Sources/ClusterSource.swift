@@ -40,7 +40,7 @@ struct ClusterSource: NotificationSource {
     func save(_ state: DeliveryState, of receiver: Receiver) async throws {
         let json = JSONText.bytes(state)
         guard json.count <= Self.stateByteCountMax else {
-            throw CommandFailure(description: "too many findings or requests are open")
+            throw CommandFailure("too many findings or requests are open")
         }
         let command = NotificationCommand.saveDeliveryState(name: receiver.name, id: receiver.id, json: json)
         try await handle.propose(Command(command)).throwIfRefused()

@@ -1,3 +1,4 @@
+internal import CommandLine
 internal import API
 internal import KMS
 internal import LMDB
@@ -27,7 +28,7 @@ final class ParameterExplainer: ResourceExplainer, DescribePermissionSource {
     {
         let account = owner.basis.account
         guard action.name != "ssm:\(DescribeParameters.name)" else {
-            throw OperatorError("\(action.name) concerns no parameter in particular: ask with --resource '*'")
+            throw CommandFailure("\(action.name) concerns no parameter in particular: ask with --resource '*'")
         }
         let scope = store.scope
         let arnPrefix = store.scope.parameterARN(account: account, "/")
@@ -35,7 +36,7 @@ final class ParameterExplainer: ResourceExplainer, DescribePermissionSource {
         let arn = nameOrARN.hasPrefix("arn:") ? nameOrARN : arnPrefix + nameOrARN.trimmingPrefix("/")
         guard let name = action == .getParametersByPath ? ResourceName(parameterPath: arn) : ResourceName(arn: arn)
         else {
-            throw OperatorError("'\(text)' is neither the name nor the ARN of a parameter")
+            throw CommandFailure("'\(text)' is neither the name nor the ARN of a parameter")
         }
         var resource = ResourceAccessDetails(
             name: name, arn: arn, requestConditionKeys: [.overwrite, .policies, .recursive])
@@ -78,7 +79,7 @@ final class ParameterExplainer: ResourceExplainer, DescribePermissionSource {
                 )
             }
         } else {
-            throw OperatorError("'\(text)' is neither the name nor the ARN of a parameter")
+            throw CommandFailure("'\(text)' is neither the name nor the ARN of a parameter")
         }
         return resource
     }

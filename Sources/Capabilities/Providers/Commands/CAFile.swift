@@ -9,8 +9,7 @@ package enum CAFile {
     package static func certificates(in path: String, of server: String) throws(CommandFailure) -> String {
         guard let pem = certificates(inText: try TextFile.readPEM(path)) else {
             throw CommandFailure(
-                description:
-                    "'\(path)' holds no PEM certificates; give --ca-file the certificate of the \(server)'s CA")
+                "'\(path)' holds no PEM certificates; give --ca-file the certificate of the \(server)'s CA")
         }
         return pem
     }

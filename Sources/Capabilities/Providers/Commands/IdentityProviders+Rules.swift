@@ -1,3 +1,4 @@
+internal import CommandLine
 package import API
 internal import Identities
 internal import State
@@ -13,11 +14,11 @@ extension IdentityProviders {
         {
             rule = operatorRule
         }
-        guard rule.keysURL == nil else { throw OperatorError("\(ProviderFailure.skipsDiscovery(issuer: issuer))") }
+        guard rule.keysURL == nil else { throw CommandFailure("\(ProviderFailure.skipsDiscovery(issuer: issuer))") }
         rule.hosts += settings.hosts.filter { !rule.hosts.contains($0) }
         rule.authorities = settings.authorities ?? rule.authorities
         // Skips the minimum refresh interval, because the interval is either the default or has already been validated.
-        if let problem = rule.validationError(allowsShortIntervals: true) { throw OperatorError(problem) }
+        if let problem = rule.validationError(allowsShortIntervals: true) { throw CommandFailure(problem) }
         try await allow(rule, published: nil)
     }
 
@@ -41,10 +42,10 @@ extension IdentityProviders {
     /// - Parameter rule: Must already be validated.
     func allow(_ rule: ProviderRule, published: PublishedDocuments?) async throws {
         guard let name = ProviderRule.canonicalName(of: rule.issuer) else {
-            throw OperatorError("'\(rule.issuer)' is not the URL of an issuer")
+            throw CommandFailure("'\(rule.issuer)' is not the URL of an issuer")
         }
         guard try await handle.proposeAndWait(Command(ProviderCommand.allow(name, rule, published))) == .done else {
-            throw OperatorError(
+            throw CommandFailure(
                 "a region can allow at most \(ProviderRule.countMax) issuers; remove one with 'conclave operator provider remove'"
             )
         }

@@ -1,3 +1,4 @@
+internal import CommandLine
 internal import API
 internal import Access
 internal import AuditRecords
@@ -46,7 +47,7 @@ enum IssuerRequest: AdminRequest {
                     json: AllowedIssuers(providers: try node.store.providerRecords().map { try summary($1.issuer) }))
             case .allow(let rule):
                 if let problem = rule.validationError(allowsShortIntervals: services.allowsShortSchedules) {
-                    throw OperatorError(problem)
+                    throw CommandFailure(problem)
                 }
                 // Fetch first, so that a faulty rule does not replace a working one.
                 try await providers.allow(rule, published: try await FetchedProviderDocuments(by: rule).published)
@@ -59,7 +60,7 @@ enum IssuerRequest: AdminRequest {
                     Command(ProviderCommand.remove(try providers.record(of: issuer).name)))
                 return try await afterPropagation(AdminHandler.Response(), on: node)
             }
-        } catch let failure as ProviderFailure { throw OperatorError("\(failure)") }
+        } catch let failure as ProviderFailure { throw CommandFailure("\(failure)") }
     }
 
     private func afterPropagation(_ answer: AdminHandler.Response, on node: NodeContext) async throws

@@ -65,7 +65,7 @@ struct ProviderCommands: AsyncParsableCommand {
             // The node validates the interval's lower limit. The rest is validated here, so that the request is small
             // enough to reach the node.
             if let problem = rule.validationError(allowsShortIntervals: true) {
-                throw CommandFailure(description: problem)
+                throw CommandFailure(problem)
             }
             try sendAndPrint(.allow(rule), on: node)
         }

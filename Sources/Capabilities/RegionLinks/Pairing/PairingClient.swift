@@ -1,3 +1,4 @@
+package import CommandLine
 internal import ByteCodec
 internal import ClusterIdentity
 package import Crypto
@@ -6,13 +7,6 @@ package import NIOCore
 internal import PeerLinks
 package import Replicas
 internal import TLS
-
-/// Why pairing or another `conclave region` command failed, as a message for the operator.
-package struct RegionAdminFailure: Error, Equatable, CustomStringConvertible {
-    package let description: String
-
-    package init(description: String) { self.description = description }
-}
 
 /// The client side of the pairing protocol.
 package struct PairingClient: Sendable {
@@ -40,7 +34,7 @@ package struct PairingClient: Sendable {
     /// token.
     ///
     /// - Returns: The remote cluster's description of itself.
-    package func pair(_ endpoints: [NodeAddress]) async throws(RegionAdminFailure) -> Region {
+    package func pair(_ endpoints: [NodeAddress]) async throws(CommandFailure) -> Region {
         var reason = "no address of a node there was given"
         for endpoint in endpoints {
             let result: Result<Region, RegionRefusal>
@@ -54,11 +48,11 @@ package struct PairingClient: Sendable {
                 reason = "'\(endpoint)' refused the request: \(refusal)"
                 // A removed or partitioned node may have stale state, so these two refusals are not final.
                 guard refusal == .unavailable || refusal == .tokenUnknown else {
-                    throw RegionAdminFailure(description: reason)
+                    throw CommandFailure(reason)
                 }
             }
         }
-        throw RegionAdminFailure(description: reason)
+        throw CommandFailure(reason)
     }
 
     private func sendRequest(_ endpoint: NodeAddress) async throws(RegionLinkFailure) -> Result<Region, RegionRefusal> {

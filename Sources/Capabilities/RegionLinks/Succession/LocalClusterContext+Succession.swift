@@ -1,3 +1,4 @@
+internal import CommandLine
 package import NIOCore
 internal import Replicas
 internal import State
@@ -19,7 +20,7 @@ extension LocalClusterContext {
     /// is safe to repeat. Does nothing below `FeatureLevel.v0_11`.
     ///
     /// - Returns: The regions that have given no verdict. Each may still refuse later.
-    /// - Throws: ``RegionAdminFailure`` if a region accepts another cluster. The succession is then undone.
+    /// - Throws: ``CommandFailure`` if a region accepts another cluster. The succession is then undone.
     @discardableResult
     package func declareSuccession(on group: any EventLoopGroup) async throws -> [String] {
         try await handle.catchUp()
@@ -41,8 +42,8 @@ extension LocalClusterContext {
             // The successor is known to exist, so silence must not lift the fence.
             let command = SuccessionCommand.recordVerdict(region: region, .superseded, on: timeline.id)
             try await handle.proposeAndWait(Command(command)).throwIfRefused()
-            throw RegionAdminFailure(
-                description: "this cluster stays superseded, because region \(region) does not answer; if that region "
+            throw CommandFailure(
+                "this cluster stays superseded, because region \(region) does not answer; if that region "
                     + "and the successor are both lost, first run 'conclave region remove \(region)'")
         }
         let reason =
@@ -50,8 +51,8 @@ extension LocalClusterContext {
             ? "has accepted a successor of this cluster, so nothing is resumed; to return to this cluster,"
             : "refuses this successor, because the original still answers there, or has removed a node since the "
                 + "restore; stop the original, or"
-        throw RegionAdminFailure(
-            description: "region \(region) \(reason) run 'conclave region resume \(store.scope.region) "
+        throw CommandFailure(
+            "region \(region) \(reason) run 'conclave region resume \(store.scope.region) "
                 + "--accept-timeline \(timeline.id)' in \(region), and then repeat this command")
     }
 
@@ -62,8 +63,8 @@ extension LocalClusterContext {
         let deadline = runtime.now + Self.verdictTimeout
         while try !store.succession(ofRegion: region.name).hasApprovedReturn {
             guard region.endpoints.isEmpty, runtime.now < deadline else {
-                throw RegionAdminFailure(
-                    description: "this cluster stays superseded, because region \(region.name) has accepted a "
+                throw CommandFailure(
+                    "this cluster stays superseded, because region \(region.name) has accepted a "
                         + "successor; to return to it, first run 'conclave region resume \(store.scope.region) "
                         + "--accept-timeline \(id)' there, or if that region and the successor are both lost, "
                         + "'conclave region remove \(region.name)' here")

@@ -30,12 +30,12 @@ struct AcceptTimelineRequest: AdminRequest {
         guard let handler else { throw CommandFailure.notServingYet }
         guard let id = TimelineID(timeline.trimmed) else {
             throw CommandFailure(
-                description: "a timeline is 16 hexadecimal digits; 'conclave status' in the refused cluster shows it")
+                "a timeline is 16 hexadecimal digits; 'conclave status' in the refused cluster shows it")
         }
         do {
             try await handler.approveTimeline(id, ofRegion: region)
             return AdminHandler.Response()
-        } catch let failure as RegionAdminFailure {
+        } catch let failure as CommandFailure {
             return AdminHandler.Response(error: "\(failure)")
         }
     }

@@ -10,7 +10,7 @@ struct ListRegions: AdminQuery {
 
     func answer(for viewer: Viewer, on node: NodeContext) async throws -> RegionList {
         let answer = try await RegionRequest.list.answer(on: node)
-        if let error = answer.error { throw CommandFailure(description: error) }
+        if let error = answer.error { throw CommandFailure(error) }
         var list = try JSONText.value(RegionList.self, from: answer.body)
         guard !viewer.canSeeCluster else { return list }
         // Redact everything that DescribeCluster does not show. A problem's text may name accounts and secrets.

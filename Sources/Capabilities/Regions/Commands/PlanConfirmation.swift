@@ -28,11 +28,11 @@ struct PlanConfirmation: ParsableArguments {
         var confirmedPlan = plan?.trimmed
         if confirmedPlan != nil {
             guard confirmation.hasConsentFlag else {
-                throw CommandFailure(description: "--plan goes with --accept-data-loss")
+                throw CommandFailure("--plan goes with --accept-data-loss")
             }
             // A node that returns no plan ID would ignore `--plan`, so check with a dry run first.
             guard try JSONText.value(Body.self, from: try node.sendRequest(makeRequest(false, nil))).plan != nil else {
-                throw CommandFailure(description: "the node's release does not know --plan; upgrade it first")
+                throw CommandFailure("the node's release does not know --plan; upgrade it first")
             }
         }
         try confirmation.runOrPreview(typing: confirmationText, node.format) { isConfirmed in

@@ -102,10 +102,10 @@ struct RegionCommands: AsyncParsableCommand {
             for part in text.split(separator: ",") {
                 do throws(InvalidValue) { addresses.append(try SettingParser.address(String(part)).description) } catch
                 {
-                    throw CommandFailure(description: "'\(part)' (\(option)) \(error)")
+                    throw CommandFailure("'\(part)' (\(option)) \(error)")
                 }
             }
-            guard !addresses.isEmpty else { throw CommandFailure(description: "\(option) names no address") }
+            guard !addresses.isEmpty else { throw CommandFailure("\(option) names no address") }
             return addresses
         }
 
@@ -113,8 +113,7 @@ struct RegionCommands: AsyncParsableCommand {
             let text = try PrivateFile.readText(file)
             guard let token = RegionToken(textFormat: text) else {
                 throw CommandFailure(
-                    description:
-                        "the content of '\(file)' is not a token of a region; the other cluster makes one with: conclave region token create"
+                    "the content of '\(file)' is not a token of a region; the other cluster makes one with: conclave region token create"
                 )
             }
             return token
@@ -180,7 +179,7 @@ struct RegionCommands: AsyncParsableCommand {
             let answer = try node.sendRequest(RegionRequest.setPaused(false, region: region))
             // The response has a body only after a restore.
             let result = try? JSONText.value(ResumePlan.self, from: answer)
-            if let failure = result?.failure { throw CommandFailure(description: failure) }
+            if let failure = result?.failure { throw CommandFailure(failure) }
             let isHeld = result?.heldRegions?.isEmpty == false
             node.printSuccess("Region \(region) gets the queued changes\(isHeld ? " once it is compared" : "").")
             for warning in result?.warnings ?? [] { FileHandles.printToStandardError("Warning: \(warning).") }

@@ -29,7 +29,7 @@ struct RegionCompare: AsyncParsableCommand {
 
     func run() async throws {
         guard consent.plan == nil || consent.confirmation.hasConsentFlag else {
-            throw CommandFailure(description: "--plan goes with --accept-data-loss")
+            throw CommandFailure("--plan goes with --accept-data-loss")
         }
         var report = try compare(accepting: nil)
         if node.format == .text {
@@ -41,7 +41,7 @@ struct RegionCompare: AsyncParsableCommand {
             let result = try compare(accepting: consent.plan?.trimmed ?? report.plan)
             guard !result.isRepairable else {
                 throw CommandFailure(
-                    description: "the differences have changed meanwhile; run the command again, "
+                    "the differences have changed meanwhile; run the command again, "
                         + "and if that recurs, stop the clients that change what it lists")
             }
             report.isRepaired = true
@@ -113,7 +113,7 @@ enum CompareRegionRequest: AdminRequest {
             case .preview(let region):
                 return AdminHandler.Response(json: try await handler.compare(with: region, isDryRun: true))
             }
-        } catch let failure as RegionAdminFailure {
+        } catch let failure as CommandFailure {
             return AdminHandler.Response(error: "\(failure)")
         }
     }
@@ -123,8 +123,8 @@ extension RegionHandler {
     func compare(with region: String, acceptedPlan: String? = nil, isDryRun: Bool = false) async throws
         -> ComparisonReport
     {
-        func failure(_ reason: String) -> RegionAdminFailure {
-            RegionAdminFailure(description: "cannot compare: \(reason)")
+        func failure(_ reason: String) -> CommandFailure {
+            CommandFailure("cannot compare: \(reason)")
         }
         try validateName(region)
         try await localCluster.handle.catchUp()

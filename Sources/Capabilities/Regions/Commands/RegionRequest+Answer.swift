@@ -75,7 +75,7 @@ extension RegionRequest {
             case .restoreReplaced(let arn): try await handler.restoreReplaced(arn)
             }
             return AdminHandler.Response()
-        } catch let failure as RegionAdminFailure {
+        } catch let failure as CommandFailure {
             return AdminHandler.Response(error: "\(failure)")
         }
     }
@@ -85,8 +85,7 @@ extension RegionPairing {
     fileprivate func perform(by handler: RegionHandler) async throws {
         guard let key = Digest(hex: tokenKey.utf8.span.bytes), let authority = Digest(hex: authority.utf8.span.bytes)
         else {
-            throw CommandFailure(
-                description: "this command and the node are from different releases; use the node's own executable")
+            throw CommandFailure("this command and the node are from different releases; use the node's own executable")
         }
         try await handler.add(
             region, endpoints: endpoints.compactMap(NodeAddress.init),

@@ -128,7 +128,7 @@ struct ReplacedSecrets: Codable, Sendable {
         let cause =
             rows.isEmpty && omitted == nil
             ? "no replaced secret or parameter has that name" : "several replaced items match that name"
-        throw CommandFailure(description: "\(cause); give an ARN that 'conclave region replaced list' shows")
+        throw CommandFailure("\(cause); give an ARN that 'conclave region replaced list' shows")
     }
 
     var text: String {

@@ -1,3 +1,4 @@
+internal import CommandLine
 internal import Logging
 internal import RegionLinks
 package import Replicas
@@ -44,7 +45,7 @@ extension RegionHandler {
     /// Discards the account's local users, roles and policies in favour of the home region's.
     package func replaceAccount(_ accountID: String, keepingHomeKeys: Bool) async throws {
         guard let account = AccountID(accountID) else {
-            throw RegionAdminFailure(description: "invalid account number: expected 12 digits")
+            throw CommandFailure("invalid account number: expected 12 digits")
         }
         if keepingHomeKeys, case let shared = try await accounts(), shared.locallyRevokedKeyIDs[account] != nil,
             shared.accounts.contains(where: { $0.account == account && $0.syncState != nil })

@@ -1,3 +1,4 @@
+internal import CommandLine
 internal import API
 internal import LMDB
 internal import Logging
@@ -21,22 +22,21 @@ extension RegionHandler {
 
     func detachParameter(named nameText: String, account accountText: String) async throws {
         guard let account = AccountID(accountText) else {
-            throw RegionAdminFailure(description: "invalid account number: expected 12 digits")
+            throw CommandFailure("invalid account number: expected 12 digits")
         }
         guard nameText.utf8.count < ParameterName.byteCountMax, let name = try? ParameterName(nameText) else {
-            throw RegionAdminFailure(description: "invalid parameter name: give one like /shop/db/host")
+            throw CommandFailure("invalid parameter name: give one like /shop/db/host")
         }
         let id = ParameterID(account: account, name: name)
         let outcome = try await localCluster.handle.proposeAndWait(.parameterReplicas(.detach(id)))
         if case .failed(let failure) = outcome, [.notReplica, .isPrimary].contains(failure.regionFailure) {
-            throw RegionAdminFailure(
-                description:
-                    "this region has no replica of a parameter '\(name.displayName)' in account \(account); "
+            throw CommandFailure(
+                "this region has no replica of a parameter '\(name.displayName)' in account \(account); "
                     + "for a secret, call StopReplicationToReplica")
         }
         if case .failed(let failure) = outcome, failure.regionFailure == .valuesWithheld {
-            throw RegionAdminFailure(
-                description: "the replica's KMS key does not match its primary's; "
+            throw CommandFailure(
+                "the replica's KMS key does not match its primary's; "
                     + "fix the cause that 'conclave status' shows in the primary's region")
         }
         try requireSuccess(outcome, "the parameter stays a replica")
@@ -75,21 +75,18 @@ extension RegionHandler {
         if case .failed(let failure) = outcome,
             try store.environment.read({ try store.parameterNumber(of: id, in: $0) }) == nil
         {
-            throw RegionAdminFailure(
-                description: "the parameter is not restored: \(APIError(failure).message ?? "\(failure)")")
+            throw CommandFailure("the parameter is not restored: \(APIError(failure).message ?? "\(failure)")")
         }
         guard outcome == .done else {
             let primaryRegion = try store.environment.read { txn in
                 try store.parameterNumber(of: id, in: txn).flatMap { try store.replication(of: $0, in: txn) }
             }?.primaryRegion
             guard let primaryRegion else {
-                throw RegionAdminFailure(
-                    description: "another parameter has the name '\(id.name.displayName)'; delete that first")
+                throw CommandFailure("another parameter has the name '\(id.name.displayName)'; delete that first")
             }
             // Without the pause, the rule would recreate the replica as soon as its name is free.
-            throw RegionAdminFailure(
-                description:
-                    "a standby rule's replica has the name '\(id.name.displayName)'; run 'conclave region pause \(store.scope.region)' in "
+            throw CommandFailure(
+                "a standby rule's replica has the name '\(id.name.displayName)'; run 'conclave region pause \(store.scope.region)' in "
                     + "\(primaryRegion), run 'conclave region standby detach' here, delete that parameter here, "
                     + "restore again, and resume")
         }

@@ -1,3 +1,4 @@
+internal import CommandLine
 internal import Identities
 internal import RegionLinks
 internal import Replicas
@@ -22,16 +23,14 @@ extension RegionHandler {
         if let grants, level < grants.level {
             let (kind, release) =
                 grants.level == .v0_10 ? ("to teams or people", "0.10.0") : ("with a list of approvers", "0.11.0")
-            throw RegionAdminFailure(
-                description:
-                    "the accounts are not shared: account \(grants.account) has grants \(kind), and region "
+            throw CommandFailure(
+                "the accounts are not shared: account \(grants.account) has grants \(kind), and region "
                     + "'\(region)' has not reported that its upgrade to release \(release) is complete; finish the "
                     + "upgrade there and see that the regions reach each other, or revoke the grants")
         }
         guard let (account, policy) = policyInUse, level < .v0_9 else { return }
-        throw RegionAdminFailure(
-            description:
-                "the accounts are not shared: account \(account) uses the policy \(policy), which release 0.8.0 lacks, and region "
+        throw CommandFailure(
+            "the accounts are not shared: account \(account) uses the policy \(policy), which release 0.8.0 lacks, and region "
                 + "'\(region)' has not reported that its upgrade to release 0.9.0 is complete; finish the upgrade there and see that the "
                 + "regions reach each other, or stop using the policy")
     }

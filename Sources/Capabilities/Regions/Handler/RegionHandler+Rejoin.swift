@@ -1,3 +1,4 @@
+internal import CommandLine
 internal import Logging
 internal import RegionLinks
 package import Replicas
@@ -16,7 +17,7 @@ extension RegionHandler {
     package func rejoinPlan(_ region: String, keepingHistory: Bool = true) async throws -> RejoinPlan {
         try validateName(region)
         guard region != localCluster.store.scope.region else {
-            throw RegionAdminFailure(description: "there is nothing to rejoin: \(ownRegionReason)")
+            throw CommandFailure("there is nothing to rejoin: \(ownRegionReason)")
         }
         try await localCluster.handle.catchUp()
         let store = localCluster.store
@@ -55,7 +56,7 @@ extension RegionHandler {
             let plan = try await rejoinPlan(region, keepingHistory: keepingHistory)
             let store = localCluster.store
             if try store.timeline().role == .copy, try store.takenOverCountByRegion()[region] == nil {
-                throw RegionAdminFailure(description: "nothing was changed: \(Self.copyReason)")
+                throw CommandFailure("nothing was changed: \(Self.copyReason)")
             }
             try checkPlan(plan.digest, is: approvedID)
             let plannedCommand = RegionCommand.rejoinAsPlanned(
@@ -76,14 +77,13 @@ extension RegionHandler {
                 "an operator set secrets to follow the region that took them over", metadata: ["region": "\(region)"])
             return plan
         }
-        throw RegionAdminFailure(
-            description:
-                "region '\(region)' is still taking secrets over, and nothing was changed; try again in a moment")
+        throw CommandFailure(
+            "region '\(region)' is still taking secrets over, and nothing was changed; try again in a moment")
     }
 
     /// Rejoins the resources after the first batch, which ``RegionCommand/rejoinAsPlanned`` has handled.
     ///
-    /// - Throws: ``RegionAdminFailure`` that says how many have rejoined.
+    /// - Throws: ``CommandFailure`` that says how many have rejoined.
     static func rejoinRemainingResources(_ numbers: [UInt64], rejoinBatch: ([UInt64]) async throws -> Void) async throws
     {
         let batchSize = StateLimits.deliveriesPerBatchMax
@@ -92,8 +92,8 @@ extension RegionHandler {
                 try await rejoinBatch(Array(numbers[start...].prefix(batchSize)))
             } catch {
                 let count = error as? ProposalFailure == .outcomeUnknown ? "at least \(start)" : "\(start)"
-                throw RegionAdminFailure(
-                    description: "\(count) of \(numbers.count) secrets and parameters have rejoined; "
+                throw CommandFailure(
+                    "\(count) of \(numbers.count) secrets and parameters have rejoined; "
                         + "run the command again for a new plan (\(error))")
             }
         }

@@ -1,3 +1,4 @@
+internal import CommandLine
 internal import LMDB
 internal import Logging
 internal import RegionLinks
@@ -22,8 +23,8 @@ extension RegionHandler {
 
     package func restoreReplaced(_ arnText: String) async throws {
         if try await restoreReplacedParameter(arnText) { return }
-        let notFoundError = RegionAdminFailure(
-            description: "no replaced secret has that ARN; 'conclave region replaced list' shows those that there are")
+        let notFoundError = CommandFailure(
+            "no replaced secret has that ARN; 'conclave region replaced list' shows those that there are")
         try await localCluster.handle.catchUp()
         let store = localCluster.store
         guard case .arn(let arn) = SecretIdentifier(arnText, in: store.scope),
@@ -43,15 +44,13 @@ extension RegionHandler {
                 }
             }
             if let holder, holder.isRuleReplica, let primaryRegion = holder.primaryRegion {
-                throw RegionAdminFailure(
-                    description:
-                        "a standby rule's replica has the name '\(arn.name.rawValue)'; run 'conclave region pause \(store.scope.region)' in "
+                throw CommandFailure(
+                    "a standby rule's replica has the name '\(arn.name.rawValue)'; run 'conclave region pause \(store.scope.region)' in "
                         + "\(primaryRegion), call StopReplicationToReplica here, delete that secret here without a recovery window, "
                         + "restore again, and resume")
             }
-            throw RegionAdminFailure(
-                description:
-                    "another secret has the name '\(arn.name.rawValue)'; remove that first, a replica with RemoveRegionsFromReplication in "
+            throw CommandFailure(
+                "another secret has the name '\(arn.name.rawValue)'; remove that first, a replica with RemoveRegionsFromReplication in "
                     + "the region of its primary")
         }
         if case .failed(.secretNotFound) = outcome { throw notFoundError }

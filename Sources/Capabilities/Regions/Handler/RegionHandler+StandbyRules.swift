@@ -1,3 +1,4 @@
+internal import CommandLine
 internal import Logging
 internal import RegionLinks
 internal import Replicas
@@ -15,7 +16,7 @@ extension RegionHandler {
         try validateName(region)
         try await localCluster.handle.catchUp()
         guard try localCluster.store.level() >= .v0_10 else {
-            throw RegionAdminFailure(description: "no rule is added: this cluster has not finished its upgrade")
+            throw CommandFailure("no rule is added: this cluster has not finished its upgrade")
         }
         if let record = try localCluster.store.region(region),
             try localCluster.store.level(ofRegion: region) ?? .v0_1 < .v0_10
@@ -60,8 +61,8 @@ extension RegionHandler {
             try store.standbyRecords(direction).contains { $0.region == region && rules.allSatisfy($0.rules.contains) }
         }
         if try hasRules(.incoming), try !hasRules(.outgoing) {
-            throw RegionAdminFailure(
-                description: "no rule is removed: this region is the standby, and the rule belongs to \(region); "
+            throw CommandFailure(
+                "no rule is removed: this region is the standby, and the rule belongs to \(region); "
                     + "run 'conclave region standby remove \(store.scope.region)' there, with the same options")
         }
         try await propose(.removeRules(region: region, rules), for: region, "no rule is removed")
@@ -76,7 +77,7 @@ extension RegionHandler {
         case .failed(.accountNotFound): reason = "this region has no such account"
         default: return try requireSuccess(outcome, consequence)
         }
-        throw RegionAdminFailure(description: "\(consequence): \(reason)")
+        throw CommandFailure("\(consequence): \(reason)")
     }
 
     /// Waits for the keys to be compared under the current rules, and returns the warnings about keys and policies.

@@ -1,3 +1,4 @@
+internal import CommandLine
 internal import LMDB
 internal import Logging
 internal import RegionLinks
@@ -17,10 +18,10 @@ extension RegionHandler {
     /// Returns the status of the switch-over that is under way, or else the plan of a new one. A plan has a
     /// `problem` if a rotation blocks it.
     ///
-    /// - Throws: ``RegionAdminFailure`` if this region can tell that the pairing or a replica prevents a switch-over.
+    /// - Throws: ``CommandFailure`` if this region can tell that the pairing or a replica prevents a switch-over.
     func planSwitchOver(to target: String) async throws -> SwitchOverStatus {
-        func failure(_ reason: String) -> RegionAdminFailure {
-            RegionAdminFailure(description: "cannot switch over: \(reason)")
+        func failure(_ reason: String) -> CommandFailure {
+            CommandFailure("cannot switch over: \(reason)")
         }
         try validateName(target)
         try await localCluster.handle.catchUp()
@@ -61,8 +62,8 @@ extension RegionHandler {
         guard plan.state == .planned, plan.problem == nil else { return plan }
         guard try store.hasPrimariesOrHome(toMoveTo: target) else {
             guard try store.resourcesWithoutPrimary(limit: 1).isEmpty else {
-                throw RegionAdminFailure(
-                    description: "cannot switch over: an earlier switch-over has left secrets or parameters without "
+                throw CommandFailure(
+                    "cannot switch over: an earlier switch-over has left secrets or parameters without "
                         + "a primary; 'conclave status' shows the fix")
             }
             return SwitchOverStatus(to: target, .completed, SwitchOverScope())
@@ -105,10 +106,10 @@ extension RegionHandler {
         try await localCluster.handle.catchUp()
         guard let switchOver = try store.activeSwitchOver(), switchOver.target == target,
             id == nil || id == "\(switchOver.id)"
-        else { throw RegionAdminFailure(description: "nothing is aborted: no switch-over to \(target) is under way") }
+        else { throw CommandFailure("nothing is aborted: no switch-over to \(target) is under way") }
         guard !switchOver.hasBegunHandover else {
-            throw RegionAdminFailure(
-                description: "it is too late to abort, since region \(target) may be taking writes; run the command "
+            throw CommandFailure(
+                "it is too late to abort, since region \(target) may be taking writes; run the command "
                     + "without --abort, or if that region is lost: conclave region promote --from \(target)")
         }
         try requireSuccess(
@@ -131,8 +132,8 @@ extension RegionHandler {
         guard let switchOver = try store.environment.read({ txn in try store.lastSwitchOver(in: txn) }),
             switchOver.target == target, id == nil || id == "\(switchOver.id)"
         else {
-            throw RegionAdminFailure(
-                description: "an abort, a promotion or the end of the pairing has stopped the switch-over; "
+            throw CommandFailure(
+                "an abort, a promotion or the end of the pairing has stopped the switch-over; "
                     + "see 'conclave region list'")
         }
         return switchOver

@@ -1,3 +1,4 @@
+internal import CommandLine
 internal import ClusterIdentity
 package import Crypto
 package import Encodings
@@ -34,7 +35,7 @@ package struct RegionHandler: Sendable {
 
     /// Creates a token with which one other cluster can be paired before `expiresAt`.
     package func createToken(expiresAt: Timestamp) async throws -> RegionToken {
-        guard let cluster = try localCluster.store.clusterRecord() else { throw RegionAdminFailure.notCaughtUp }
+        guard let cluster = try localCluster.store.clusterRecord() else { throw CommandFailure.notCaughtUp }
         let token = RegionToken.make(ca: try Certificate(pem: cluster.authorityPEM))
         try requireSuccess(
             try await localCluster.proposeAndWait(.createToken(key: token.key, expiresAt: expiresAt)),
@@ -52,16 +53,14 @@ package struct RegionHandler: Sendable {
         _ region: String, endpoints: [NodeAddress], ownEndpoints: [NodeAddress]?,
         token: (key: Digest, authority: Digest)
     ) async throws {
-        guard var localInfo = try localCluster.regionInfo() else { throw RegionAdminFailure.notCaughtUp }
+        guard var localInfo = try localCluster.regionInfo() else { throw CommandFailure.notCaughtUp }
         try validateName(region)
         guard max(endpoints.count, ownEndpoints?.count ?? 0) <= StateLimits.regionEndpointsMax else {
-            throw RegionAdminFailure(
-                description:
-                    "a region has \(StateLimits.regionEndpointsMax) addresses at most; some of its nodes will do")
+            throw CommandFailure(
+                "a region has \(StateLimits.regionEndpointsMax) addresses at most; some of its nodes will do")
         }
         guard region != localInfo.name else {
-            throw RegionAdminFailure(
-                description: "'\(region)' is this cluster's own region; give that of the other one")
+            throw CommandFailure("'\(region)' is this cluster's own region; give that of the other one")
         }
         if let ownEndpoints { localInfo.endpoints = ownEndpoints }
         let pairing = PairingClient(
@@ -176,25 +175,24 @@ package struct RegionHandler: Sendable {
     /// The short plan ID that is shown to operators.
     package static func id(ofPlan digest: Digest) -> String { String(digest.hex.prefix(16)) }
 
-    func checkPlan(_ digest: Digest, is approvedID: String?) throws(RegionAdminFailure) {
+    func checkPlan(_ digest: Digest, is approvedID: String?) throws(CommandFailure) {
         guard let approvedID, approvedID != Self.id(ofPlan: digest) else { return }
-        throw RegionAdminFailure(
-            description:
-                "the plan is not the one that you agreed to, and nothing was changed; run the command again to read it")
+        throw CommandFailure(
+            "the plan is not the one that you agreed to, and nothing was changed; run the command again to read it")
     }
 
-    func validateName(_ region: String) throws(RegionAdminFailure) {
+    func validateName(_ region: String) throws(CommandFailure) {
         guard Region.isValidName(region) else {
-            throw RegionAdminFailure(
-                description: "invalid region name: use up to 64 lower-case letters, digits and hyphens, like eu-west-1")
+            throw CommandFailure(
+                "invalid region name: use up to 64 lower-case letters, digits and hyphens, like eu-west-1")
         }
     }
 
     /// Throws an error for the operator if the outcome is a failure. The message starts with `consequence`.
-    func requireSuccess(_ outcome: Outcome, _ consequence: String) throws(RegionAdminFailure) {
+    func requireSuccess(_ outcome: Outcome, _ consequence: String) throws(CommandFailure) {
         guard case .failed(let failure) = outcome else { return }
         if case .refusal(let refusal as SwitchOverFailure) = failure {
-            throw RegionAdminFailure(description: "\(consequence): \(refusal)")
+            throw CommandFailure("\(consequence): \(refusal)")
         }
         let reason: String =
             switch failure.regionFailure {
@@ -211,7 +209,7 @@ package struct RegionHandler: Sendable {
                 "the home region has sent no such account; 'conclave region accounts show' lists those that it has"
             default: "\(failure)"
             }
-        throw RegionAdminFailure(description: "\(consequence): \(reason)")
+        throw CommandFailure("\(consequence): \(reason)")
     }
 
     var ownRegionReason: String {
@@ -221,9 +219,9 @@ package struct RegionHandler: Sendable {
     }
 }
 
-extension RegionAdminFailure {
-    fileprivate static let notCaughtUp = RegionAdminFailure(
-        description: "this node has not caught up with the cluster yet; try again in a moment")
+extension CommandFailure {
+    fileprivate static let notCaughtUp = CommandFailure(
+        "this node has not caught up with the cluster yet; try again in a moment")
 }
 
 extension RegionListener {

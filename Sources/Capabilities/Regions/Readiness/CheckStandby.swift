@@ -30,7 +30,7 @@ struct CheckStandby: AdminQuery {
         try viewer.requireClusterAccess("A standby concerns all accounts, so only the cluster's account may check it.")
         let pairedRegions = try node.store.regions().map(\.region.name)
         guard region.map(pairedRegions.contains) ?? true else {
-            throw CommandFailure(description: "no such region is paired; 'conclave region list' shows those that are")
+            throw CommandFailure("no such region is paired; 'conclave region list' shows those that are")
         }
         let peers = try node.store.standbyPeers()
         var reports: [StandbyReport] = []

@@ -55,7 +55,7 @@ struct OperatorResume: AsyncParsableCommand {
         let plan = try send(confirming: nil)
         if once, let region = plan.rejectedBy {
             throw CommandFailure(
-                description: "region \(region) has refused this cluster, since another one serves in its place; "
+                "region \(region) has refused this cluster, since another one serves in its place; "
                     + "if that one is gone for good, run 'conclave operator resume' without --once")
         }
         if once, !plan.isCopy, !plan.resumesRotations { return node.printSuccess("This cluster is already resumed.") }
@@ -75,7 +75,7 @@ struct OperatorResume: AsyncParsableCommand {
         if !isText {
             FileHandles.print(JSONText.line(Output(plan: result, isDone: result.failure == nil, rotation: report)))
         }
-        if let failure = result.failure { throw CommandFailure(description: failure) }
+        if let failure = result.failure { throw CommandFailure(failure) }
         try rotation.warn(result.warnings + (report?.warnings ?? []))
     }
 

@@ -1,3 +1,4 @@
+internal import CommandLine
 internal import Crypto
 internal import Logging
 internal import RegionLinks
@@ -24,8 +25,8 @@ extension RegionHandler {
     package func resume(takingNewer: Bool = true, plan approvedID: String? = nil) async throws -> ResumePlan {
         let plan = try await resumePlan(takingNewer: takingNewer)
         guard approvedID == nil || approvedID == plan.id else {
-            throw RegionAdminFailure(
-                description: "the plan has changed meanwhile, and nothing was done; run the command again to read it")
+            throw CommandFailure(
+                "the plan has changed meanwhile, and nothing was done; run the command again to read it")
         }
         return try await execute(plan, takingNewer ? .takeNewer : .keepRestored)
     }
@@ -41,8 +42,8 @@ extension RegionHandler {
         }
         let plan = try await resumePlan(for: [region], .leaveOrphans)
         if let lost = plan.regions.first?.lost, let example = lost.first {
-            throw RegionAdminFailure(
-                description: "nothing was changed, because region \(region) would lose changes that this restored "
+            throw CommandFailure(
+                "nothing was changed, because region \(region) would lose changes that this restored "
                     + "cluster lacks (\(lost.count), such as \(example.text)); if the original is gone for good, "
                     + "'conclave operator resume' lists them, and offers to take them")
         }
@@ -60,7 +61,7 @@ extension RegionHandler {
 
     /// Records the operator's word that the original is gone. Resumes nothing.
     ///
-    /// - Throws: ``RegionAdminFailure`` if a region refuses the succession.
+    /// - Throws: ``CommandFailure`` if a region refuses the succession.
     func declareSuccession() async throws {
         let store = localCluster.store
         let regions = try await heldRegions()

@@ -36,7 +36,7 @@ struct ResumeRequest: AdminRequest {
                 try await handler.waitForTakeoverChecks(after: result)
             }
             return AdminHandler.Response(json: result)
-        } catch let failure as RegionAdminFailure {
+        } catch let failure as CommandFailure {
             return AdminHandler.Response(error: "\(failure)")
         }
     }
@@ -47,8 +47,8 @@ extension ReplicasCapability: SuccessionDeclarer {
         guard let handler = listener.handler else { throw CommandFailure.notServingYet }
         do {
             try await handler.declareSuccession()
-        } catch let failure as RegionAdminFailure {
-            throw CommandFailure(description: failure.description)
+        } catch let failure as CommandFailure {
+            throw CommandFailure(failure.description)
         }
     }
 }

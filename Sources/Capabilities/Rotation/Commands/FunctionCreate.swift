@@ -114,9 +114,9 @@ struct FunctionCreate: AsyncParsableCommand {
     private static func base64(of file: String) throws(CommandFailure) -> String {
         let path = String(file.trimmingPrefix("fileb://"))
         guard let zip = try? Data(contentsOf: URL(filePath: path), options: .mappedIfSafe) else {
-            throw CommandFailure(description: "'\(path)' is not a readable file")
+            throw CommandFailure("'\(path)' is not a readable file")
         }
-        guard zip.count < 50 << 20 else { throw CommandFailure(description: "'\(path)' is larger than 50 MiB") }
+        guard zip.count < 50 << 20 else { throw CommandFailure("'\(path)' is larger than 50 MiB") }
         return zip.base64EncodedString()
     }
 }

@@ -93,7 +93,7 @@ enum RotationRequest: AdminRequest {
             try store.areRotationsPaused() ? store.secretsWithRotatedLogins() : store.unverifiedLogins().map(\.arn)
         }
         guard await LoginChecks.request(for: secrets, with: node.member.stateHandle) else {
-            throw OperatorError(
+            throw CommandFailure(
                 "the cluster did not accept every login check; see 'conclave status', and run this command again")
         }
         return secrets.count
@@ -108,7 +108,7 @@ enum RotationRequest: AdminRequest {
         if try store.level() < .v0_10, let hold = try store.postRestoreDeletionHold(at: member.stateHandle.now),
             try !store.deletions(heldBy: hold, limit: 1).isEmpty
         {
-            throw OperatorError(
+            throw CommandFailure(
                 "what is overdue would be deleted at once, because the upgrade is not finished; finish it first")
         }
         if try store.areRotationsPaused() {

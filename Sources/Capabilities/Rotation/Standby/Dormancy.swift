@@ -1,3 +1,4 @@
+internal import CommandLine
 package import LMDB
 internal import API
 internal import Processes
@@ -144,7 +145,7 @@ extension StateHandle {
         let resumable = rotations.filter { reasons[$0.rotation.functionSource] == nil }
         let command = RotationCommand.resumeDormant(checksLogin: true, prefersOwnFunction: prefersOwnFunctions)
         guard await propose(command, for: resumable.map(\.arn)) else {
-            throw OperatorError(
+            throw CommandFailure(
                 "the cluster did not resume every rotation; see 'conclave status', and run this command again")
         }
         await waitUntilVisible()

@@ -76,7 +76,7 @@ extension LocalNodeOptions {
         let deadline = ContinuousClock.now + .seconds(60)
         while (try? sendAndDecode(.state, for: SealState.self))?.status != status {
             guard .now < deadline else {
-                throw CommandFailure(description: "the node is not \(status.rawValue) after a minute; look at its log")
+                throw CommandFailure("the node is not \(status.rawValue) after a minute; look at its log")
             }
             usleep(50_000)
         }

@@ -29,8 +29,7 @@ struct KMSSeal {
     private func decodeBase64Member(_ name: String, in answer: SecretObject) throws(CommandFailure) -> SecretBytes {
         // 6,144 bytes is the maximum size of a CiphertextBlob in AWS's API model.
         guard let text = answer.secret(name), let bytes = Base64.decode(text), (1...6_144).contains(bytes.count) else {
-            throw CommandFailure(
-                description: "the answer of \(key.endpoint) has no \(name); is that the endpoint of a KMS?")
+            throw CommandFailure("the answer of \(key.endpoint) has no \(name); is that the endpoint of a KMS?")
         }
         return bytes
     }
@@ -45,8 +44,7 @@ struct KMSSeal {
             target: "TrentService.\(operation)", service: "kms", body: requestBody(member, bytes), as: credentials,
             region: key.region)
         guard answer.status == 200 else {
-            throw CommandFailure(
-                description: "\(key.endpoint) refuses \(operation): \(SecretsAnswer(answer).refusal.prefix(500))")
+            throw CommandFailure("\(key.endpoint) refuses \(operation): \(SecretsAnswer(answer).refusal.prefix(500))")
         }
         return SecretObject(answer.body) ?? SecretObject()
     }
@@ -69,8 +67,7 @@ struct KMSSeal {
         let identity = key.credentialsFile.map { ClientIdentity.profile("default", file: $0) } ?? environmentIdentity
         guard let credentials = try identity?.userCredentials() else {
             throw CommandFailure(
-                description: "the seal has no --credentials-file, and the process that uses it has no AWS_ACCESS_KEY_ID"
-            )
+                "the seal has no --credentials-file, and the process that uses it has no AWS_ACCESS_KEY_ID")
         }
         return credentials
     }

@@ -150,8 +150,7 @@ extension SealCommands {
             let key = SealKey.random()
             guard let (set, shares) = ShareSet.split(key, into: count, threshold: threshold) else {
                 throw CommandFailure(
-                    description:
-                        "--threshold must be at least 2 and at most --count, which is at most \(ShareSet.countMax)")
+                    "--threshold must be at least 2 and at most --count, which is at most \(ShareSet.countMax)")
             }
             let name = try seal.add("shares", .shares(set, key.recipient))
             let isJSON = seal.node.format == .json
@@ -163,8 +162,7 @@ extension SealCommands {
                     share.number == 1 ? prefix : separator, share.text, share.number == count ? suffix : "")
                 guard piece.withUnsafeBytes({ FileHandles.write($0) }) else {
                     throw CommandFailure(
-                        description:
-                            "the shares could not be printed, and are lost; run: conclave operator seal remove \(name)")
+                        "the shares could not be printed, and are lost; run: conclave operator seal remove \(name)")
                 }
             }
             guard !isJSON else { return }

@@ -16,9 +16,7 @@ struct SealCommands: ParsableCommand {
     private static func validateSealName(name: String?) throws(CommandFailure) {
         guard let name, (try? AddSealOptions.parseName(name)) == nil else { return }
         throw CommandFailure(
-            description:
-                "that is not the name of a seal; shares are never arguments, so give --shares alone and then enter them"
-        )
+            "that is not the name of a seal; shares are never arguments, so give --shares alone and then enter them")
     }
 
     struct List: ParsableCommand {
@@ -61,7 +59,7 @@ struct SealCommands: ParsableCommand {
             if shares.hasShareSource { return try testShares() }
             let results = try node.sendAndDecode(.test(name: name), for: [SealTestResult].self)
             guard !results.isEmpty else {
-                throw CommandFailure(description: "this node has no unattended seal; try its shares with --shares")
+                throw CommandFailure("this node has no unattended seal; try its shares with --shares")
             }
             let lines = results.map {
                 "Seal '\($0.name)' " + ($0.problem.map { "does not open this node: \($0)\n" } ?? "opens this node.\n")
@@ -75,7 +73,7 @@ struct SealCommands: ParsableCommand {
             let labels = sealedKeyring.labels.filter { name == nil || $0.name == name }
             if let name, labels.isEmpty { throw CommandFailure(noSeal: name, among: sealedKeyring.labels) }
             let collector = try shares.collectShares(for: labels)
-            guard let progress = collector.progress else { throw CommandFailure(description: "no share was entered") }
+            guard let progress = collector.progress else { throw CommandFailure("no share was entered") }
             let keyring = try collector.key.map { try sealedKeyring.open(with: $0) }
             let text =
                 keyring == nil

@@ -36,7 +36,7 @@ struct SealHandler: Sendable {
             return answer
         case .state, .open:
             guard !closer.closeMarker.state.isClosed else {
-                throw CommandFailure(description: "the node is closing; try again")
+                throw CommandFailure("the node is closing; try again")
             }
             if case .open = request { try closer.closeMarker.markOpen() }
             return .init(json: SealState(status: .open))
@@ -45,7 +45,7 @@ struct SealHandler: Sendable {
 
     private func requireFeatureLevel() throws(CommandFailure) {
         guard member.node.board.featureLevel >= .v0_6 else {
-            throw CommandFailure(description: "\(ProposalFailure.needsUpgrade)")
+            throw CommandFailure("\(ProposalFailure.needsUpgrade)")
         }
     }
 
@@ -82,7 +82,7 @@ struct SealHandler: Sendable {
         guard !keyring.seals.contains(where: { $0.label.name == name }) else { throw Self.refusal(.sealNameTaken) }
         let seal: Seal
         do { seal = try await makeSeal(name, spec) } catch {
-            throw CommandFailure(description: "the seal is not added: \(error)")
+            throw CommandFailure("the seal is not added: \(error)")
         }
         if seal.label.isShared {
             try await propose(.addShared(seal))
@@ -104,7 +104,7 @@ struct SealHandler: Sendable {
         }
         if case .kms(let key, _) = source, (try? task.store.material(ofKeyNamed: key.keyID, for: .nobody)) != nil {
             throw CommandFailure(
-                description: "that key is in this cluster, and cannot open it when all nodes are down; use another KMS")
+                "that key is in this cluster, and cannot open it when all nodes are down; use another KMS")
         }
         let label = SealLabel(name: name, source: source)
         return Seal(label, recipient: try await task.keyProvider.key(of: label).recipient)
@@ -135,7 +135,7 @@ struct SealHandler: Sendable {
             guard let problem = await task.test(seal).problem else { return }
             reasons += ". Seal '\(seal.label.name)': \(problem)"
         }
-        throw CommandFailure(description: reasons)
+        throw CommandFailure(reasons)
     }
 
     /// Replaces this node's own seals. The cluster is updated first, since it may refuse. If writing the keyring file
@@ -149,7 +149,7 @@ struct SealHandler: Sendable {
         guard case .failed(let failure) = try await member.proposeAndWait(.seals(command)) else { return }
         switch failure {
         case .refusal(let reason as SealFailure): throw Self.refusal(reason)
-        case .cluster(let reason): throw CommandFailure(description: "\(reason)")
+        case .cluster(let reason): throw CommandFailure("\(reason)")
         default: throw failure
         }
     }
@@ -157,13 +157,11 @@ struct SealHandler: Sendable {
     private static func refusal(_ failure: SealFailure) -> CommandFailure {
         switch failure {
         case .lastSeal(let id):
-            CommandFailure(
-                description: "that is the last seal of node \(id), and nothing would open it; add another one first")
+            CommandFailure("that is the last seal of node \(id), and nothing would open it; add another one first")
         case .sealNameTaken:
-            CommandFailure(description: "there is a seal of that name already; give another with --name")
+            CommandFailure("there is a seal of that name already; give another with --name")
         case .tooManySeals:
-            CommandFailure(
-                description: "a node may have \(Seal.countMax) seals of its own, and share as many; remove one first")
+            CommandFailure("a node may have \(Seal.countMax) seals of its own, and share as many; remove one first")
         }
     }
 }

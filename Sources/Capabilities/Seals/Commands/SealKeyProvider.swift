@@ -19,8 +19,7 @@ package struct SealKeyProvider: Sendable {
         case .kms(let key, let ciphertext): return try await KMSSeal(key: key, clusterID: clusterID).decrypt(ciphertext)
         case .tpm(let key, let peer): return try await TPMSeal.deriveKey(key, peer: peer)
         case .shares(let set):
-            throw CommandFailure(
-                description: "it takes \(set.threshold) of its \(set.count) shares; enter them with --shares")
+            throw CommandFailure("it takes \(set.threshold) of its \(set.count) shares; enter them with --shares")
         }
     }
 
@@ -29,20 +28,18 @@ package struct SealKeyProvider: Sendable {
         switch label.source {
         case .file(let path?) where !PrivateFile.exists(path):
             throw CommandFailure(
-                description:
-                    "'\(path)' is missing or out of reach; put it back, or add another seal and remove this one")
+                "'\(path)' is missing or out of reach; put it back, or add another seal and remove this one")
         case .file(let path): return path ?? keyFile
         case .credential(let name):
             guard let directory = EnvironmentVariables.text("CREDENTIALS_DIRECTORY"),
                 PrivateFile.exists("\(directory)/\(name)")
             else {
                 throw CommandFailure(
-                    description:
-                        "systemd has given this process no credential '\(name)'; put LoadCredentialEncrypted=\(name):FILE into its unit, and restart it"
+                    "systemd has given this process no credential '\(name)'; put LoadCredentialEncrypted=\(name):FILE into its unit, and restart it"
                 )
             }
             return "\(directory)/\(name)"
-        case .kms, .tpm, .shares: throw CommandFailure(description: "it has no key file")
+        case .kms, .tpm, .shares: throw CommandFailure("it has no key file")
         }
     }
 
@@ -60,7 +57,7 @@ package struct SealKeyProvider: Sendable {
                 reasons.append(sealedKeyring.labels == [.initial] ? "\(error)" : "seal '\(label.name)': \(error)")
             }
         }
-        throw CommandFailure(description: reasons.joined(separator: ". "))
+        throw CommandFailure(reasons.joined(separator: ". "))
     }
 
     /// Tries the file-based seals. This is the first thing a node does at startup.
@@ -89,8 +86,7 @@ extension Backup {
     package init(path: String, seal: SealKey?, fallback keyring: Keyring) throws {
         guard try seal != nil || Backup.keyrings(path: path).contains(where: { $0.hasRootKey(of: keyring) }) else {
             throw CommandFailure(
-                description:
-                    "'\(path)' was saved before the keys were rotated, and opens only with a seal or the shares of its time"
+                "'\(path)' was saved before the keys were rotated, and opens only with a seal or the shares of its time"
             )
         }
         self = try seal.map { try Backup(path: path, seal: $0) } ?? Backup(path: path, keyring: keyring)

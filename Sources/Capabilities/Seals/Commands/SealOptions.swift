@@ -72,8 +72,7 @@ extension AdminClient {
 extension CommandFailure {
     init(noSeal name: String, among labels: [SealLabel]) {
         self.init(
-            description:
-                "there is no seal '\(name)' here; there are: \(Set(labels.map(\.name)).sorted().joined(separator: ", "))"
+            "there is no seal '\(name)' here; there are: \(Set(labels.map(\.name)).sorted().joined(separator: ", "))"
         )
     }
 }

@@ -32,7 +32,7 @@ package struct ShareOptions: ParsableArguments {
 
     func collectShares(for labels: [SealLabel]) throws -> ShareCollector {
         guard labels.contains(where: { !$0.isUnattended }) else {
-            throw CommandFailure(description: "these keys are under no seal of shares")
+            throw CommandFailure("these keys are under no seal of shares")
         }
         var collector = ShareCollector(for: labels)
         try readShares {
@@ -47,7 +47,7 @@ package struct ShareOptions: ParsableArguments {
         guard hasShareSource else { return nil }
         let collector = try collectShares(for: labels)
         guard let key = collector.key else {
-            throw CommandFailure(description: "too few shares: \(collector.progress?.summary ?? "none was entered")")
+            throw CommandFailure("too few shares: \(collector.progress?.summary ?? "none was entered")")
         }
         return key
     }
@@ -65,10 +65,10 @@ package struct ShareOptions: ParsableArguments {
                 return (index + 1, SecretBytes(copying: UnsafeRawBufferPointer(rebasing: line)))
             }
         }
-        guard !lines.isEmpty else { throw CommandFailure(description: "\(origin) has no share") }
+        guard !lines.isEmpty else { throw CommandFailure("\(origin) has no share") }
         for line in lines {
             do { if try consume(line.text) { return true } } catch {
-                throw CommandFailure(description: "line \(line.number) of \(origin): \(error)")
+                throw CommandFailure("line \(line.number) of \(origin): \(error)")
             }
         }
         return false

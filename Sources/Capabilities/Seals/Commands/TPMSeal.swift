@@ -24,7 +24,7 @@ enum TPMSeal {
         ).unwipedString
         // The property query only prefers the TPM provider, so OpenSSL may have generated a software key.
         guard key.hasPrefix("-----BEGIN TSS2 ") else {
-            throw CommandFailure(description: "this TPM makes no keys on the curve P-256; use another seal")
+            throw CommandFailure("this TPM makes no keys on the curve P-256; use another seal")
         }
         let peerPublicKey = try await runOpenSSL(
             ["pkey", "-pubout", "-in", "/dev/fd/4"], try PrivateKey.generateP256().pem())
@@ -48,7 +48,7 @@ enum TPMSeal {
         var bytes = output.leadingBytes
         defer { bytes.withUnsafeMutableBytes { wipe($0) } }
         guard run.exitStatus == .exited(0), !bytes.isEmpty else {
-            throw CommandFailure(description: failureReason(run))
+            throw CommandFailure(failureReason(run))
         }
         return SecretBytes(copying: bytes.span.bytes)
     }

@@ -1,3 +1,4 @@
+internal import CommandLine
 internal import API
 internal import AuditRecords
 package import AuditTrail
@@ -97,7 +98,7 @@ package struct NodeCloser: Sendable {
             // response.
             if CloseMarker.currentCloseNumber &- record.closeNumber < 2 * Self.commitTimeoutMilliseconds { return }
             guard record.closeNumber <= closeMarker.state.number || close(record.closeNumber) else {
-                throw OperatorError("its data directory cannot be written, so stop the node")
+                throw CommandFailure("its data directory cannot be written, so stop the node")
             }
             handledNumber = record.closeNumber
         }

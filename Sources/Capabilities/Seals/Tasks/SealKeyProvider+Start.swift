@@ -11,7 +11,7 @@ extension SealKeyProvider {
                 throw error
             }
             throw CommandFailure(
-                description: "\(error). If '\(readableKeyFile)' is the right file, it or '\(keyringFile)' is damaged: "
+                "\(error). If '\(readableKeyFile)' is the right file, it or '\(keyringFile)' is damaged: "
                     + "put back a copy, or \(NodeIdentity.replacementAdvice)")
         }
     }

@@ -13,7 +13,7 @@ extension SealTask {
             let seals = store.keyring.seals.filter(\.label.isUnattended)
             let problems = seals.compactMap { seal in problem(of: seal).map { "seal '\(seal.label.name)': \($0)" } }
             guard !seals.isEmpty, problems.count == seals.count else { return }
-            throw CommandFailure(description: problems.joined(separator: ". "))
+            throw CommandFailure(problems.joined(separator: ". "))
         }
     }
 

@@ -162,7 +162,7 @@ package final class SealedNode: Unsealer {
     private var notOpenError: CommandFailure {
         let status = sealState.status
         return CommandFailure(
-            description: "the node is \(status.rawValue); "
+            "the node is \(status.rawValue); "
                 + (status == .opening ? "try again" : "open it with: conclave operator open"))
     }
 
@@ -175,16 +175,14 @@ package final class SealedNode: Unsealer {
         case .close:
             guard try close() else { throw notOpenError }
             throw CommandFailure(
-                description:
-                    "this node is closed, but cannot tell other nodes without its keys; if one is open, run this there")
+                "this node is closed, but cannot tell other nodes without its keys; if one is open, run this there")
         case .add, .test, .remove, .lendRootKey: throw notOpenError
         }
     }
 
     private func addShare(_ message: [UInt8]) throws -> (keyring: Keyring, seal: String)? {
         guard let text = try? shareTransportKey.decrypt(message, context: SealState.shareContext) else {
-            throw CommandFailure(
-                description: "the node was restarted meanwhile; run the command again, and enter all shares")
+            throw CommandFailure("the node was restarted meanwhile; run the command again, and enter all shares")
         }
         let share = try Share(text: text)
         let collector = try state.withLock { state in

@@ -1,3 +1,4 @@
+internal import CommandLine
 internal import API
 internal import Access
 internal import AuditRecords
@@ -34,7 +35,7 @@ struct CheckSignIn: AdminRequest {
         let services = try node.services()
         try await services.stateHandle.catchUpUnlessStalled()
         guard let settings = try node.store.signInSettings() else {
-            throw OperatorError("sign-in is not enabled; run 'conclave sign-in enable'")
+            throw CommandFailure("sign-in is not enabled; run 'conclave sign-in enable'")
         }
         let grants = try GrantSummary(issuer: settings.issuer, services)
         let checks =

@@ -96,8 +96,7 @@ struct SignInCommands: AsyncParsableCommand {
                 if case .array(let values)? = answer[name] { values.compactMap(\.text) } else { nil }
             }
             guard let count = answer["EndedSessions"]?.integer(in: 0...Int.max) else {
-                throw CommandFailure(
-                    description: "the answer cannot be read; run the same release of conclave as the cluster")
+                throw CommandFailure("the answer cannot be read; run the same release of conclave as the cluster")
             }
             return SignInRequest.EndSessionsResponse(
                 endedSessions: count, otherRegions: list("OtherRegions") ?? [], similarNames: list("SimilarNames"),

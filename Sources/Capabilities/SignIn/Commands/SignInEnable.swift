@@ -108,8 +108,7 @@ extension SignInCommands {
             while text.last?.isNewline == true { text.removeLast() }
             guard SignInSettings.isValid(clientSecret: text) else {
                 throw CommandFailure(
-                    description:
-                        "the client secret must be one line of 1 to 1024 ASCII characters; check --client-secret-file")
+                    "the client secret must be one line of 1 to 1024 ASCII characters; check --client-secret-file")
             }
             return text
         }

@@ -33,8 +33,7 @@ extension SignInCommands {
             let settings = try await GrantOptions.fetchSettings(by: client)
             if requireMfa, settings.mfaAmr.isEmpty, settings.mfaAcr.isEmpty {
                 throw CommandFailure(
-                    description:
-                        "nobody could meet --require-mfa; first run 'conclave sign-in enable' again, with --mfa-amr or --mfa-acr"
+                    "nobody could meet --require-mfa; first run 'conclave sign-in enable' again, with --mfa-amr or --mfa-acr"
                 )
             }
             let role = try await target.fetchRole(by: client)
@@ -82,10 +81,10 @@ extension SignInCommands {
             let advice = "'aws iam get-role --role-name \(target.name.asOneLine)' shows the trust policy"
             guard let role = try await target.fetchRole(by: client) else {
                 throw CommandFailure(
-                    description: "there is no role '\(target.name.asOneLine)'; 'aws iam list-roles' lists the roles")
+                    "there is no role '\(target.name.asOneLine)'; 'aws iam list-roles' lists the roles")
             }
             guard let policy = grant.removing(from: role.policy) else {
-                throw CommandFailure(description: "the role has no such grant, so nothing was changed; \(advice)")
+                throw CommandFailure("the role has no such grant, so nothing was changed; \(advice)")
             }
             try await client.iam("UpdateAssumeRolePolicy", ["RoleName": target.name, "PolicyDocument": policy])
             options.printResult(
@@ -157,8 +156,7 @@ struct GrantOptions: ParsableArguments {
             DescribeSignIn.Answer.self, from: SecretBytes(copying: json.finish().readableBytesSpan))
         guard let settings = answer.settings else {
             throw CommandFailure(
-                description:
-                    "sign-in is not enabled in \(answer.region); an operator runs 'conclave sign-in enable' on a node")
+                "sign-in is not enabled in \(answer.region); an operator runs 'conclave sign-in enable' on a node")
         }
         return settings
     }
@@ -169,7 +167,7 @@ struct GrantOptions: ParsableArguments {
         let arnFields = try await client.callerARN().split(separator: ":", omittingEmptySubsequences: false).map(
             String.init)
         guard arnFields.count > 4 else {
-            throw CommandFailure(description: "the endpoint does not say who calls it; check --endpoint-url")
+            throw CommandFailure("the endpoint does not say who calls it; check --endpoint-url")
         }
         let provider = settings.providerARN(account: arnFields[4], partition: arnFields[1])
         return TrustGrant(grantee: grantee, providerARN: provider, requiresSecondFactor: requiresSecondFactor)
@@ -182,8 +180,7 @@ struct GrantOptions: ParsableArguments {
         let text = String(decoding: answer.text("AssumeRolePolicyDocument")?.percentDecoded ?? [], as: UTF8.self)
         guard let policy = try? JSONReader.read(text.utf8.span.bytes) else {
             throw CommandFailure(
-                description: "the role's trust policy cannot be read; write it with 'aws iam update-assume-role-policy'"
-            )
+                "the role's trust policy cannot be read; write it with 'aws iam update-assume-role-policy'")
         }
         return (arn, text, policy)
     }

@@ -33,15 +33,12 @@ extension SignInCommands {
             let name = try RawSetting(text: name, origin: "--name").parse(SharedConfig.profileName)
             if let caPath, caPath.isEmpty || caPath.hasPrefix("~") || caPath != caPath.asOneLine.trimmed {
                 throw CommandFailure(
-                    description: "--ca-path takes a full path on one line, without '~', which AWS's tools do not expand"
-                )
+                    "--ca-path takes a full path on one line, without '~', which AWS's tools do not expand")
             }
             let answer = try await options.connect().send(DescribeSignIn())
             guard let settings = answer.settings else {
                 throw CommandFailure(
-                    description:
-                        "sign-in is not enabled in \(answer.region); an operator runs 'conclave sign-in enable' on a node"
-                )
+                    "sign-in is not enabled in \(answer.region); an operator runs 'conclave sign-in enable' on a node")
             }
             let endpoint = try RawSetting(text: settings.publicUrl, origin: "the public URL").parse(APIEndpoint.parse)
             if answer.endpoints == nil {

@@ -1,3 +1,4 @@
+internal import CommandLine
 package import API
 import Encodings
 import Node
@@ -60,7 +61,7 @@ struct ListSignInSessions: AdminQuery {
     func answer(for viewer: Viewer, on node: NodeContext) async throws -> Answer {
         let cursor = try nextToken.map { token in
             guard let id = Base64URL.decode(token.utf8.span.bytes), id.count <= 64 else {
-                throw OperatorError("next_token is not from this list")
+                throw CommandFailure("next_token is not from this list")
             }
             return id
         }

@@ -122,7 +122,7 @@ enum SignInRequest: AdminRequest {
         let services = try node.services()
         let store = node.store
         guard (1...255).contains(name.utf8.count) else {
-            throw OperatorError("name the person as 'conclave sign-in sessions' shows them")
+            throw CommandFailure("name the person as 'conclave sign-in sessions' shows them")
         }
         if try store.signInSettings() != nil { try await proposeAndPropagate(.endPerson(name), on: node) }
         let people = signedInPeople.filter { $0.hasName(name) }
@@ -165,7 +165,7 @@ enum SignInRequest: AdminRequest {
         guard let failure else { return }
         try await providers.removeUnusedSignInRules(
             except: try services.state.store.signInSettings()?.issuer, services.identities)
-        throw OperatorError(
+        throw CommandFailure(
             "the settings and sessions are kept, because the new \(failure.asOneLine) (--force skips this test)")
     }
 
@@ -179,9 +179,9 @@ enum SignInRequest: AdminRequest {
             let outcome = try await node.member.stateHandle.proposeAndWait(Command(command), in: account)
             guard outcome == .done else {
                 let result = index == 0 ? "nothing was changed" : "only some accounts were changed"
-                throw OperatorError("\(result) (\(outcome)); run the command again")
+                throw CommandFailure("\(result) (\(outcome)); run the command again")
             }
         }
-        if let problem = try await node.waitForPropagation() { throw OperatorError(problem) }
+        if let problem = try await node.waitForPropagation() { throw CommandFailure(problem) }
     }
 }

@@ -66,12 +66,12 @@ struct TrustGrant: Equatable {
         if existingGrants == [self] { return nil }
         guard requiresSecondFactor || !existingGrants.contains(where: \.requiresSecondFactor) else {
             throw CommandFailure(
-                description: "this grant requires a second factor; to drop that, run 'conclave sign-in revoke' first")
+                "this grant requires a second factor; to drop that, run 'conclave sign-in revoke' first")
         }
         // The older policy version has no variables, so upgrading it could change the meaning of the other statements.
         guard policy == nil || policy?["Version"]?.text == "2012-10-17" || !conditionValue.contains("${") else {
             throw CommandFailure(
-                description: "a name with '${' needs a trust policy of the Version 2012-10-17; change the role's first")
+                "a name with '${' needs a trust policy of the Version 2012-10-17; change the role's first")
         }
         var statements = removingGrantee(Self.statements(of: policy)).filter { !Self.isPlaceholder($0) }
         // A statement with a `Sid` was written by hand, so the grant is never merged into it.

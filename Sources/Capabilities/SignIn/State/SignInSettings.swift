@@ -1,5 +1,5 @@
-package import API
-internal import CommandLine
+internal import API
+package import CommandLine
 internal import Policies
 
 /// The identity provider through which people sign in to this region. The operator configures it for all accounts; each
@@ -69,15 +69,15 @@ package struct SignInSettings: Codable, Equatable, Sendable {
     package func isSameClient(as other: SignInSettings) -> Bool { issuer == other.issuer && clientId == other.clientId }
 
     /// - Parameter allowsShortSessions: Allows session limits below 15 minutes, for testing.
-    package func validate(allowsShortSessions: Bool) throws(OperatorError) {
+    package func validate(allowsShortSessions: Bool) throws(CommandFailure) {
         guard Issuer(url: issuer) != nil, issuer.hasPrefix("https://"), issuer.utf8.count <= 255 else {
-            throw OperatorError(
+            throw CommandFailure(
                 "--issuer must be the provider's URL without a query, like https://login.example.org/realms/staff")
         }
         guard let origin = Issuer(url: publicUrl), publicUrl == "https://\(origin.name)", !origin.name.contains("/"),
             origin.name.count <= 255
         else {
-            throw OperatorError(
+            throw CommandFailure(
                 "--public-url must be https:// and a host without a path, like https://conclave.example.org:8443")
         }
         let valuesByFlag = [
@@ -87,11 +87,11 @@ package struct SignInSettings: Codable, Equatable, Sendable {
         ]
         for (flag, values) in valuesByFlag
         where values.count > 32 || values.contains(where: { !$0.isVisibleASCII || $0.utf8.count > 255 }) {
-            throw OperatorError("\(flag) takes at most 32 values, each of 1 to 255 ASCII characters without blanks")
+            throw CommandFailure("\(flag) takes at most 32 values, each of 1 to 255 ASCII characters without blanks")
         }
-        guard scopes.contains("openid") else { throw OperatorError("the scopes must include openid") }
+        guard scopes.contains("openid") else { throw CommandFailure("the scopes must include openid") }
         guard ((allowsShortSessions ? 1 : 900)...86_400).contains(sessionSeconds) else {
-            throw OperatorError("--session-limit must be between 15m and 24h")
+            throw CommandFailure("--session-limit must be between 15m and 24h")
         }
     }
 }

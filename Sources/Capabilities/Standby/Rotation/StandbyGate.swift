@@ -1,3 +1,4 @@
+internal import CommandLine
 internal import API
 internal import Keyring
 internal import LMDB
@@ -103,7 +104,7 @@ package final class StandbyGate: RotationGate {
     func open() async throws {
         let regions = try await unconfirmedRegions()
         if let region = try regions.first(where: { try store.takeoverCheck(with: $0).hasTakenOver }) {
-            throw OperatorError(
+            throw CommandFailure(
                 "region \(region) has answered that it has taken over, so both regions would change the same passwords; "
                     + "let it deliver its changes and rejoin it, or unpair it if it is lost for good")
         }
@@ -138,7 +139,7 @@ package final class StandbyGate: RotationGate {
 
     private func propose(_ command: StandbyRotationCommand) async throws {
         guard try await handle.proposeAndWait(Command(command)) == .done else {
-            throw OperatorError("the cluster did not record the check of a standby region; try again")
+            throw CommandFailure("the cluster did not record the check of a standby region; try again")
         }
     }
 }

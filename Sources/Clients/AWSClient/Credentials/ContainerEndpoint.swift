@@ -23,8 +23,7 @@ package struct ContainerEndpoint: Equatable, Sendable {
         // In botocore, the relative URI takes precedence over the full URI.
         guard environmentValue("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI") == nil else {
             throw CommandFailure(
-                description:
-                    "AWS_CONTAINER_CREDENTIALS_RELATIVE_URI is not supported: \(advice); unset it, or give a profile")
+                "AWS_CONTAINER_CREDENTIALS_RELATIVE_URI is not supported: \(advice); unset it, or give a profile")
         }
         guard let url = environmentValue("AWS_CONTAINER_CREDENTIALS_FULL_URI") else { return nil }
         let rest = url.dropFirst(Self.scheme.count)
@@ -34,8 +33,7 @@ package struct ContainerEndpoint: Equatable, Sendable {
             LoopbackHost.isLoopback(address.host)
         else {
             throw CommandFailure(
-                description:
-                    "AWS_CONTAINER_CREDENTIALS_FULL_URI is not like http://127.0.0.1:8445/credentials: \(advice)")
+                "AWS_CONTAINER_CREDENTIALS_FULL_URI is not like http://127.0.0.1:8445/credentials: \(advice)")
         }
         self.address = address
         let target = rest.dropFirst(authority.count).prefix { $0 != "#" }

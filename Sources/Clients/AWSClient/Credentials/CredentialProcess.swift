@@ -27,7 +27,7 @@ package struct CredentialProcess: Equatable, Sendable {
     init(_ command: String, profile: String, fileVariable: String) throws(CommandFailure) {
         displayName = "the credential_process of the profile \(profile.asOneLine)"
         guard let words = Self.split(command), !words.isEmpty else {
-            throw CommandFailure(description: "\(displayName) is not a valid command: check its quotes and backslashes")
+            throw CommandFailure("\(displayName) is not a valid command: check its quotes and backslashes")
         }
         self.commandWords = words
         self.profile = profile.asOneLine

@@ -29,11 +29,11 @@ package enum JobToken: Equatable, Sendable {
             self = .gitHubActions
         } else if environmentValue("GITHUB_ACTIONS") == "true" {
             throw CommandFailure(
-                description: "this job has no token for its role; give it the permission 'id-token: write', "
+                "this job has no token for its role; give it the permission 'id-token: write', "
                     + "which pull requests from forks never get")
         } else if environmentValue("GITLAB_CI") == "true" {
             throw CommandFailure(
-                description: "this job has no token for its role; add to it: "
+                "this job has no token for its role; add to it: "
                     + "id_tokens: {\(EnvironmentVariables.idToken): {aud: '\(Self.audience(account: account))'}}")
         } else {
             return nil

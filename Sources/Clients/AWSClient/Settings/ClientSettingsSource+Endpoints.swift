@@ -28,8 +28,7 @@ extension ClientSettingsSource {
         if let endpoints = try configuredEndpoints(for: .secretsManager) { return endpoints }
         if let setting = settingThatIgnoresEndpoints {
             throw CommandFailure(
-                description:
-                    "no cluster to ask: \(setting.origin) hides the endpoints in variables and profiles; unset it, or give --endpoint-url"
+                "no cluster to ask: \(setting.origin) hides the endpoints in variables and profiles; unset it, or give --endpoint-url"
             )
         }
         throw missingSettingError("endpoint-url", "cluster to ask")

@@ -72,7 +72,7 @@ extension ClientSettingsSource {
 
     private func identityWithoutProfileCredentials() throws(CommandFailure) -> ResolvedIdentity {
         guard variable("AWS_CREDENTIAL_FILE") == nil else {
-            throw CommandFailure(description: "AWS_CREDENTIAL_FILE is not supported; put its key into a profile")
+            throw CommandFailure("AWS_CREDENTIAL_FILE is not supported; put its key into a profile")
         }
         // A mistyped file name must not fall back to the container's identity.
         if profile != nil || flags["shared-credentials-file"] == nil, let container = try ContainerEndpoint(variable) {
@@ -110,25 +110,21 @@ extension ClientSettingsSource {
         try Self.refuse(["credential_source", "mfa_serial"], in: profile)
         guard let arn = profile["role_arn"], let sourceName = profile["source_profile"] else {
             throw CommandFailure(
-                description:
-                    "\(profile.displayName) has role_arn without source_profile; name the profile that assumes the role"
-            )
+                "\(profile.displayName) has role_arn without source_profile; name the profile that assumes the role")
         }
         guard let sourceProfile = profiles.profile(named: sourceName.text) else {
             throw CommandFailure(
-                description:
-                    "the profile \(sourceName.text.asOneLine) (\(sourceName.origin)) \(profiles.absenceDescription)")
+                "the profile \(sourceName.text.asOneLine) (\(sourceName.origin)) \(profiles.absenceDescription)")
         }
         try sourceProfile.checkSyntax()
         let chain = visited + [profile.name]
         let hasKey = sourceProfile.hasKeyInCredentialsFile || sourceProfile["aws_access_key_id"] != nil
         guard !chain.contains(sourceProfile.name) || (sourceProfile.name == profile.name && hasKey) else {
             let loop = (chain + [sourceProfile.name]).map(\.asOneLine).joined(separator: " -> ")
-            throw CommandFailure(description: "source_profile forms a loop (\(loop)); end it at a profile with a key")
+            throw CommandFailure("source_profile forms a loop (\(loop)); end it at a profile with a key")
         }
         guard chain.count <= Self.roleChainLengthMax else {
-            throw CommandFailure(
-                description: "source_profile chains more than \(Self.roleChainLengthMax) roles; shorten the chain")
+            throw CommandFailure("source_profile chains more than \(Self.roleChainLengthMax) roles; shorten the chain")
         }
         let source: ResolvedIdentity
         if !hasKey, Self.assumesRole(sourceProfile) {
@@ -137,8 +133,7 @@ extension ClientSettingsSource {
             source = own
         } else {
             throw CommandFailure(
-                description:
-                    "\(sourceProfile.displayName) (\(sourceName.origin)) has no credentials; give it a key, or sign in with it"
+                "\(sourceProfile.displayName) (\(sourceName.origin)) has no credentials; give it a key, or sign in with it"
             )
         }
         let nameFlag = visited.isEmpty ? rawSetting("role-session-name", in: .flag) : nil
@@ -168,8 +163,7 @@ extension ClientSettingsSource {
         if let session = profile.configFileSettings["login_session"] {
             guard profile["credential_process"] == nil else {
                 throw CommandFailure(
-                    description:
-                        "\(profile.displayName) has both login_session and credential_process; remove one of them")
+                    "\(profile.displayName) has both login_session and credential_process; remove one of them")
             }
             return ResolvedIdentity(
                 identity: .login(try LoginProfile(self, name: profile.name)), origin: session.origin)
@@ -193,7 +187,7 @@ extension ClientSettingsSource {
         }
         let file = try credentialsFile()
         do throws(KeyringError) { _ = try PrivateFile.read(file) } catch {
-            throw CommandFailure(description: "\(error)")
+            throw CommandFailure("\(error)")
         }
         return try CredentialProcess(command.text, profile: profile.name, fileVariable: "AWS_SHARED_CREDENTIALS_FILE")
     }
@@ -210,7 +204,7 @@ extension ClientSettingsSource {
         }
         guard let profileRole else {
             guard !isSelected else { return ResolvedIdentity(identity: identity, origin: token.origin) }
-            throw CommandFailure(description: "\(token.origin) needs a role_arn beside it")
+            throw CommandFailure("\(token.origin) needs a role_arn beside it")
         }
         let sessionName = isSelected ? rawSetting("role-session-name") : profile?["role_session_name"]
         let role = AssumedRole(
@@ -223,8 +217,7 @@ extension ClientSettingsSource {
     private static func refuse(_ unsupportedKeys: [String], in profile: SharedProfiles.Profile) throws(CommandFailure) {
         guard let key = unsupportedKeys.first(where: { profile[$0] != nil }) else { return }
         throw CommandFailure(
-            description:
-                "the profile \(profile.quotedName) has \(key), which conclave does not support; use a second profile with: "
+            "the profile \(profile.quotedName) has \(key), which conclave does not support; use a second profile with: "
                 + "credential_process = aws configure export-credentials --format process --profile \(profile.quotedName)"
         )
     }

@@ -76,7 +76,7 @@ package struct ClientSettingsSource {
     func expandingHome(_ path: String) throws(CommandFailure) -> String {
         guard path.hasPrefix("~/") else { return path }
         guard let home = variable("HOME") else {
-            throw CommandFailure(description: "'\(path)' is in no directory: HOME is not set")
+            throw CommandFailure("'\(path)' is in no directory: HOME is not set")
         }
         return home + path.dropFirst()
     }
@@ -115,15 +115,14 @@ package struct ClientSettingsSource {
         if let failure = profiles.failure { return failure }
         guard profile == nil, profileName != "default", let setting = rawSetting("profile") else { return nil }
         return CommandFailure(
-            description: "the profile \(setting.text.asOneLine) (\(setting.origin)) \(profiles.absenceDescription)")
+            "the profile \(setting.text.asOneLine) (\(setting.origin)) \(profiles.absenceDescription)")
     }
 
     /// Builds the error for a missing setting. If the configuration file is empty, reports that as the likelier cause.
     package func missingSettingError(_ what: String, advice: String) -> CommandFailure {
-        guard let file, file.isEmpty else { return CommandFailure(description: "no \(what): \(advice)") }
+        guard let file, file.isEmpty else { return CommandFailure("no \(what): \(advice)") }
         return CommandFailure(
-            description:
-                "the configuration file '\(file.path)' is empty, so there is no \(what); write the settings into it")
+            "the configuration file '\(file.path)' is empty, so there is no \(what); write the settings into it")
     }
 
     static func variableNames(of name: String) -> [String] {

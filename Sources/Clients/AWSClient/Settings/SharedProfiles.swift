@@ -22,7 +22,7 @@ struct SharedProfiles {
         /// Throws if the syntax of either file, or of `onlyFile`, leaves the profile's identity in doubt.
         func checkSyntax(of onlyFile: String? = nil) throws(CommandFailure) {
             for (problem, file) in problems where problem.isFatal && file == onlyFile ?? file {
-                throw CommandFailure(description: problem.description(in: file))
+                throw CommandFailure(problem.description(in: file))
             }
         }
     }
@@ -54,7 +54,7 @@ struct SharedProfiles {
         var status = stat()
         guard stat(path, &status) == 0 else {
             guard errno != ENOENT, errno != ENOTDIR else { return nil }
-            throw CommandFailure(description: "cannot open '\(path)': \(String(cString: strerror(errno)))")
+            throw CommandFailure("cannot open '\(path)': \(String(cString: strerror(errno)))")
         }
         guard status.st_mode & S_IFMT == S_IFREG else { return nil }
         let text = try TextFile.read(path)
@@ -86,8 +86,7 @@ struct SharedProfiles {
         guard let name = profile["services"] else { return nil }
         let section = "services \(name.text)"
         guard let values = config.nestedValues(of: service, in: section) else {
-            throw CommandFailure(
-                description: "\(name.origin) names the section [\(section.asOneLine)], which is missing; add it")
+            throw CommandFailure("\(name.origin) names the section [\(section.asOneLine)], which is missing; add it")
         }
         return Self.settings(values, of: "\(service) in [\(section.asOneLine)]", in: configFile)["endpoint_url"]
     }

@@ -36,19 +36,18 @@ extension ProjectFile {
         guard descriptor >= 0 else { throw CommandFailure(attempt: "open '\(path)'") }
         defer { close(descriptor) }
         guard fstat(descriptor, &status) == 0, status.st_mode & S_IFMT == S_IFREG else {
-            throw CommandFailure(description: "'\(path)' is not a regular file; remove it")
+            throw CommandFailure("'\(path)' is not a regular file; remove it")
         }
         try checkOwner(status, path, advice: advice)
         guard status.st_mode & S_IWOTH == 0 else {
-            throw CommandFailure(description: "every user can write '\(path)'; run chmod o-w on it, or \(advice)")
+            throw CommandFailure("every user can write '\(path)'; run chmod o-w on it, or \(advice)")
         }
         return try ProjectFile(text: try TextFile.read(descriptor: descriptor, path: path), path: path)
     }
 
     private static func checkOwner(_ status: stat, _ path: String, advice: String) throws(CommandFailure) {
         guard status.st_uid != geteuid() else { return }
-        throw CommandFailure(
-            description: "'\(path)' belongs to user \(status.st_uid), and you are user \(geteuid()); \(advice)")
+        throw CommandFailure("'\(path)' belongs to user \(status.st_uid), and you are user \(geteuid()); \(advice)")
     }
 
     private static func resolvedPath(_ path: String) -> String? {

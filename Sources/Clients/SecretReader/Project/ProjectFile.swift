@@ -35,8 +35,7 @@ package struct ProjectFile {
         for entry in try self.entries(of: root?["environments"]) { environments.append(try environment(from: entry)) }
         guard !environments.isEmpty else {
             throw CommandFailure(
-                description:
-                    "'\(path)' has no environments; write them like environments: {dev: {folders: [dev/shop/]}}")
+                "'\(path)' has no environments; write them like environments: {dev: {folders: [dev/shop/]}}")
         }
         if let entry = entries.first(where: { $0.key == "default" }) {
             defaultName = try choice(entry, among: environments.map(\.name))
@@ -48,7 +47,7 @@ package struct ProjectFile {
         if let environment = environments.first(where: { $0.name == name ?? defaultName }) { return environment }
         let problem = name.map { "has no environment '\($0)'" } ?? "has no 'default'"
         let choices = environments.map { "\($0.name) (line \($0.line))" }.joined(separator: ", ")
-        throw CommandFailure(description: "'\(path)' \(problem); give --environment with one of: \(choices)")
+        throw CommandFailure("'\(path)' \(problem); give --environment with one of: \(choices)")
     }
 }
 
@@ -63,7 +62,7 @@ extension ProjectFile {
     private func entries(of mapping: YAMLValue?) throws(CommandFailure) -> [Entry] {
         try (mapping?.pairs ?? []).map { pair throws(CommandFailure) in
             guard case .scalar(let scalar) = pair.key, let key = pair.key.text else {
-                throw CommandFailure(description: "'\(path)' has a list or mapping as a key; write a name there")
+                throw CommandFailure("'\(path)' has a list or mapping as a key; write a name there")
             }
             return (key, scalar.line, pair.value)
         }
@@ -131,6 +130,6 @@ extension ProjectFile {
     }
 
     private func failure(_ entry: Entry, _ reason: String) -> CommandFailure {
-        CommandFailure(description: "'\(entry.key.asOneLine)' (line \(entry.line) of '\(path)') \(reason)")
+        CommandFailure("'\(entry.key.asOneLine)' (line \(entry.line) of '\(path)') \(reason)")
     }
 }

@@ -11,7 +11,7 @@ package protocol ResourceExplainer: Component {
     /// - Parameters:
     ///   - text: A resource name or an ARN.
     ///   - account: The caller's account.
-    /// - Throws: ``OperatorError`` if `text` does not name a resource that the action applies to.
+    /// - Throws: `CommandFailure` if `text` does not name a resource that the action applies to.
     func resource(named text: String, for action: Action, of account: IdentityCache.Account) throws
         -> ResourceAccessDetails
 }

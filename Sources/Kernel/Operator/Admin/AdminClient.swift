@@ -22,8 +22,7 @@ package struct AdminClient: Sendable {
     package func status() throws -> (status: ClusterStatus, json: SecretBytes) {
         let json = try sendRequest(ClusterRequest.status)
         guard var status = try? JSONText.value(ClusterStatus.self, from: json) else {
-            throw CommandFailure(
-                description: "the running node speaks another version; run the same version of conclave")
+            throw CommandFailure("the running node speaks another version; run the same version of conclave")
         }
         status.nodes.sort { $0.id < $1.id }
         return (status, json)
@@ -55,9 +54,9 @@ package struct AdminClient: Sendable {
         }
         let resultLine = Data(try reader.firstLine())
         guard let result = try? JSONDecoder().decode(AdminResult.self, from: resultLine) else {
-            throw CommandFailure(description: "the node ended before it answered; look at its log")
+            throw CommandFailure("the node ended before it answered; look at its log")
         }
-        if let error = result.error { throw CommandFailure(description: error) }
+        if let error = result.error { throw CommandFailure(error) }
         return reader
     }
 
@@ -140,13 +139,13 @@ package struct AdminResponseReader: ~Copyable {
             let count = recv(descriptor, &chunk, chunk.count, flags)
             if count >= 0 { return count }
             if errno == EAGAIN {
-                throw CommandFailure(description: "the node runs and does not answer; look at its log")
+                throw CommandFailure("the node runs and does not answer; look at its log")
             }
             guard errno == EINTR else { throw Self.errnoFailure("cannot read the node's answer") }
         }
     }
 
     fileprivate static func errnoFailure(_ what: String) -> CommandFailure {
-        CommandFailure(description: "\(what): \(String(cString: strerror(errno)))")
+        CommandFailure("\(what): \(String(cString: strerror(errno)))")
     }
 }

@@ -97,8 +97,6 @@ package struct AdminHandler: Sendable {
         } catch let failure as ProposalFailure {
             AuditRecordBuilder.current?.add { $0 = $0.with(.unknown) }
             return Response(error: "\(failure)")
-        } catch let error as OperatorError {
-            return Response(error: "\(error)")
         } catch let error as CommandFailure {
             return Response(error: "\(error)")
         } catch {
@@ -109,7 +107,7 @@ package struct AdminHandler: Sendable {
     /// Returns the expiry time of a token that is created now.
     package static func tokenExpiry(validSeconds: Int64) throws(CommandFailure) -> Timestamp {
         guard (60...tokenSecondsMax).contains(validSeconds) else {
-            throw CommandFailure(description: "a token is valid for a minute to 30 days")
+            throw CommandFailure("a token is valid for a minute to 30 days")
         }
         return WallClock.now.adding(milliseconds: validSeconds * 1_000)
     }

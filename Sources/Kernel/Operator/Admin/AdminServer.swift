@@ -120,7 +120,7 @@ struct SocketDirectory: ~Copyable {
     init(of path: String) throws(CommandFailure) {
         guard let slash = path.lastIndex(of: "/") else { preconditionFailure("the socket lies in the data directory") }
         descriptor = open(String(path[..<slash]), O_RDONLY | O_DIRECTORY | O_CLOEXEC)
-        guard descriptor >= 0 else { throw CommandFailure(description: "cannot open '\(path[..<slash])': \(String(cString: strerror(errno)))") }
+        guard descriptor >= 0 else { throw CommandFailure("cannot open '\(path[..<slash])': \(String(cString: strerror(errno)))") }
         shortPath = "/proc/self/fd/\(descriptor)/\(path[path.index(after: slash)...])"
     }
 

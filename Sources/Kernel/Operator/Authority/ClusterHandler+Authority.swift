@@ -12,8 +12,7 @@ extension ClusterHandler {
     func rotateAuthority(finishing: Bool) async throws -> Response {
         guard member.node.board.featureLevel >= .v0_9 else {
             throw CommandFailure(
-                description:
-                    "the authority can be rotated once every node runs release \(FeatureLevel.v0_9.release ?? "") "
+                "the authority can be rotated once every node runs release \(FeatureLevel.v0_9.release ?? "") "
                     + "and the upgrade is not held; see 'conclave cluster upgrade'")
         }
         try await member.catchUp()
@@ -21,7 +20,7 @@ extension ClusterHandler {
             return Response()
         }
         guard try await member.proposeAndWait(command) == .done else {
-            throw CommandFailure(description: "another change of the cluster came first; run the command again")
+            throw CommandFailure("another change of the cluster came first; run the command again")
         }
         return Response()
     }
@@ -32,8 +31,7 @@ extension ClusterHandler {
         if let progress = try member.caRotationProgress(by: view) {
             guard progress.phase.endsAutomatically else { return nil }
             throw CommandFailure(
-                description:
-                    "the last rotation is still at its second step; watch it with: conclave operator rotate-authority --finish"
+                "the last rotation is still at its second step; watch it with: conclave operator rotate-authority --finish"
             )
         }
         // A CA that is not yet valid according to the other nodes' clocks would lock every node out.
@@ -42,9 +40,7 @@ extension ClusterHandler {
             abs(($0.clock.map { $0 / 1_000 } ?? now) - now) > CertificateAuthority.clockSkewSeconds
         }) {
             throw CommandFailure(
-                description:
-                    "the clocks of this node and node \(skewedPeer.id) differ by more than five minutes; set them first"
-            )
+                "the clocks of this node and node \(skewedPeer.id) differ by more than five minutes; set them first")
         }
         let newCA = try ClusterAuthority.make(keyring: node.store.keyring, now: now, isSuccessor: true)
         return .cluster(.authority(.beginRotation(nextPEM: newCA.authorityPEM, sealedNextKey: newCA.sealedKey)))
@@ -54,14 +50,12 @@ extension ClusterHandler {
     private func finishRotationCommand() async throws -> Command? {
         guard let progress = try await settledProgress() else {
             throw CommandFailure(
-                description:
-                    "no rotation of the authority is under way; begin one with: conclave operator rotate-authority")
+                "no rotation of the authority is under way; begin one with: conclave operator rotate-authority")
         }
         if progress.phase.endsAutomatically { return nil }
         guard progress.isComplete else {
             throw CommandFailure(
-                description:
-                    "the old authority stays, because dropping it now could lock out \(CARotationReport(progress).pendingDescription)"
+                "the old authority stays, because dropping it now could lock out \(CARotationReport(progress).pendingDescription)"
             )
         }
         return progress.advanceCommand

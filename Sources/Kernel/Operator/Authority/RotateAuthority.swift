@@ -55,8 +55,7 @@ package struct RotateAuthority: AsyncParsableCommand {
 
     private func report() throws(CommandFailure) -> CARotationReport? {
         do { return try node.status().status.authorityRotation } catch {
-            throw CommandFailure(
-                description: "the authority rotation goes on, but cannot be watched from here: \(error)")
+            throw CommandFailure("the authority rotation goes on, but cannot be watched from here: \(error)")
         }
     }
 }

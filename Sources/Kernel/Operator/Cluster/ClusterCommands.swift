@@ -188,13 +188,11 @@ extension ClusterCommands {
             // Without this check, the steps below would remove the successor itself.
             guard id != successor else {
                 throw CommandFailure(
-                    description:
-                        "node \(id) cannot take its own place; name the lost node with --node, and the new one with --with"
-                )
+                    "node \(id) cannot take its own place; name the lost node with --node, and the new one with --with")
             }
             let deadline = ContinuousClock.now + Self.joinTimeout
             while let problem = try successorProblem() {
-                guard ContinuousClock.now < deadline else { throw CommandFailure(description: problem) }
+                guard ContinuousClock.now < deadline else { throw CommandFailure(problem) }
                 try await Task.sleep(for: .milliseconds(100))
             }
             try running.remove(node: id)

@@ -67,7 +67,7 @@ package struct NodeDirectorySetup: Sendable {
     @discardableResult
     private static func createDirectory(_ path: String) throws(CommandFailure) -> Bool {
         do throws(FileFailure) { return try DurableFile.makeDirectory(path) } catch {
-            throw CommandFailure(description: "\(error)")
+            throw CommandFailure("\(error)")
         }
     }
 }

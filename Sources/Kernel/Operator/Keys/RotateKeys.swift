@@ -45,7 +45,7 @@ package struct RotateKeys: AsyncParsableCommand {
         var printedMessage = ""
         for poll in 1... {
             guard let keys = try fetchKeysReport(), let message = keys.progressMessage else { break }
-            guard keys.obstacle == nil else { throw CommandFailure(description: message) }
+            guard keys.obstacle == nil else { throw CommandFailure(message) }
             progress.update(message)
             if !progress.isEnabled, node.format == .text, poll.isMultiple(of: Self.pollsPerLine),
                 message != printedMessage
@@ -62,7 +62,7 @@ package struct RotateKeys: AsyncParsableCommand {
 
     private func fetchKeysReport() throws(CommandFailure) -> KeysReport? {
         do { return try node.status().status.keys } catch {
-            throw CommandFailure(description: "the key rotation continues, but cannot be watched from here: \(error)")
+            throw CommandFailure("the key rotation continues, but cannot be watched from here: \(error)")
         }
     }
 }

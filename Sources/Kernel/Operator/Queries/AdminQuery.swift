@@ -1,3 +1,4 @@
+internal import CommandLine
 package import API
 
 /// A read-only query that a command can send over the admin socket or the API.
@@ -18,7 +19,7 @@ package protocol AdminQuery: Codable, Sendable {
 
     /// Runs the query on the node, for a caller who is already authorized.
     ///
-    /// - Throws: `CommandFailure` or `OperatorError` if the query cannot be answered; `APIError` for any other refusal.
+    /// - Throws: `CommandFailure` or `CommandFailure` if the query cannot be answered; `APIError` for any other refusal.
     func answer(for viewer: Viewer, on node: NodeContext) async throws -> Answer
 
     /// Sends the query over the admin socket, with ``AdminClient/query(_:)`` or with the requests that nodes of earlier

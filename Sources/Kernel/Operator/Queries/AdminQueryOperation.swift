@@ -95,8 +95,6 @@ private enum AdminQueryOperation<Query: AdminQuery>: Operation {
             return try await query.answer(for: viewer, on: node)
         } catch let error as CommandFailure {
             throw APIError(.invalidRequest, error.description)
-        } catch let error as OperatorError {
-            throw APIError(.invalidRequest, error.description)
         } catch let failure as ProposalFailure {
             throw APIError(.serviceUnavailable, "\(failure)")
         }

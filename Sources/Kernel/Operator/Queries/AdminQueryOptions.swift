@@ -26,8 +26,7 @@ package struct AdminQueryOptions: ParsableArguments {
         if let flag = identity.firstSetFlag {
             guard dataDir == nil else {
                 throw CommandFailure(
-                    description:
-                        "--data-dir asks the node on this machine, and \(flag) is for the API; give only one of them")
+                    "--data-dir asks the node on this machine, and \(flag) is for the API; give only one of them")
             }
         } else if dataDir != nil || EnvironmentVariables.text(EnvironmentVariables.name(of: "data-dir")) != nil {
             let node = AdminClient(directory: try DataDirectory(flag: dataDir))
@@ -42,8 +41,7 @@ package struct AdminQueryOptions: ParsableArguments {
         let source = try identity.settingsSource()
         guard source.hasClusterSettings else {
             throw CommandFailure(
-                description:
-                    "no data directory: give --data-dir, or CONCLAVE_DATA_DIR; from another machine give --endpoint-url, or AWS_ENDPOINT_URL"
+                "no data directory: give --data-dir, or CONCLAVE_DATA_DIR; from another machine give --endpoint-url, or AWS_ENDPOINT_URL"
             )
         }
         var client = try APIClient(source, retryPolicy: .query)
@@ -78,8 +76,7 @@ package enum QueryTransport: Sendable {
         case .api(let client):
             let json = try await client.query(Query.name, JSONText.bytes(query), allowsStaleRead: !Query.requiresQuorum)
             guard let answer = try? JSONText.value(Query.Answer.self, from: json) else {
-                throw CommandFailure(
-                    description: "the answer cannot be read; run the same release of conclave as the cluster")
+                throw CommandFailure("the answer cannot be read; run the same release of conclave as the cluster")
             }
             return answer
         }

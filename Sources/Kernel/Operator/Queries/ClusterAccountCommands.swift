@@ -25,13 +25,13 @@ package enum ClusterAccountRequest: AdminRequest {
         if case .set(let text) = self {
             let account = try text.map { text in
                 guard let account = AccountID(text) else {
-                    throw OperatorError("'\(text)' is not the number of an account, which has twelve digits")
+                    throw CommandFailure("'\(text)' is not the number of an account, which has twelve digits")
                 }
-                guard try node.store.accounts().contains(account) else { throw OperatorError.noAccount(account) }
+                guard try node.store.accounts().contains(account) else { throw CommandFailure.noAccount(account) }
                 return account
             }
             let outcome = try await node.member.proposeAndWait(Command(ClusterAccountCommand(account)))
-            guard outcome == .done else { throw OperatorError("the cluster's account cannot be changed: \(outcome)") }
+            guard outcome == .done else { throw CommandFailure("the cluster's account cannot be changed: \(outcome)") }
         }
         return AdminHandler.Response(
             json: ClusterAccountResponse(account: try node.store.clusterAccount()?.description))

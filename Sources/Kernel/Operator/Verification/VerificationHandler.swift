@@ -38,15 +38,13 @@ struct VerificationHandler: Sendable {
     func repair(from source: UInt64, isConfirmed: Bool) async throws -> ClusterVerify.RepairPlan {
         let view = try await node.member.refreshView()
         guard let sourceStatus = view.allStatuses.first(where: { $0.id == source }) else {
-            throw CommandFailure(
-                description: "node \(source) does not answer; 'conclave cluster status' shows the nodes that do")
+            throw CommandFailure("node \(source) does not answer; 'conclave cluster status' shows the nodes that do")
         }
         guard let integrity = sourceStatus.integrity else {
-            throw CommandFailure(description: "node \(source) runs a release before 0.10.0; upgrade it")
+            throw CommandFailure("node \(source) runs a release before 0.10.0; upgrade it")
         }
         guard integrity.damage == nil, sourceStatus.conflictIndex == nil else {
-            throw CommandFailure(
-                description: "node \(source) is damaged itself, or has a log conflict; name another node")
+            throw CommandFailure("node \(source) is damaged itself, or has a log conflict; name another node")
         }
         // Also repair the nodes that serve no clients: one whose state differs from the majority's may lag too far to
         // be compared.
@@ -61,8 +59,7 @@ struct VerificationHandler: Sendable {
             !view.allStatuses.contains { $0.id == id && $0.integrity != nil }
         }) {
             throw CommandFailure(
-                description:
-                    "node \(unavailableNode) differs, but is down or runs a release before 0.10.0; start, upgrade or remove it"
+                "node \(unavailableNode) differs, but is down or runs a release before 0.10.0; start, upgrade or remove it"
             )
         }
         let servingVoterCount = view.allStatuses.count {
@@ -80,8 +77,7 @@ struct VerificationHandler: Sendable {
                     index == 0
                     ? ""
                     : "the repair has begun on \(ClusterFindings.describeNodes(Array(orderedTargets[..<index]))), but "
-                throw CommandFailure(
-                    description: "\(progressPrefix)node \(target) does not answer; run the command again")
+                throw CommandFailure("\(progressPrefix)node \(target) does not answer; run the command again")
             }
         }
         return plan
@@ -89,7 +85,7 @@ struct VerificationHandler: Sendable {
 
     func compact() async throws -> Compact.Report {
         guard !node.isCompacting.exchange(true, ordering: .acquiringAndReleasing) else {
-            throw CommandFailure(description: "the node is compacting its state already; wait until it has finished")
+            throw CommandFailure("the node is compacting its state already; wait until it has finished")
         }
         defer { node.isCompacting.store(false, ordering: .releasing) }
         let environment = node.store.environment
@@ -100,22 +96,20 @@ struct VerificationHandler: Sendable {
             freeByteCount < requiredByteCount
         {
             throw CommandFailure(
-                description:
-                    "the new file needs \(requiredByteCount >> 20) MiB, and only \(freeByteCount >> 20) MiB are free; free some space"
+                "the new file needs \(requiredByteCount >> 20) MiB, and only \(freeByteCount >> 20) MiB are free; free some space"
             )
         }
         do {
             try await runBlocking { try Compaction.run(environment) }
         } catch Compaction.Failure.busy {
             throw CommandFailure(
-                description:
-                    "a backup or a verification is still reading the old file; nothing has changed, so try again later")
+                "a backup or a verification is still reading the old file; nothing has changed, so try again later")
         } catch Compaction.Failure.interrupted {
-            throw CommandFailure(description: "the node has installed a snapshot meanwhile; run the command again")
+            throw CommandFailure("the node has installed a snapshot meanwhile; run the command again")
         } catch {
             guard let damage = StateDamage(error) else { throw error }
             node.store.suspectDamage()
-            throw CommandFailure(description: "\(damage); nothing was compacted, see 'conclave status'")
+            throw CommandFailure("\(damage); nothing was compacted, see 'conclave status'")
         }
         return Compact.Report(
             bytesBefore: initialStatistics.usedBytes, bytesAfter: try environment.statistics().usedBytes)

@@ -38,7 +38,7 @@ package struct Template: Sendable {
         self.path = path
         var parser = TemplateParser(text)
         do throws(InvalidValue) { parts = try parser.parts() } catch {
-            throw CommandFailure(description: "line \(parser.line) of '\(path)': \(error.reason)")
+            throw CommandFailure("line \(parser.line) of '\(path)': \(error.reason)")
         }
         var seen: Set<String> = []
         let lineWarnings = parser.warnings.sorted { $0.line < $1.line }.map {
@@ -55,7 +55,7 @@ package struct Template: Sendable {
         }
         if location.hasContent(blankText.withUnsafeBytes { SecretBytes(copying: $0) }) { return }
         throw CommandFailure(
-            description: "the template '\(path)' is empty; check the program that wrote it, or delete '\(file.path)'")
+            "the template '\(path)' is empty; check the program that wrote it, or delete '\(file.path)'")
     }
 
     var references: [ValueReference] {

@@ -46,11 +46,11 @@ struct MemberPlace {
         guard let names else { return try target.setting(path: path, to: value) }
         let (parent, positions) = target.follow(names)
         guard positions.count >= requiredDepth else {
-            throw CommandFailure(description: "is in a list, and the target has no element there; copy the whole list")
+            throw CommandFailure("is in a list, and the target has no element there; copy the whole list")
         }
         guard parent.kind == .object else {
             let parentPath = names[..<positions.count].joined(separator: ".").asOneLine
-            throw CommandFailure(description: "'\(parentPath)' is \(parent.typeName) in the target; copy all of it")
+            throw CommandFailure("'\(parentPath)' is \(parent.typeName) in the target; copy all of it")
         }
         let nested = names[(positions.count + 1)...].reversed().reduce(value) {
             .object([JSONMember(name: $1, value: $0)])

@@ -41,7 +41,7 @@ struct SecretCopy: AsyncParsableCommand {
         try await withDiffExitStatus {
             let (from, to) = try options.locations(from: self.from, to: self.to)
             guard to.reference.source.stage == nil, to.reference.source.versionID == nil else {
-                throw CommandFailure(description: "TO cannot name a version, since a copy becomes the current one")
+                throw CommandFailure("TO cannot name a version, since a copy becomes the current one")
             }
             let progress = ProgressLine("Listing")
             defer { progress.end() }
@@ -54,11 +54,11 @@ struct SecretCopy: AsyncParsableCommand {
                 progress.update(dryRun ? "Comparing" : "Copying", done: index, of: jobs.count)
                 let entries: [ImportReport.Entry]
                 do {
-                    guard !Interruption.isRequested else { throw CommandFailure(description: "interrupted") }
+                    guard !Interruption.isRequested else { throw CommandFailure("interrupted") }
                     entries = try await copier.copy(job)
                 } catch {
                     throw CommandFailure(
-                        description: "\(error)\n\(index) of \(jobs.count) secrets are done. "
+                        "\(error)\n\(index) of \(jobs.count) secrets are done. "
                             + "Run the command again to go on with \(job.target).")
                 }
                 report.entries += entries
@@ -93,15 +93,14 @@ struct SecretCopy: AsyncParsableCommand {
 
     private func folderJobs(_ from: SecretLocation, _ to: SecretLocation) async throws -> [SecretCopier.Job] {
         guard to.isFolder else {
-            throw CommandFailure(description: "FROM is a folder, so TO must be one too, like \(to.id)/")
+            throw CommandFailure("FROM is a folder, so TO must be one too, like \(to.id)/")
         }
         let jobs = try await from.list().sorted { $0.key < $1.key }.map {
             SecretCopier.Job(source: $0.value, sourceName: $0.key, target: to.id + $0.key)
         }
         guard let first = jobs.first else { throw await from.emptyFolderError() }
         if let job = jobs.first(where: { $0.target.hasPrefix(from.id) }), try await isSameAccount(first.source, to) {
-            throw CommandFailure(
-                description: "the copy \(job.target) would be inside its source \(from.id); choose another folder")
+            throw CommandFailure("the copy \(job.target) would be inside its source \(from.id); choose another folder")
         }
         return jobs
     }

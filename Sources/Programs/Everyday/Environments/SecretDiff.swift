@@ -61,7 +61,7 @@ struct SecretDiff: AsyncParsableCommand {
         let fromValue = try SecretDocument(fromVersion).value(at: from.reference.member ?? member)
         let toValue = try SecretDocument(toVersion).value(at: member)
         guard fromValue != nil || toValue != nil else {
-            throw CommandFailure(description: "neither secret has the member '\(member.asOneLine)'")
+            throw CommandFailure("neither secret has the member '\(member.asOneLine)'")
         }
         return [row(toVersion.name, Difference.ofMember(member, fromValue, toValue))]
     }
@@ -157,7 +157,7 @@ private struct DiffSide {
             return
         }
         guard location.reference.member == nil else {
-            throw CommandFailure(description: "a member cannot be compared with a folder; name a secret in it")
+            throw CommandFailure("a member cannot be compared with a folder; name a secret in it")
         }
         let document = try SecretDocument(try await location.readExisting())
         names = Set(document.members.map(\.name))

@@ -63,12 +63,12 @@ struct SecretExport: AsyncParsableCommand {
             try PrivateOutputFile(path: try RawSetting(text: $0, origin: "--output").parse(SettingParser.outputFile))
         }
         guard file != nil || showValues || isatty(STDOUT_FILENO) != 1 else {
-            throw CommandFailure(description: "this would show the values; give --output FILE, or --show-values")
+            throw CommandFailure("this would show the values; give --output FILE, or --show-values")
         }
         let client = try APIClient(try identity.settingsSource(), retryPolicy: .bulk)
         let location = try SecretLocation(source, origin: "SOURCE", client: client)
         let variables = location.isFolder ? try await readFolder(location) : try await readMembers(location)
-        guard !variables.isEmpty else { throw CommandFailure(description: "\(location.label) has nothing to export") }
+        guard !variables.isEmpty else { throw CommandFailure("\(location.label) has nothing to export") }
         let writer = ExportWriter(
             format: resolvedFormat, dialect: dialect, names: names, hasPropertiesExtension: hasExtension("properties"))
         let text = try writer.text(of: variables, folder: location.isFolder ? location.id : "")
@@ -89,8 +89,7 @@ struct SecretExport: AsyncParsableCommand {
 
     private func readMembers(_ location: SecretLocation) async throws -> [Variable] {
         guard location.reference.member == nil else {
-            throw CommandFailure(
-                description: "export takes a folder or a secret; for a member, use 'conclave secret get'")
+            throw CommandFailure("export takes a folder or a secret; for a member, use 'conclave secret get'")
         }
         return try SecretDocument(try await location.readExisting()).members.map {
             Variable(name: $0.name, value: $0.value.asValue, member: $0.value)

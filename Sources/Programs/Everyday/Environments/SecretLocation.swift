@@ -23,7 +23,7 @@ struct SecretLocation {
     let profile: String?
 
     init(_ text: String, origin: String, client: APIClient, profile: String? = nil) throws {
-        let notSecret = CommandFailure(description: "this command takes only secrets; for a parameter, use 'aws ssm'")
+        let notSecret = CommandFailure("this command takes only secrets; for a parameter, use 'aws ssm'")
         let selection = NameSelection(text)
         // A path of parameters does not parse as a reference.
         guard !selection.isForParameters else { throw notSecret }
@@ -33,7 +33,7 @@ struct SecretLocation {
         self.profile = profile
         guard reference.source.kind == .secret else { throw notSecret }
         guard !id.hasSuffix("/") || (isFolder && id.hasOnlySecretNameCharacters), !id.contains("*") else {
-            throw CommandFailure(description: "'\(text.asOneLine)' is neither a secret nor a folder, like prod/shop/")
+            throw CommandFailure("'\(text.asOneLine)' is neither a secret nor a folder, like prod/shop/")
         }
     }
 
@@ -56,10 +56,10 @@ struct SecretLocation {
         if let results = try? await client.search(search, pagesMax: 1),
             let advice = await client.requestOffer(for: search, beyond: results).advice
         {
-            return CommandFailure(description: "found no secret in \(label) that you may read. \(advice)")
+            return CommandFailure("found no secret in \(label) that you may read. \(advice)")
         }
         return CommandFailure(
-            description: "found no secret in \(label); check the name, and that you are allowed "
+            "found no secret in \(label); check the name, and that you are allowed "
                 + "secretsmanager:DescribeSecret there")
     }
 
@@ -82,7 +82,7 @@ struct SecretLocation {
         do { return try await secret.read(reference) } catch {
             let folder = try? await client.search(SecretSearch(prefix: id + "/"), pagesMax: 1)
             guard folder?.secrets.isEmpty == false else { throw error }
-            throw CommandFailure(description: "\(error)\nFor the folder, write \(id)/.")
+            throw CommandFailure("\(error)\nFor the folder, write \(id)/.")
         }
     }
 }

@@ -17,7 +17,7 @@ struct CursorFile: Sendable {
         var status = stat()
         if lstat(path, &status) != 0 {
             guard errno == ENOENT else {
-                throw CommandFailure(description: "cannot reach '\(path)': \(String(cString: strerror(errno)))")
+                throw CommandFailure("cannot reach '\(path)': \(String(cString: strerror(errno)))")
             }
             return nil
         }
@@ -31,7 +31,6 @@ struct CursorFile: Sendable {
     func write(_ cursor: String) throws(CommandFailure) { try TextFile.write(cursor + "\n", to: path) }
 
     private func refusal(_ reason: String) -> CommandFailure {
-        CommandFailure(
-            description: "'\(path)' (--cursor-file) \(reason); name a new file, or one that this command wrote")
+        CommandFailure("'\(path)' (--cursor-file) \(reason); name a new file, or one that this command wrote")
     }
 }

@@ -103,7 +103,6 @@ struct ProjectFileUpdate {
     }
 
     private static func refusal(_ problem: String, _ entry: String) -> CommandFailure {
-        CommandFailure(
-            description: "\(ProjectFile.name) \(problem), so nothing is imported; add \(entry) to it yourself")
+        CommandFailure("\(ProjectFile.name) \(problem), so nothing is imported; add \(entry) to it yourself")
     }
 }

@@ -46,8 +46,7 @@ struct SecretSelection: Sendable {
         }
         guard !explicitAssignments.isEmpty || !groups.isEmpty else {
             throw CommandFailure(
-                description:
-                    "no secret is named; give --env, --secret, --prefix, or an --env-file with a reference in it")
+                "no secret is named; give --env, --secret, --prefix, or an --env-file with a reference in it")
         }
     }
 
@@ -80,7 +79,7 @@ struct SecretSelection: Sendable {
     private mutating func add(_ assignments: [VariableAssignment], origin: String) throws(CommandFailure) {
         var assignedVariables: Set<String> = []
         if let duplicate = assignments.first(where: { !assignedVariables.insert($0.variable).inserted }) {
-            throw CommandFailure(description: "\(origin) sets \(duplicate.variable) twice; remove one")
+            throw CommandFailure("\(origin) sets \(duplicate.variable) twice; remove one")
         }
         explicitAssignments = (explicitAssignments.filter { !assignedVariables.contains($0.variable) } + assignments)
             .sorted { $0.variable < $1.variable }

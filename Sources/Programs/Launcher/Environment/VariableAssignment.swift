@@ -28,9 +28,7 @@ struct VariableAssignment: Equatable {
                 line.hasPrefix("export ") ? String(line.dropFirst("export ".count)) : line, origin: origin)
             guard let reference = unquoted(rest.trimmed) else {
                 throw CommandFailure(
-                    description:
-                        "\(origin) has an unclosed quote, or more than one word; put a reference with blanks into quotes"
-                )
+                    "\(origin) has an unclosed quote, or more than one word; put a reference with blanks into quotes")
             }
             var assignment = try VariableAssignment(variable, reference, origin: origin)
             assignment.location = origin
@@ -43,13 +41,12 @@ struct VariableAssignment: Equatable {
     {
         guard let equalsIndex = text.firstIndex(of: "=") else {
             let hint = origin == "--env" ? ", or choose an environment with --environment" : ""
-            throw CommandFailure(description: "\(origin) has no '='; write it like DB_PASSWORD=prod/db#password\(hint)")
+            throw CommandFailure("\(origin) has no '='; write it like DB_PASSWORD=prod/db#password\(hint)")
         }
         let variable = text[..<equalsIndex].trimmed
         guard VariableName.isValid(variable) else {
             throw CommandFailure(
-                description:
-                    "\(origin) does not begin with a variable's name; use letters, digits and '_', and no digit first")
+                "\(origin) does not begin with a variable's name; use letters, digits and '_', and no digit first")
         }
         return (variable, String(text[text.index(after: equalsIndex)...]))
     }
@@ -71,7 +68,7 @@ struct VariableAssignment: Equatable {
 extension VariableAssignment {
     private init(_ variable: String, _ text: String, origin: String) throws(CommandFailure) {
         do throws(InvalidValue) { self.init(variable: variable, reference: try Self.parseReference(text)) } catch {
-            throw CommandFailure(description: "the reference for \(variable) in \(origin) \(error.reason)")
+            throw CommandFailure("the reference for \(variable) in \(origin) \(error.reason)")
         }
     }
 

@@ -69,8 +69,7 @@ struct SandboxFileSystem: Sendable {
         let mounted = (systemPaths + additionalMounts).compactMap(realPath)
         for path in paths.compactMap(realPath) {
             guard let folder = mounted.first(where: { (path + "/").hasPrefix($0 + "/") }) else { continue }
-            throw CommandFailure(
-                description: "'\(path)' is inside '\(folder)', which functions can see; move it elsewhere")
+            throw CommandFailure("'\(path)' is inside '\(folder)', which functions can see; move it elsewhere")
         }
     }
 

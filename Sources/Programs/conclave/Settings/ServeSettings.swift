@@ -81,8 +81,7 @@ struct ServeSettings: Sendable {
     init(_ source: SettingsSource) throws(CommandFailure) {
         guard let dataDirectory = try source.read("data-dir", SettingParser.path) else {
             throw CommandFailure(
-                description:
-                    "no data directory: give --data-dir, or CONCLAVE_DATA_DIR, or data-dir in the configuration file")
+                "no data directory: give --data-dir, or CONCLAVE_DATA_DIR, or data-dir in the configuration file")
         }
         self.dataDirectory = dataDirectory
         sealKeyFile =
@@ -100,8 +99,7 @@ struct ServeSettings: Sendable {
             let setting = source.rawSetting("peer-listen")
         {
             throw CommandFailure(
-                description:
-                    "'\(setting.text)' (\(setting.origin)) stands for every address of this machine, which no other node can dial; "
+                "'\(setting.text)' (\(setting.origin)) stands for every address of this machine, which no other node can dial; "
                     + "say with peer-advertise (HOST:PORT) where the others reach this one")
         }
         joinAddresses = try source.readList("join", SettingParser.address)
@@ -116,8 +114,7 @@ struct ServeSettings: Sendable {
         case (let certificate?, let key?): certificateFiles = (certificate, key)
         case (nil, nil): certificateFiles = nil
         default:
-            throw CommandFailure(
-                description: "tls-certificate-file and tls-key-file belong together: give both or neither")
+            throw CommandFailure("tls-certificate-file and tls-key-file belong together: give both or neither")
         }
         eventLoopCount =
             try source.read("event-loops", SettingParser.number(in: 1...256))

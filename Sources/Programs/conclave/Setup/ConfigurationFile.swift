@@ -31,7 +31,7 @@ struct ConfigurationFile {
         get throws {
             guard let path = settings["data-dir"], path.hasPrefix("/") else {
                 throw CommandFailure(
-                    description: "'\(PackageFiles.configuration)' needs an absolute data-dir, like /var/lib/conclave")
+                    "'\(PackageFiles.configuration)' needs an absolute data-dir, like /var/lib/conclave")
             }
             return DataDirectory(path: path)
         }
@@ -42,7 +42,7 @@ struct ConfigurationFile {
         let wanted = defaults.merging(required) { $1 }.filter { operatorSettings[$0.key] == nil }
         if let name = Self.firstDifference(of: required, from: operatorSettings.merging(wanted) { $1 }) {
             throw CommandFailure(
-                description: "'\(PackageFiles.configuration)' sets \(name) to '\(operatorSettings[name] ?? "")', not "
+                "'\(PackageFiles.configuration)' sets \(name) to '\(operatorSettings[name] ?? "")', not "
                     + "'\(required[name] ?? "")'; setup keeps your lines, so change that line or the flag")
         }
         guard !wanted.isEmpty else { return try Self(operatorText) }
@@ -52,8 +52,7 @@ struct ConfigurationFile {
             file.settings == operatorSettings.merging(wanted, uniquingKeysWith: { $1 })
         else {
             throw CommandFailure(
-                description:
-                    "setup cannot append to '\(PackageFiles.configuration)'; set these there yourself:\n\(lines)")
+                "setup cannot append to '\(PackageFiles.configuration)'; set these there yourself:\n\(lines)")
         }
         return file
     }

@@ -34,7 +34,7 @@ extension InstalledNode {
             do {
                 key = try await invite(user, account: account, until: details.createdAt + SetupToken.validSeconds)
             } catch {
-                throw CommandFailure(description: "cannot create a runner's token, which --next none skips: \(error)")
+                throw CommandFailure("cannot create a runner's token, which --next none skips: \(error)")
             }
             let endpoints = Set(members.nodes.map { "https://\($0.apiAddress)" }).sorted()
             details.ca = try clientCA()
@@ -53,7 +53,7 @@ extension InstalledNode {
     private func invite(_ user: RunnerUser, account: String?, until deadline: Int64) async throws -> AccessCredentials {
         let candidates = try account.map { [$0] } ?? accounts().map(\.account)
         guard candidates.count == 1 else {
-            throw CommandFailure(description: "the cluster has several accounts; choose the runner's with --account")
+            throw CommandFailure("the cluster has several accounts; choose the runner's with --account")
         }
         let root = try makeRootKey(account: candidates[0])
         do {

@@ -70,8 +70,7 @@ struct InstalledNode {
             }
             guard service.isActive else { throw service.failure("has stopped") }
             if .now > unsealDeadline, AdminClient(directory: directory).isNodeSealed {
-                throw CommandFailure(
-                    description: "the node is sealed; open it with: " + commandLine("operator open --shares"))
+                throw CommandFailure("the node is sealed; open it with: " + commandLine("operator open --shares"))
             }
             try await Task.sleep(for: .milliseconds(250))
         }
@@ -91,7 +90,7 @@ struct InstalledNode {
             words.drop { !$0.withUnsafeBytes { $0.elementsEqual(name.utf8) } }.dropFirst().first
         }
         guard let id = value("access_key_id")?.unwipedString, let secret = value("secret_access_key") else {
-            throw CommandFailure(description: "the node's answer holds no root key")
+            throw CommandFailure("the node's answer holds no root key")
         }
         try SetupProgress.update { $0.unshownRootKeys.append(id) }
         return AccessCredentials(accessKeyID: id, secret: secret)

@@ -37,7 +37,7 @@ enum MachineChecks {
         let free = Int(clamping: status.f_bavail * status.f_frsize)
         guard free > settings.reserveFreeByteCount else {
             throw CommandFailure(
-                description: "'\(path)' has only \(free >> 20) MiB free, so the cluster would refuse writes; make room")
+                "'\(path)' has only \(free >> 20) MiB free, so the cluster would refuse writes; make room")
         }
         if free >> 30 < advisedFreeGiB {
             warn("'\(path)' has only \(free >> 20) MiB free; plan for \(advisedFreeGiB) GiB")
@@ -56,19 +56,17 @@ enum MachineChecks {
             do { channels.append(try await listen(host, port)) } catch {
                 let reason = (error as? IOError).map { String(cString: strerror($0.errnoCode)) } ?? "unknown name"
                 throw CommandFailure(
-                    description:
-                        "cannot listen on port \(port) of \(host) (\(reason)); free it, or give another --\(name)")
+                    "cannot listen on port \(port) of \(host) (\(reason)); free it, or give another --\(name)")
             }
             if (1..<1_024).contains(port), port < firstUnprivilegedPort {
-                throw CommandFailure(description: "the service may not bind port \(port); give --\(name) a higher one")
+                throw CommandFailure("the service may not bind port \(port); give --\(name) a higher one")
             }
         }
     }
 
     static func checkOwnName(_ host: String) async throws {
         guard resolves(host) else {
-            throw CommandFailure(
-                description: "the name '\(host)' does not resolve; add it to DNS, or give --host an address")
+            throw CommandFailure("the name '\(host)' does not resolve; add it to DNS, or give --host an address")
         }
         guard let channel = try? await listen(host, 0) else {
             return warn("'\(host)' is not an address of this machine, which is right only behind NAT")
@@ -84,8 +82,7 @@ enum MachineChecks {
             }
         }
         throw CommandFailure(
-            description:
-                "no node answers at \(peers.map(\.description).joined(separator: ", ")); check DNS and firewalls")
+            "no node answers at \(peers.map(\.description).joined(separator: ", ")); check DNS and firewalls")
     }
 
     /// Lists the backup's bucket, if there is one.
@@ -110,7 +107,7 @@ enum MachineChecks {
             }
         } catch {
             let problem = "cannot list '\(address)' (\(error)); check the bucket, its credentials and the --s3 flags"
-            if isRequired { throw CommandFailure(description: problem) }
+            if isRequired { throw CommandFailure(problem) }
             warn(problem)
         }
     }
@@ -120,8 +117,7 @@ enum MachineChecks {
         let pem = try TextFile.readPEM(files.certificate)
         let key = TextEncoding.ascii(try ValueInput.read(file: files.key))
         do { try Credential(certificatePEM: pem, privateKeyPEM: key).checkHandshake() } catch {
-            throw CommandFailure(
-                description: "'\(files.certificate)' and '\(files.key)' cannot be used for TLS: \(error.reason)")
+            throw CommandFailure("'\(files.certificate)' and '\(files.key)' cannot be used for TLS: \(error.reason)")
         }
         let chain = try Certificate.bundle(pem: pem)
         let trusted = (try? Certificate.bundle(pem: ca ?? TextFile.readPEM(PackageFiles.systemCAs))) ?? []
@@ -131,7 +127,7 @@ enum MachineChecks {
         } catch {
             let problem = "strict clients reject '\(files.certificate)' (\(error))"
             // Many clients are more lenient than this check, so the operator's explicit choice stands.
-            guard ca != nil else { throw CommandFailure(description: "\(problem); name its CA with --ca-bundle") }
+            guard ca != nil else { throw CommandFailure("\(problem); name its CA with --ca-bundle") }
             warn(problem)
         }
         for name in names where chain.first?.covers(host: name) == false {
@@ -143,8 +139,7 @@ enum MachineChecks {
     static func checkOutputIsKept() throws {
         if DataDirectory.isSameFile("/proc/self/fd/1", "/dev/null") {
             throw CommandFailure(
-                description:
-                    "the output is closed or discarded, so the root key and shares would be lost; send it to a terminal or a file"
+                "the output is closed or discarded, so the root key and shares would be lost; send it to a terminal or a file"
             )
         }
     }

@@ -26,15 +26,14 @@ extension NodeSetup {
             guard let path = settings[name] else { continue }
             var status = stat()
             guard stat(path, &status) == 0, status.st_mode & S_IFMT == S_IFREG else {
-                throw CommandFailure(description: "there is no file '\(path)'; name this machine's with --\(name)")
+                throw CommandFailure("there is no file '\(path)'; name this machine's with --\(name)")
             }
             let isPublic = ["tls-certificate-file", "s3-ca-file"].contains(name)
             let isPrivate = FileAccess(status).violation(for: .init(user: service.user, groups: [status.st_gid])) == nil
             if isPublic || isPrivate, service.canRead(path) { continue }
             guard let copy = Self.copies[name], copy != path, requested.required[name] != nil else {
                 throw CommandFailure(
-                    description:
-                        "the service cannot use '\(path)'; keep it outside /home and /tmp, owned by root:conclave with mode 640"
+                    "the service cannot use '\(path)'; keep it outside /home and /tmp, owned by root:conclave with mode 640"
                 )
             }
             requested.required[name] = copy
@@ -47,8 +46,7 @@ extension NodeSetup {
     func planOwnCA(_ pem: String?, settings: [String: String], _ plan: inout SetupPlan) throws {
         guard let pem else { return }
         guard settings["tls-certificate-file"] != nil else {
-            throw CommandFailure(
-                description: "--ca-bundle is the CA of your own certificate; give --tls-certificate-file too")
+            throw CommandFailure("--ca-bundle is the CA of your own certificate; give --tls-certificate-file too")
         }
         try plan.addFile(
             SecretBytes(utf8: pem), at: PackageFiles.ca,
@@ -62,7 +60,7 @@ extension NodeSetup {
         let lines = newFile.settings.filter { file.operatorSettings[$0.key] == nil }.map { "\n        \($0): \($1)" }
         plan.add("Add to \(path):" + lines.sorted().joined()) {
             guard try TextFile.read(path) == file.text else {
-                throw CommandFailure(description: "'\(path)' was edited meanwhile")
+                throw CommandFailure("'\(path)' was edited meanwhile")
             }
             try PackageFiles.write(SecretBytes(utf8: newFile.text), to: path)
         }
@@ -81,8 +79,7 @@ extension NodeSetup {
         let dropIn = try SystemdService.dropIn(writingTo: path)
         // Creating the directory would hide a missing mount.
         guard access(path + "/.", F_OK) == 0 else {
-            throw CommandFailure(
-                description: "there is no directory '\(path)'; mount the nodes' shared backup directory there")
+            throw CommandFailure("there is no directory '\(path)'; mount the nodes' shared backup directory there")
         }
         if options.role == .create, Self.isEmpty(path) == false {
             MachineChecks.warn("'\(path)' is not empty; a new cluster does not restore the backups of another")
@@ -97,12 +94,11 @@ extension NodeSetup {
     /// Hands an empty directory of root's, such as a new mount, to the service's user. Any other must be writable.
     func planWriteAccess(to path: String, mayChangeOwner: Bool, _ plan: inout SetupPlan) throws {
         guard !SystemdService.hides(path) else {
-            throw CommandFailure(
-                description: "systemd hides '\(path)' from the service; choose a directory under /mnt or /srv")
+            throw CommandFailure("systemd hides '\(path)' from the service; choose a directory under /mnt or /srv")
         }
         if service.canWrite(path) { return }
         let failure = CommandFailure(
-            description: "the user conclave (uid \(service.user)) cannot write to '\(path)'; give it access, "
+            "the user conclave (uid \(service.user)) cannot write to '\(path)'; give it access, "
                 + "and for a shared directory the same uid on all nodes")
         var status = stat()
         guard mayChangeOwner, lstat(path, &status) == 0, status.st_mode & S_IFMT == S_IFDIR, status.st_uid == 0,
@@ -129,8 +125,7 @@ extension SetupCommand {
         let text = try TextFile.readPEM(caBundle)
         guard let certificates = try? Certificate.bundle(pem: text), certificates.count <= Self.caCountMax else {
             throw CommandFailure(
-                description:
-                    "'\(caBundle)' must have 1 to \(Self.caCountMax) certificates in PEM; give only your own CA")
+                "'\(caBundle)' must have 1 to \(Self.caCountMax) certificates in PEM; give only your own CA")
         }
         return certificates.map(\.pem).joined()
     }

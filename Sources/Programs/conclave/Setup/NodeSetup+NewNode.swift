@@ -27,7 +27,7 @@ extension NodeSetup {
         let given = requested.defaults.merging(file.operatorSettings) { $1 }.merging(requested.required) { $1 }
         let settings = try ServeSettings(SettingsSource(flags: given))
         guard let peerAddress = settings.peerAdvertise, let apiAddress = settings.apiAddress(port: settings.port) else {
-            throw CommandFailure(description: "the node has no address that others can dial; give --host")
+            throw CommandFailure("the node has no address that others can dial; give --host")
         }
         try planCopies(of: &requested, among: given, &plan)
         let newFile = try file.adding(requested.required, defaults: requested.defaults)
@@ -62,26 +62,23 @@ extension NodeSetup {
     private func checkFounding() throws -> SetupProgress.Founding {
         guard (progress?.phase ?? .preparing) == .preparing else {
             throw CommandFailure(
-                description:
-                    "this machine was a node, and '\(directory.path)' has lost its data; mount its disk, or rejoin "
+                "this machine was a node, and '\(directory.path)' has lost its data; mount its disk, or rejoin "
                     + "with --join. To create a new, empty cluster instead, first delete '\(PackageFiles.progress)'")
         }
         guard file.operatorSettings["join"] == nil else {
             throw CommandFailure(
-                description: "'\(PackageFiles.configuration)' names a cluster to join; use --join, or remove that line")
+                "'\(PackageFiles.configuration)' names a cluster to join; use --join, or remove that line")
         }
         try SettingParser.checkNewRegion(options.region ?? "")
         let founding = SetupProgress.Founding(
             account: options.account ?? AccountNumber.random(), shareCount: options.shareCount ?? 5,
             shareThreshold: options.shareThreshold ?? 3)
         guard let account = AccountID(founding.account), account != .nobody else {
-            throw CommandFailure(description: "'\(founding.account)' is not an account: give 12 digits")
+            throw CommandFailure("'\(founding.account)' is not an account: give 12 digits")
         }
         guard ShareSet.split(.random(), into: founding.shareCount, threshold: founding.shareThreshold) != nil else {
             throw CommandFailure(
-                description:
-                    "--share-threshold must be at least 2 and at most --share-count, which is at most \(ShareSet.countMax)"
-            )
+                "--share-threshold must be at least 2 and at most --share-count, which is at most \(ShareSet.countMax)")
         }
         return founding
     }
@@ -89,7 +86,7 @@ extension NodeSetup {
     private func readNodeToken() throws -> SetupToken {
         let token = try options.readToken()
         guard token.details.settings != nil else {
-            throw CommandFailure(description: "this token is for --runner; \(SetupToken.advice(for: .node))")
+            throw CommandFailure("this token is for --runner; \(SetupToken.advice(for: .node))")
         }
         try token.checkTime(now: WallClock.seconds)
         return token
@@ -98,8 +95,7 @@ extension NodeSetup {
     private func planDataDirectory(_ plan: inout SetupPlan) throws {
         guard !service.isActive else {
             throw CommandFailure(
-                description:
-                    "the service runs, but '\(directory.path)' holds no node; first run: sudo systemctl stop conclave")
+                "the service runs, but '\(directory.path)' holds no node; first run: sudo systemctl stop conclave")
         }
         // `operator init` renames its draft last, so a cluster that still has it has never served.
         let draft = directory.keyringFile + ".draft"
@@ -149,19 +145,19 @@ extension NodeSetup {
         }
         let settings = try ServeSettings(SettingsSource(flags: values))
         guard let token = JoinToken(textFormat: try ValueInput.read(STDIN_FILENO, named: "the token")) else {
-            throw CommandFailure(description: "the token admits no node; \(SetupToken.advice(for: .node))")
+            throw CommandFailure("the token admits no node; \(SetupToken.advice(for: .node))")
         }
         let join = NodeJoin(
             settings: settings, directory: DataDirectory(path: settings.dataDirectory),
             logger: Logger(label: "conclave") { _ in SwiftLogNoOpLogHandler() }, processEvents: ProcessEvents(),
             token: token)
         do {
-            guard try await join.run() else { throw CommandFailure(description: "the join was interrupted") }
+            guard try await join.run() else { throw CommandFailure("the join was interrupted") }
         } catch let failure as NodeJoin.Failure
             where [.refused(.tokenUnknown), .refused(.tokenExpired)].contains(failure.cause)
         {
             throw CommandFailure(
-                description: "the token is used up or has expired; \(SetupToken.advice(for: .node))\n"
+                "the token is used up or has expired; \(SetupToken.advice(for: .node))\n"
                     + "If you have not used it, look for an unknown node in 'conclave cluster members'.")
         }
     }

@@ -80,17 +80,15 @@ struct NodeSetup {
         }
         if let name = ConfigurationFile.firstDifference(of: wanted, from: file.settings) {
             throw CommandFailure(
-                description:
-                    "this machine is a node already, and its \(name) is not '\(wanted[name] ?? "")'; to change that, "
+                "this machine is a node already, and its \(name) is not '\(wanted[name] ?? "")'; to change that, "
                     + "edit '\(PackageFiles.configuration)' and run: sudo systemctl restart conclave")
         }
         if let region = options.region, try region != directory.region() {
             throw CommandFailure(
-                description:
-                    "this machine is a node of another region than \(region) already; a region cannot be renamed")
+                "this machine is a node of another region than \(region) already; a region cannot be renamed")
         }
         if options.role == .join, file.settings["join"] == nil {
-            throw CommandFailure(description: "this machine has a cluster of its own; \(startOverAdvice)")
+            throw CommandFailure("this machine has a cluster of its own; \(startOverAdvice)")
         }
         try planOwnCA(try options.readCABundle(), settings: file.settings, &plan)
         return file.settings
@@ -101,8 +99,7 @@ struct NodeSetup {
             return MachineChecks.warn("this machine is a node already, so the token is not used")
         }
         guard try options.readToken().details.cluster == cluster else {
-            throw CommandFailure(
-                description: "this machine is a node of another cluster than the token's; \(startOverAdvice)")
+            throw CommandFailure("this machine is a node of another cluster than the token's; \(startOverAdvice)")
         }
     }
 
@@ -119,8 +116,7 @@ struct NodeSetup {
                 "'\(path)' is not the cluster's current CA; to renew it, delete it and run setup again")
         }
         if node.caFile != nil, node.settings.values.contains(path) {
-            throw CommandFailure(
-                description: "a setting uses '\(path)', where setup puts the cluster's CA; rename that file")
+            throw CommandFailure("a setting uses '\(path)', where setup puts the cluster's CA; rename that file")
         }
         let backup = "\(path).\(WallClock.seconds)"
         plan.add(

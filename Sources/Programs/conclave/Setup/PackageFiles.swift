@@ -39,8 +39,7 @@ enum PackageFiles {
         guard lstat(path, &status) == 0 else { return nil }
         guard status.st_mode & S_IFMT == S_IFREG else {
             throw CommandFailure(
-                description:
-                    "'\(path)' is a link or a special file, which setup does not write to; put a plain file there")
+                "'\(path)' is a link or a special file, which setup does not write to; put a plain file there")
         }
         return status
     }

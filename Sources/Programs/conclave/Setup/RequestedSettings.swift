@@ -33,8 +33,7 @@ struct RequestedSettings {
             let text = required[listener] ?? configured[listener] ?? defaults[listener] ?? ""
             let port = try RawSetting(text: text, origin: "--\(listener)").parse(SettingParser.listenAddress).port
             guard let address = NodeAddress(host: host, port: UInt16(port)) else {
-                throw CommandFailure(
-                    description: "nobody can dial '\(host)' at port \(port); check --host and --\(listener)")
+                throw CommandFailure("nobody can dial '\(host)' at port \(port); check --host and --\(listener)")
             }
             required[advertised] = address.description
         }

@@ -52,7 +52,7 @@ struct RunnerSetup {
             if current == value { continue }
             guard current == packagedValues[name] else {
                 throw CommandFailure(
-                    description: "'\(PackageFiles.runnerEnvironment)' sets \(name) to '\(current)', not '\(value)'; "
+                    "'\(PackageFiles.runnerEnvironment)' sets \(name) to '\(current)', not '\(value)'; "
                         + "setup keeps your lines, so change or delete that one")
             }
             lines[index] = "\(name)=\(value)"
@@ -90,7 +90,7 @@ struct RunnerSetup {
         let token = try options.readToken()
         guard let runner = token.details.runner, runner.user.allSatisfy({ $0.isLetter || $0.isNumber || $0 == "-" })
         else {
-            throw CommandFailure(description: "this token is not for a runner; \(SetupToken.advice(for: .runner))")
+            throw CommandFailure("this token is not for a runner; \(SetupToken.advice(for: .runner))")
         }
         try token.checkTime(now: WallClock.seconds)
         try SettingParser.checkNewRegion(token.details.region)
@@ -108,7 +108,7 @@ struct RunnerSetup {
         let advice = "if it has a certificate of your own, name its CA with --ca-bundle"
         guard let connect = try await connector(toOneOf: endpoints, trusting: ca, unknownCAAdvice: advice) else {
             throw CommandFailure(
-                description: "no node of the token's cluster answers; check DNS and firewalls, or give --endpoint-url")
+                "no node of the token's cluster answers; check DNS and firewalls, or give --endpoint-url")
         }
         MachineChecks.checkClock()
         let user = RunnerUser(name: runner.user, region: token.details.region, connect: connect)
@@ -119,7 +119,7 @@ struct RunnerSetup {
                     with: AccessCredentials(accessKeyID: runner.accessKey, secret: token.secret), keyFile: draft)
             } catch let failure as ClientFailure where failure.isCallerRejected || failure.code == "AccessDenied" {
                 throw CommandFailure(
-                    description: "the token is used up or has expired; \(SetupToken.advice(for: .runner))\n"
+                    "the token is used up or has expired; \(SetupToken.advice(for: .runner))\n"
                         + "If you have not used it, delete the access keys of the IAM user \(runner.user).")
             }
         }

@@ -88,7 +88,7 @@ struct SetupCommand: AsyncParsableCommand {
         if isJoinStep { return try await NodeSetup.joinAsServiceUser() }
         try refuseUnusedOptions(for: role)
         guard geteuid() == 0 else {
-            throw CommandFailure(description: "setup writes to /etc and starts a service; run it with sudo")
+            throw CommandFailure("setup writes to /etc and starts a service; run it with sudo")
         }
         try SystemdService.requireSystemd()
         umask(0o022)

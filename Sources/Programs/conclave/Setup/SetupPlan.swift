@@ -20,7 +20,7 @@ struct SetupPlan {
         }
         let existing = try ValueInput.read(file: path)
         guard SHA256.hash(existing.bytes) == SHA256.hash(content.bytes) else {
-            throw CommandFailure(description: "'\(path)' exists with other content; move it away, and run this again")
+            throw CommandFailure("'\(path)' exists with other content; move it away, and run this again")
         }
     }
 
@@ -36,7 +36,7 @@ struct SetupPlan {
         for (number, step) in zip(1..., steps) {
             FileHandles.printToStandardError("[\(number)/\(steps.count)] \(step.summary)")
             do { try await step.perform() } catch {
-                throw CommandFailure(description: "\(error)\nOnce that is fixed, run setup again to continue.")
+                throw CommandFailure("\(error)\nOnce that is fixed, run setup again to continue.")
             }
         }
     }

@@ -29,7 +29,7 @@ struct SetupProgress: Codable {
         guard PrivateFile.exists(PackageFiles.progress) else { return nil }
         let json = SecretBytes(utf8: try TextFile.read(PackageFiles.progress))
         guard let progress = try? JSONText.value(Self.self, from: json) else {
-            throw CommandFailure(description: "'\(PackageFiles.progress)' is damaged; delete it, and run this again")
+            throw CommandFailure("'\(PackageFiles.progress)' is damaged; delete it, and run this again")
         }
         return progress
     }

@@ -48,7 +48,7 @@ extension SetupCommand {
         if let tokenFile, tokenFile != "-" {
             // Keeps a misplaced token out of the error message.
             guard !tokenFile.contains(SetupToken.prefix) else {
-                throw CommandFailure(description: "--token-file takes a file's name; leave it out to paste the token")
+                throw CommandFailure("--token-file takes a file's name; leave it out to paste the token")
             }
             return try SetupToken(text: ValueInput.read(file: tokenFile))
         }
@@ -84,11 +84,11 @@ extension SetupCommand {
         validate: (String) throws -> Void = { _ in }
     ) throws -> String {
         guard isatty(STDIN_FILENO) == 1 else {
-            throw CommandFailure(description: "there is no terminal to ask on; give \(flag)")
+            throw CommandFailure("there is no terminal to ask on; give \(flag)")
         }
         while true {
             _ = FileHandles.write(question + (defaultAnswer.map { " [\($0)]" } ?? "") + ": ", to: STDERR_FILENO)
-            guard let line = readLine()?.trimmed else { throw CommandFailure(description: "the input was cancelled") }
+            guard let line = readLine()?.trimmed else { throw CommandFailure("the input was cancelled") }
             guard !line.contains(SetupToken.prefix) else {
                 FileHandles.printToStandardError("That is the token, which a later question asks for.")
                 continue

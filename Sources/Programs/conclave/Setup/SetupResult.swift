@@ -24,8 +24,7 @@ struct SetupResult {
         // A file may be the only copy of the keys. Terminals and pipes cannot be synced.
         guard isWritten, fsync(STDOUT_FILENO) == 0 || errno == EINVAL else {
             throw CommandFailure(
-                description:
-                    "\(CommandFailure(attempt: "show the result")); run setup again, which replaces what was lost")
+                "\(CommandFailure(attempt: "show the result")); run setup again, which replaces what was lost")
         }
     }
 

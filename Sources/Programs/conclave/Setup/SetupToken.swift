@@ -41,11 +41,11 @@ struct SetupToken {
     /// Gives an early and specific error. The cluster enforces the expiry.
     func checkTime(now: Int64) throws {
         guard details.createdAt <= now + Self.clockSkewSecondsMax else {
-            throw CommandFailure(description: "this machine's clock is over five minutes behind the cluster's; set it")
+            throw CommandFailure("this machine's clock is over five minutes behind the cluster's; set it")
         }
         guard details.createdAt > now - Self.validSeconds else {
             throw CommandFailure(
-                description: "the token has expired, or this machine's clock is ahead; "
+                "the token has expired, or this machine's clock is ahead; "
                     + Self.advice(for: details.runner == nil ? .node : .runner))
         }
     }
@@ -70,7 +70,7 @@ extension SetupToken {
         ascii.withUnsafeBytes { for byte in $0 where byte > 0x20 { bytes.append(byte) } }
         guard bytes.starts(with: Self.prefix.utf8) else {
             throw CommandFailure(
-                description: (bytes.isEmpty ? "no token was given" : "the token does not begin with '\(Self.prefix)'")
+                (bytes.isEmpty ? "no token was given" : "the token does not begin with '\(Self.prefix)'")
                     + "; \(Self.advice(for: .node)) (or --next runner)")
         }
         let parts = bytes.withUnsafeBytes {
@@ -78,7 +78,7 @@ extension SetupToken {
                 SecretBytes(copying: UnsafeRawBufferPointer(rebasing: $0))
             }
         }
-        let damaged = CommandFailure(description: "the token is incomplete or altered; copy its whole line again")
+        let damaged = CommandFailure("the token is incomplete or altered; copy its whole line again")
         guard parts.count == 4 else { throw damaged }
         let encoded = parts[1]
         guard parts[2].unwipedString == Self.checksum(encoded.unwipedString, parts[3]),

@@ -15,7 +15,7 @@ struct SystemdService {
 
     init(_ name: String) throws {
         guard let entry = getpwnam(name)?.pointee, (try? Self.run(["systemctl", "cat", name])) != nil else {
-            throw CommandFailure(description: "the service '\(name)' is missing; install the package \(name) first")
+            throw CommandFailure("the service '\(name)' is missing; install the package \(name) first")
         }
         self.name = name
         user = entry.pw_uid
@@ -26,8 +26,7 @@ struct SystemdService {
         // sd_booted(3) makes the same test.
         guard access("/run/systemd/system", F_OK) == 0 else {
             throw CommandFailure(
-                description:
-                    "setup needs a running systemd; without it, use 'conclave operator init' and 'conclave serve'")
+                "setup needs a running systemd; without it, use 'conclave operator init' and 'conclave serve'")
         }
     }
 
@@ -43,7 +42,7 @@ struct SystemdService {
     /// Describes a problem of the service, with the end of its log.
     func failure(_ problem: String) -> CommandFailure {
         let log = try? Self.run(["journalctl", "--unit", name, "--lines=8", "--output=cat"]).unwipedString.trimmed
-        return CommandFailure(description: "the service \(problem); 'journalctl -u \(name)' ends with:\n\(log ?? "")")
+        return CommandFailure("the service \(problem); 'journalctl -u \(name)' ends with:\n\(log ?? "")")
     }
 
     /// Whether the unit's `ProtectHome` or `PrivateTmp` hides an absolute path, or the target of its links.
@@ -59,7 +58,7 @@ struct SystemdService {
     static func dropIn(writingTo directory: String) throws -> String {
         guard directory.utf8.allSatisfy({ $0 >= 0x20 && !"\"\\\u{7F}".utf8.contains($0) }) else {
             throw CommandFailure(
-                description: "the backup directory's name has a quote, backslash or control character; choose another")
+                "the backup directory's name has a quote, backslash or control character; choose another")
         }
         return "[Service]\nReadWritePaths=\"-\(directory.replacing("%", with: "%%"))\"\n"
     }
@@ -92,7 +91,7 @@ struct SystemdService {
             input: input.rawValue, output: output.rawValue, error: errors.rawValue)
         guard ChildProcess.wait(for: process) == .success else {
             let message = String(decoding: errors.leadingBytes, as: UTF8.self).trimmingPrefix("Error: ").trimmed
-            throw CommandFailure(description: message.isEmpty ? "'\(command.joined(separator: " "))' failed" : message)
+            throw CommandFailure(message.isEmpty ? "'\(command.joined(separator: " "))' failed" : message)
         }
         lseek(output.rawValue, 0, SEEK_SET)
         return try ValueInput.read(output.rawValue, named: "a program's output")

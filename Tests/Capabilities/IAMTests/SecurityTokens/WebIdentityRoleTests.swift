@@ -1,3 +1,4 @@
+import CommandLine
 import Access
 import Identities
 import IdentityProvider
@@ -225,11 +226,11 @@ struct WebIdentityRoleTests {
                     $0.header["kid"] = #""two""#
                 }
             ).status == 200)
-        await #expect(throws: OperatorError.self) { try await accounts.setProviderKeys("{}", of: Self.provider) }
-        await #expect(throws: OperatorError.self) {
+        await #expect(throws: CommandFailure.self) { try await accounts.setProviderKeys("{}", of: Self.provider) }
+        await #expect(throws: CommandFailure.self) {
             try await accounts.setProviderKeys(TokenMaker.defaultKeySet, of: Self.provider + "D")
         }
-        await #expect(throws: OperatorError.self) {
+        await #expect(throws: CommandFailure.self) {
             try await accounts.providerKeys(of: "https://oidc.example.com/id/ABC")
         }
         #expect(try await accounts.providerKeys(of: Self.provider).keys == ["two"])

@@ -1,3 +1,4 @@
+import CommandLine
 import Regions
 import ClusterIdentity
 import Keyring
@@ -38,7 +39,7 @@ struct PairingTests {
         do {
             try await body()
             return nil
-        } catch let failure as RegionAdminFailure {
+        } catch let failure as CommandFailure {
             return failure.description
         }
     }

@@ -1,4 +1,5 @@
 @testable import Regions
+import CommandLine
 import Keyring
 import MemoryLog
 import Requests
@@ -78,8 +79,8 @@ struct ReplicationTests {
     @Test("an interrupted rejoin says how far it got", arguments: [ProposalFailure.unavailable, .outcomeUnknown])
     func interruptedRejoin(failure: ProposalFailure) async {
         let count = failure == .outcomeUnknown ? "at least 512" : "512"
-        let expected = RegionAdminFailure(
-            description: "\(count) of 600 secrets and parameters have rejoined; "
+        let expected = CommandFailure(
+            "\(count) of 600 secrets and parameters have rejoined; "
                 + "run the command again for a new plan (\(failure))")
         await #expect(throws: expected) {
             try await RegionHandler.rejoinRemainingResources(Array(1...600)) { batch in

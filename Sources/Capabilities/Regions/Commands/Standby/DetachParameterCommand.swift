@@ -50,7 +50,7 @@ enum ParameterReplicaRequest: AdminRequest {
             case .detach(let name, let account): try await handler.detachParameter(named: name, account: account)
             }
             return AdminHandler.Response()
-        } catch let failure as RegionAdminFailure {
+        } catch let failure as CommandFailure {
             return AdminHandler.Response(error: "\(failure)")
         }
     }

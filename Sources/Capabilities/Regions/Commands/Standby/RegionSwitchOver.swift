@@ -31,7 +31,7 @@ struct RegionSwitchOver: AsyncParsableCommand {
 
     func run() async throws {
         let target = region.trimmed
-        guard !dryRun || !abort else { throw CommandFailure(description: "give either --dry-run or --abort") }
+        guard !dryRun || !abort else { throw CommandFailure("give either --dry-run or --abort") }
         var status = try send(
             abort ? .abort(target: target, id: nil) : dryRun ? .plan(target: target) : .begin(target: target))
         if !dryRun { status = try waitForCompletion(of: status) }
@@ -40,10 +40,10 @@ struct RegionSwitchOver: AsyncParsableCommand {
         } else if status.state != .planned || status.problem == nil {
             FileHandles.print(status.text)
         }
-        if let problem = status.problem { throw CommandFailure(description: "cannot switch over: \(problem)") }
+        if let problem = status.problem { throw CommandFailure("cannot switch over: \(problem)") }
         guard status.refused == 0 else {
             throw CommandFailure(
-                description: "region \(target) had deleted or detached \(status.refused) of its replicas, whose former "
+                "region \(target) had deleted or detached \(status.refused) of its replicas, whose former "
                     + "primaries here are now read-only; 'conclave status' names them and the fix")
         }
     }
@@ -78,20 +78,18 @@ struct RegionSwitchOver: AsyncParsableCommand {
     private func fail(_ status: SwitchOverStatus, because reason: String) throws -> Never {
         guard status.state != .handover else {
             let advice = "; run the command again, or 'conclave region promote' in the region that survives"
-            throw CommandFailure(
-                description: "the switch-over is unfinished: \(reason)\(status.problem == nil ? advice : "")")
+            throw CommandFailure("the switch-over is unfinished: \(reason)\(status.problem == nil ? advice : "")")
         }
         guard !status.mayBeRestoredCopy else {
             throw CommandFailure(
-                description:
-                    "the switch-over is unfinished: \(reason). It is not aborted, since region \(status.region) "
+                "the switch-over is unfinished: \(reason). It is not aborted, since region \(status.region) "
                     + "may have taken over if this region was restored; if it has not, add --abort")
         }
         var aborted = try send(.abort(target: status.region, id: status.id))
         aborted.problem = reason
         aborted.failingRotations = status.failingRotations
         if node.format == .json { FileHandles.print(JSONText.line(aborted)) }
-        throw CommandFailure(description: "the switch-over is aborted, and this region takes writes: \(reason)")
+        throw CommandFailure("the switch-over is aborted, and this region takes writes: \(reason)")
     }
 
     private func send(_ request: SwitchOverRequest) throws -> SwitchOverStatus {

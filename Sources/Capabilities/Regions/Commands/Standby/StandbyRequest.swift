@@ -57,7 +57,7 @@ enum StandbyRequest: AdminRequest {
             var list = try await runBlocking { try StandbyList(store) }
             list.warnings = warnings
             return AdminHandler.Response(json: list)
-        } catch let failure as RegionAdminFailure {
+        } catch let failure as CommandFailure {
             return AdminHandler.Response(error: "\(failure)")
         }
     }
@@ -65,19 +65,17 @@ enum StandbyRequest: AdminRequest {
     private static func rules(_ accountText: String?, _ prefixes: [String]) throws -> [StandbyRule] {
         let account = try accountText.map {
             guard let account = AccountID($0) else {
-                throw RegionAdminFailure(description: "invalid account number: expected 12 digits")
+                throw CommandFailure("invalid account number: expected 12 digits")
             }
             return account
         }
         guard prefixes.count <= StandbyRule.countMax else {
-            throw RegionAdminFailure(
-                description: "a region has at most \(StandbyRule.countMax) rules; use shorter prefixes")
+            throw CommandFailure("a region has at most \(StandbyRule.countMax) rules; use shorter prefixes")
         }
         // A parameter's name has no characters that a secret's name lacks.
         guard prefixes.allSatisfy({ SecretName($0) != nil }) else {
-            throw RegionAdminFailure(
-                description:
-                    "invalid prefix: give the start of a name, with up to \(StandbyRule.prefixBytesMax) "
+            throw CommandFailure(
+                "invalid prefix: give the start of a name, with up to \(StandbyRule.prefixBytesMax) "
                     + "letters, digits and /_+=.@- and without wildcards")
         }
         return (prefixes.isEmpty ? [""] : prefixes).map { StandbyRule(account: account, prefix: $0) }

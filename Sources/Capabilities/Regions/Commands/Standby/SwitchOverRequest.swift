@@ -50,7 +50,7 @@ enum SwitchOverRequest: AdminRequest {
             case .advance, .abort: break
             }
             return AdminHandler.Response(json: status)
-        } catch let failure as RegionAdminFailure {
+        } catch let failure as CommandFailure {
             return AdminHandler.Response(error: "\(failure)")
         }
     }
