@@ -51,7 +51,7 @@ final class DenyFindings: Sendable {
 
     private func arns(ofPolicyRows keys: Set<[UInt8]>) throws -> [[UInt8]: SecretARN] {
         var arnsByRow = arnsByPolicyRow.withLock { $0 }.filter { keys.contains($0.key) }
-        if arnsByRow.count < keys.count { arnsByRow = try store.secrets(withPolicyRows: keys) }
+        if arnsByRow.count < keys.count { arnsByRow = try store.secrets.arns(ofPolicyRows: keys) }
         arnsByPolicyRow.withLock { [arnsByRow] in $0 = arnsByRow }
         return arnsByRow
     }

@@ -57,12 +57,14 @@ struct KeyAccessEvaluator {
     /// call.
     func answer(_ allowedAnswer: AccessAnswer, onValueAt address: SecretAddress, isRead: Bool) throws -> AccessAnswer {
         let store = services.state.store
-        guard let record = try store.record(at: address, withDeprecated: contextOverrides[.known(.versionID)] != nil)
+        guard
+            let record = try store.secrets.record(
+                at: address, withDeprecated: contextOverrides[.known(.versionID)] != nil)
         else { return allowedAnswer }
         if isRead, record.areValuesWithheld { return allowedAnswer.refused(Self.withheldReason, Self.withheldAdvice) }
         let version = isRead ? requestedVersion(of: record) : nil
         var name = record.hasOwnKey ? try KeyName(record.kmsKeyID ?? "", for: record.account, in: store.scope) : nil
-        if let version { name = try store.keyID(of: version).map { .key($0) } }
+        if let version { name = try store.secrets.keyID(of: version).map { .key($0) } }
         guard let name else { return answerForDefaultKey(allowedAnswer, record) }
         guard let key = try services.keys.key(name) else {
             return allowedAnswer.refused(
@@ -70,7 +72,7 @@ struct KeyAccessEvaluator {
                 "Give the secret another key, and a new value.")
         }
         let use = KeyUse(
-            secret: store.arn(of: record), version: version?.id ?? .random(), alias: name.aliasName,
+            secret: store.secrets.arn(of: record), version: version?.id ?? .random(), alias: name.aliasName,
             primaryKeys: try services.primaryKeys(matching: key, in: primaryRegion, named: record.kmsKeyID))
         return try answer(
             allowedAnswer, needing: isRead ? [.decrypt] : [.generateDataKey, .decrypt], on: key, use,

@@ -55,7 +55,7 @@ enum KeyPolicies: PolicyTable {
         -> [PolicyInRow]
     {
         // The policy of Parameter Store's default key is fixed, and opens nothing by itself.
-        guard let key = try store.key(inRow: key, txn), !key.id.isParameterDefault,
+        guard let key = try store.kms.key(inRow: key, txn), !key.id.isParameterDefault,
             let policy = try? Policy(stored: key.policy, for: .key)
         else { return [] }
         return [

@@ -143,7 +143,7 @@ struct QueriedResource {
         _ arn: FunctionARN, for action: QueriedAction, by caller: QueriedCaller, _ services: Services
     ) throws -> QueriedResource {
         var resource = try QueriedResource(ResourceName(arn: arn.description), arn.description, for: action)
-        resource.function = try services.state.store.function(arn)
+        resource.function = try services.state.store.functions.function(arn)
         resource.policy = resource.function?.policy
         resource.policyLabel = "the function's policy"
         if arn.key.account != caller.account.basis.account {
@@ -279,7 +279,7 @@ struct QueriedResource {
                 newSecret: newName, arn: services.scope.arn(ofSecret: text, in: account),
                 secretName: address.key.name.rawValue)
         }
-        if let storedAttributes = try services.state.store.accessAttributes(of: address) {
+        if let storedAttributes = try services.state.store.secrets.accessAttributes(of: address) {
             var resource = QueriedResource(services.identities.attributes(of: storedAttributes))
             resource.secretAddress = address
             if action.needsValue { resource.valueAddress = address }

@@ -35,7 +35,7 @@ package struct ParameterStoreCapability<Main: ParameterObserverProvider>: Simple
 
     package func addMetrics(to page: inout MetricsPage) {
         // If the counts cannot be read, the findings check reports the error.
-        guard let accounts = try? node.store.parameterCounts() else { return }
+        guard let accounts = try? node.store.parameters.counts() else { return }
         let samples = ParameterTier.allCases.map { tier in
             ([("tier", tier.name)], accounts.reduce(0) { $0 + Int($1.counts[tier]) })
         }

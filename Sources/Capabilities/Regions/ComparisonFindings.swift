@@ -32,7 +32,7 @@ enum ComparisonFindingCode: String, FindingCode {
 extension StateStore {
     /// Reports what the last verification of a region has not repaired.
     func comparisonFindings(of region: String, listedMax: Int) throws -> [Finding] {
-        let differences = try firstUnrepairedDifferences(from: region)
+        let differences = try comparisons.firstUnrepairedDifferences(from: region)
         guard let first = differences.first else { return [] }
         var findings: [Finding] = []
         if !first.isOrphan {
@@ -50,7 +50,7 @@ extension StateStore {
                     advice: "conclave region compare \(region) --data-dir DIRECTORY"))
         }
         // A new rule may still adopt the replicas.
-        guard try !standbyRecords(.outgoing).contains(where: { $0.region == region && $0.backfill != nil }) else {
+        guard try !standby.records(.outgoing).contains(where: { $0.region == region && $0.backfill != nil }) else {
             return findings
         }
         return findings

@@ -23,17 +23,17 @@ struct ReplicaFindings: Sendable {
     var scope = FindingScope.summary
 
     func findings(at now: Timestamp) throws -> [Finding] {
-        let regions = try store.regions()
-        var findings = try store.takenOverCountByRegion().map { name, counts in
+        let regions = try store.replicas.regions()
+        var findings = try store.replicas.takenOverCountByRegion().map { name, counts in
             Self.rejoinNeededFinding(
                 by: name, counts: counts, isPaired: regions.contains { $0.region.name == name })
         }
         for record in regions { findings += try self.findings(of: record, at: now) }
-        for record in regions { findings += try store.functionCopyFindings(from: record.region.name) }
+        for record in regions { findings += try store.functions.copyFindings(from: record.region.name) }
         findings += try store.sharedAccountFindings()
-        findings += try store.switchOverFindings(at: now, listedMax: scope.listedMax)
+        findings += try store.switchOver.findings(at: now, listedMax: scope.listedMax)
         return findings + (try crossRegionFindings()) + (try crossAccountFindings())
-            + (try store.keyDifferenceFindings()) + (try store.keyEnforcementFindings())
+            + (try store.standbyKeys.keyDifferenceFindings()) + (try store.standbyKeys.keyEnforcementFindings())
     }
 
     // MARK: Regions
@@ -59,7 +59,7 @@ struct ReplicaFindings: Sendable {
     private func findings(of record: RegionRecord, at now: Timestamp) throws -> [Finding] {
         let name = record.region.name
         let subject = "region \(name)"
-        if let hold = try store.resumeHold(of: name) { return [hold.finding(for: name)] }
+        if let hold = try store.recovery.resumeHold(of: name) { return [hold.finding(for: name)] }
         guard !record.isPaused else {
             return [
                 Finding(
@@ -101,11 +101,11 @@ struct ReplicaFindings: Sendable {
         guard let promotion = record.lastPromotion else { return false }
         let name = record.region.name
         // A promotion queues the accounts at its own time, and then each resource.
-        return try store.pendingAccounts(for: name).contains { $0.pendingSince == promotion.at }
+        return try store.sharedAccounts.pending(for: name).contains { $0.pendingSince == promotion.at }
             || store.withIndex(ReplicationGroup.self) { index, _ in index.entries[.awaitingRejoin(by: name)] != nil }
             || store.withIndex(DeliveryGroup.self) { index, txn in
                 guard let entry = index.entries[.pendingDelivery(for: name)]?.first(where: { $0.time >= promotion.at }),
-                    let row = try store.replicationRow(
+                    let row = try store.replicas.replicationRow(
                         at: Array(entry.key.dropFirst(StateKeys.deliveries(to: name).count)), in: txn)
                 else { return false }
                 return row.replication.replicas.contains { $0.region == name && $0.conflictPolicy == .takeOver }
@@ -122,13 +122,13 @@ struct ReplicaFindings: Sendable {
                 case .superseded, .demoted, .failedRuleReplica(_, .nameTaken): break
                 case .nameConflict:
                     findings += try truncatedFindings(entries.lazy.map(\.key)) { key in
-                        try store.replicationRow(at: key, in: txn).flatMap {
-                            try store.nameConflictFinding($0, in: txn)
+                        try store.replicas.replicationRow(at: key, in: txn).flatMap {
+                            try store.standby.nameConflictFinding($0, in: txn)
                         }
                     }
                 case .orphaned:
                     findings += try truncatedFindings(entries.lazy.map(\.key)) { key in
-                        try store.replicationRow(at: key, in: txn).flatMap {
+                        try store.replicas.replicationRow(at: key, in: txn).flatMap {
                             .orphanedStandbyReplica($0, in: store.scope)
                         }
                     }
@@ -142,7 +142,7 @@ struct ReplicaFindings: Sendable {
                             advice: "conclave region rejoin \(store.scope.region) --data-dir ITS_DIRECTORY"))
                 case .failedRuleReplica(let region, let result):
                     findings.append(.failedStandbyReplicas(count: entries.count, in: region, result))
-                    findings += try store.standbyKeyFindings(
+                    findings += try store.standbyKeys.findings(
                         for: result, in: region, rows: entries.lazy.map(\.key), txn)
                 case .failed:
                     findings += try truncatedFindings(entries.lazy.map(\.key)) {
@@ -190,7 +190,7 @@ struct ReplicaFindings: Sendable {
     private func failedCopyFinding(row key: [UInt8], in txn: borrowing ReadTransaction) throws -> Finding? {
         guard let value = try store.tables.deliveries.raw.get(key.span.bytes, in: txn) else { return nil }
         let row = try DeliveryRow(decoding: value)
-        guard let association = try store.failedAssociation(of: row, in: txn) else { return nil }
+        guard let association = try store.replicas.failedAssociation(of: row, in: txn) else { return nil }
         let arn = row.resource.arn(in: store.scope)
         return Finding(
             ReplicasFindingCode.accountReplicaFailed, subject: arn, owner: .secret(row.resource.account, arn: arn),

@@ -93,7 +93,7 @@ package struct ReplicasCapability: Capability {
 
     package func addMetrics(to page: inout MetricsPage) {
         let lags =
-            (try? node.store.regions().map { record in
+            (try? node.store.replicas.regions().map { record in
                 (
                     labels: [("region", record.region.name)],
                     lag: try RegionLag(of: record.region.name, in: node.store, at: WallClock.now)
@@ -107,8 +107,8 @@ package struct ReplicasCapability: Capability {
             "conclave_region_waiting_changes", .gauge,
             "Secrets and shared accounts with changes that a paired region has not confirmed.",
             lags.map { (labels: $0.labels, value: $0.lag.changeCount) })
-        let failedCounts = try? node.store.regions().map(\.region.name).map {
-            (labels: [("region", $0)], value: try node.store.failedStandbyReplicaCount(in: $0))
+        let failedCounts = try? node.store.replicas.regions().map(\.region.name).map {
+            (labels: [("region", $0)], value: try node.store.replicas.failedStandbyReplicaCount(in: $0))
         }
         page.add(
             "conclave_standby_failed_replicas", .gauge,
@@ -117,7 +117,7 @@ package struct ReplicasCapability: Capability {
 
     package func findings() async throws -> [Finding] {
         let standbyFindings = try await runBlocking { [store = node.store] in
-            try store.standbyPeers().flatMap { try store.standbyComparisons(with: $0, at: WallClock.now) }
+            try store.standby.peers().flatMap { try store.standby.comparisons(with: $0, at: WallClock.now) }
                 .flatMap(\.findings)
         }
         return try await replicationFindings() + standbyFindings

@@ -5,15 +5,15 @@ internal import State
 extension StateStore {
     /// Reports shared accounts that get no more changes.
     func sharedAccountFindings() throws -> [Finding] {
-        guard let home = try accountsHome() else { return [] }
-        var findings = try oversizedAccounts().map {
+        guard let home = try sharedAccounts.home() else { return [] }
+        var findings = try sharedAccounts.oversized().map {
             Finding(
                 ReplicasFindingCode.regionAccountTooLarge, subject: "account \($0)",
                 text: "A change of the account from region \(home.region) was too large, so its users, roles and "
                     + "policies here are out of date. Delete some of them there, and then run the command here.",
                 advice: "conclave region accounts replace \($0) --data-dir DIRECTORY")
         }
-        if let reportedHome = try reportedAccountsHome() {
+        if let reportedHome = try sharedAccounts.reportedHome() {
             let (nextStep, advice) = fix(for: home, reportedHome: reportedHome)
             findings.append(
                 Finding(

@@ -58,7 +58,7 @@ package struct RotationCapability: SimpleCapability {
     }
 
     package func addMetrics(to page: inout MetricsPage) {
-        guard let counts = try? node.store.rotationProblemCounts(at: WallClock.now) else { return }
+        guard let counts = try? node.store.rotations.problemCounts(at: WallClock.now) else { return }
         page.add(
             "conclave_rotations_failing", .gauge, "Secrets whose rotation has failed, or is stuck.", counts.failingCount
         )

@@ -30,7 +30,7 @@ package struct SecretsManagerCapability: SimpleCapability {
         page.add(
             "aws_usage_call_count_total", .counter, "CallCount of AWS/Usage: calls of an operation at this node.",
             node.counters.calls(of: .secretsManager).map { (labels: dimensions("API", $0.operation), value: $0.count) })
-        guard let count = try? node.store.secretCount() else { return }
+        guard let count = try? node.store.secrets.count() else { return }
         page.add(
             "aws_secretsmanager_resource_count_maximum", .gauge,
             "ResourceCount of AWS/SecretsManager: the secrets of the cluster.",

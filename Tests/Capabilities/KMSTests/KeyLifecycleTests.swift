@@ -25,7 +25,7 @@ struct KeyLifecycleTests {
     init() async throws {
         service = try TestService()
         arn = try await service.makeKey("alias/k")
-        let found = try service.store.key(KeyName(arn, for: .nobody, in: service.store.scope))
+        let found = try service.store.kms.key(KeyName(arn, for: .nobody, in: service.store.scope))
         key = try #require(found).record
         try await service.create("s", "value", ["KmsKeyId": "alias/k"])
     }
@@ -41,7 +41,7 @@ struct KeyLifecycleTests {
     private func sweep(afterDays days: Int) async throws -> Int? {
         service.advance(days: days)
         try await KeySweeper(logger: Logger(label: "test")).sweep(with: service.services.stateHandle)
-        return try service.store.key(.key(key.id))?.record.generations.count
+        return try service.store.kms.key(.key(key.id))?.record.generations.count
     }
 
     @Test func `an enabled key is rotated once a year`() async throws {
@@ -75,8 +75,8 @@ struct KeyLifecycleTests {
         try await service.makeKey("alias/k")
         #expect(try await service.call("GetSecretValue", ["SecretId": "s"]).refusal.type == "DecryptionFailure")
         let address = SecretAddress(key: SecretKey(account: key.id.account, name: try #require(SecretName("s"))))
-        let stored = try store.value(at: address, VersionSelector()).get()
-        for material in [nil, try store.material(ofKeyNamed: "alias/k", for: key.id.account)] {
+        let stored = try store.secrets.value(at: address, VersionSelector()).get()
+        for material in [nil, try store.kms.material(ofKeyNamed: "alias/k", for: key.id.account)] {
             #expect(throws: KeyringError.self) {
                 try store.keyring.decrypt(stored.value, for: stored.version.context, under: material)
             }

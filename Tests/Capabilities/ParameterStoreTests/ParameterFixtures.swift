@@ -28,7 +28,7 @@ extension StoreFixture {
         try apply(.parameters(command), at: time)
     }
 
-    func parameter(_ name: String) throws -> ParameterRecord? { try store.parameter(.of(name)) }
+    func parameter(_ name: String) throws -> ParameterRecord? { try store.parameters.parameter(.of(name)) }
 
     /// Puts a parameter as a proposer with up-to-date state would. `edit` can alter the command first.
     @discardableResult
@@ -57,7 +57,7 @@ extension StoreFixture {
         guard let record = try parameter(name) else { return [] }
         return try store.environment.read { txn in
             try record.retainedVersions.compactMap { number in
-                try store.version(number, of: record, in: txn)?.plaintext(
+                try store.parameters.version(number, of: record, in: txn)?.plaintext(
                     of: record.id.arn(in: store.scope), under: nil, store.keyring
                 ).unwipedString
             }

@@ -16,7 +16,7 @@ struct ParameterRuleTests {
 
     init() throws { fixture = try StoreFixture() }
 
-    private func counts() throws -> ParameterCounts? { try fixture.store.parameterCounts().first?.counts }
+    private func counts() throws -> ParameterCounts? { try fixture.store.parameters.counts().first?.counts }
 
     @Test func `a hundred versions are kept, and a label on the oldest blocks writes`() throws {
         for number in 1...101 { #expect(try fixture.write("a", "\(number)") == .answered(.version(Int64(number)))) }
@@ -136,6 +136,6 @@ struct ParameterRuleTests {
         try fixture.rekey(keyFile: path) { $0.phase == .idle }
         #expect(try fixture.store.keyring.terms == 2...2 && fixture.history("a") == ["1", "2", "3", "4"])
         #expect(
-            try fixture.store.verifyAllParameters() == TableCheck(rowCount: 1, valueCount: 4, destroyedValueCount: 0))
+            try fixture.store.parameters.verifyAll() == TableCheck(rowCount: 1, valueCount: 4, destroyedValueCount: 0))
     }
 }

@@ -21,7 +21,7 @@ struct ReceiveInvocationsTests {
         await withCheckedContinuation { continuation in
             service.log.applier.whenEverythingIsVisible { continuation.resume() }
         }
-        return try service.store.claimedInvocations(of: try #require(AccountID(TestService.account))).count
+        return try service.store.functions.claimedInvocations(of: try #require(AccountID(TestService.account))).count
     }
 
     @Test func `a half-closed runner still receives pending work`() async throws {

@@ -36,7 +36,7 @@ struct RotationFindingsTests {
     @discardableResult
     private func claim(_ name: String) throws -> InvocationKey {
         let record = try #require(try fixture.record(name))
-        let key = try #require(try fixture.store.rotationReport(of: record).rotation.invocation)
+        let key = try #require(try fixture.store.rotations.report(of: record).rotation.invocation)
         let claim = InvocationClaim(nonce: 7, receiptID: "", runnerName: "r")
         try fixture.apply(.function(.claimInvocation(key, claim, until: fixture.now.adding(milliseconds: 60_000))))
         return key
@@ -59,7 +59,8 @@ struct RotationFindingsTests {
         let overdue = try poll()
         #expect(overdue.count == Finding.listedMax + 1 && overdue.map(\.count).reduce(0, +) == count)
         #expect(overdue.allSatisfy { $0.code == "rotation-overdue" })
-        #expect(try fixture.store.rotationProblemCounts(at: fixture.now).overdueCount == count && readCount() == count)
+        #expect(
+            try fixture.store.rotations.problemCounts(at: fixture.now).overdueCount == count && readCount() == count)
 
         try fixture.apply(.rotation(.of("s3"), .cancel))
         #expect(try poll().map(\.count).reduce(0, +) == count - 1 && readCount() == count + 1)

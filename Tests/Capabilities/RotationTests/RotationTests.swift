@@ -27,10 +27,12 @@ struct RotationTests {
 
     private func apply(_ command: RotationCommand) throws { try fixture.apply(.rotation(.of("s"), command)) }
     private func report() throws -> RotationReport {
-        try fixture.store.rotationReport(of: try #require(try fixture.record("s")))
+        try fixture.store.rotations.report(of: try #require(try fixture.record("s")))
     }
     private func kinds() throws -> [RotationEvent.Kind] { try report().rotation.events.map(\.kind) }
-    private func due() throws -> [Command] { try fixture.store.dueCommands(by: fixture.now, limit: 10).map(\.command) }
+    private func due() throws -> [Command] {
+        try fixture.store.rotations.dueCommands(by: fixture.now, limit: 10).map(\.command)
+    }
 
     /// Sets the clock to `time` and applies the due commands, as the leader would.
     private func applyDue(at time: Timestamp) throws {
@@ -66,7 +68,7 @@ struct RotationTests {
     @Test func `missed windows cause one rotation, however many leaders start it`() throws {
         #expect(try due().isEmpty)
         fixture.now = fixture.now.adding(days: 10)
-        #expect(try fixture.store.rotationProblemCounts(at: fixture.now).overdueCount == 1)
+        #expect(try fixture.store.rotations.problemCounts(at: fixture.now).overdueCount == 1)
         let claims = try due() + due() + due()
         for command in claims.prefix(2) { try fixture.apply(command) }
         for _ in 0..<4 { try step() }
@@ -109,7 +111,7 @@ struct RotationTests {
         }
         #expect(delays == [2, 4, 8, 16, 32, 64, 128, 256, 512, 1_024, 2_048, 3_600, 3_600])
         #expect(try Set(report().rotation.events.map(\.token)).count == 1)
-        #expect(try fixture.store.rotationProblemCounts(at: fixture.now).failingCount == 1)
+        #expect(try fixture.store.rotations.problemCounts(at: fixture.now).failingCount == 1)
     }
 
     @Test func `a lost runner fails the attempt, and its late result is ignored`() throws {
@@ -155,7 +157,7 @@ struct RotationTests {
 
     @Test func `a rotation that stalls or is abandoned after setSecret counts as failing`() throws {
         func failing(inDays days: Int) throws -> Int {
-            try fixture.store.rotationProblemCounts(at: fixture.now.adding(days: days)).failingCount
+            try fixture.store.rotations.problemCounts(at: fixture.now.adding(days: days)).failingCount
         }
         try applyDue(at: fixture.now.adding(days: 2))
         for _ in 0..<2 { try step() }
@@ -176,7 +178,7 @@ struct RotationTests {
         #expect(try fixture.apply(put(left)).failure == .rotation(.codeIncomplete))
         fixture.now = kept.deadline
         for command in try [put(kept)] + due() { try fixture.apply(command) }
-        #expect(try fixture.rowCount("code") == 1 && fixture.store.code(kept, part: 0) == [1])
+        #expect(try fixture.rowCount("code") == 1 && fixture.store.functions.code(kept, part: 0) == [1])
         try fixture.apply(.function(.putFunction(name: "f", expectedRevision: VersionID("1"), nil)))
         #expect(try fixture.rowCount("code") == 0)
     }
@@ -269,7 +271,7 @@ struct RotationTests {
         var row: [UInt8] = []
         row.write(rotation)
         #expect(row == expected)
-        #expect(try fixture.store.decodeRotation(in: row) == rotation)
+        #expect(try fixture.store.rotations.decodeRotation(in: row) == rotation)
     }
 
     @Test func `commands and rows have a stable encoding`() throws {

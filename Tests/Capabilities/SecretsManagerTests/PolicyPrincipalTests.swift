@@ -45,7 +45,7 @@ struct PolicyPrincipalTests {
         let text = document(names[0], "*", names[1], "123456789012", names[2])
         try await service.attach(text, to: "s")
         #expect(try await returnedPolicy == text)
-        let stored = try service.store.policy(
+        let stored = try service.store.secrets.policy(
             at: SecretAddress(
                 key: SecretKey(
                     account: try #require(AccountID(TestService.account)), name: try #require(SecretName("s")))))

@@ -132,7 +132,7 @@ struct AccessRaceTests {
             try await service.storeAccessDays()
         }
         let key = SecretKey(account: Self.account, name: try #require(SecretName("s")))
-        let secret = try #require(try service.store.reference(at: SecretAddress(key: key)))
+        let secret = try #require(try service.store.secrets.reference(at: SecretAddress(key: key)))
         let middle = DispatchSemaphore(value: 0)
         await withCheckedContinuation { stopped in
             service.log.propose(mutation(.deleteResourcePolicy(secret), in: service)) { _ in
@@ -244,7 +244,7 @@ struct AccessRaceTests {
     /// Builds the mutation that PutSecretValue would propose for a new value of `s`.
     private func put(_ value: String, in service: TestService) throws -> Mutation {
         let key = SecretKey(account: Self.account, name: try #require(SecretName("s")))
-        let secret = try #require(try service.store.reference(at: SecretAddress(key: key)))
+        let secret = try #require(try service.store.secrets.reference(at: SecretAddress(key: key)))
         let secrets = service.services.state.account(Self.account, at: service.now, on: service.eventLoop)
         let version = secrets.newVersion(
             VersionID(newToken()), (.string, SecretBytes(copying: value.utf8.span.bytes)), of: secret)

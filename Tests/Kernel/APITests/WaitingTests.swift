@@ -105,7 +105,7 @@ private enum AwaitSecret: API.Operation {
         ) {
             store -> Bool? in
             defer { checks.continuation.yield() }
-            return try store.secretCount() > 0 ? true : nil
+            return try store.secrets.count() > 0 ? true : nil
         }.map { Output(isFound: $0 != nil) }
     }
 }

@@ -139,7 +139,7 @@ struct ShippedSchemaTests {
     @Test("the order of secret observers is fixed, since it affects the state hash")
     func followers() throws {
         #expect(
-            try StoreFixture(schema: schema).store.secretObservers.map { "\(type(of: $0))" } == [
+            try StoreFixture(schema: schema).store.secrets.observers.map { "\(type(of: $0))" } == [
                 "RotationSecretObserver", "ReplicasSecretObserver",
             ])
     }

@@ -28,7 +28,9 @@ extension StoreFixture {
     }
 
     /// With all versions.
-    func record(_ name: String) throws -> SecretRecord? { try store.record(at: .of(name), withDeprecated: true) }
+    func record(_ name: String) throws -> SecretRecord? {
+        try store.secrets.record(at: .of(name), withDeprecated: true)
+    }
 
     /// Labels by version, of the versions that have any.
     func labels(_ name: String) throws -> [String: [String]] {

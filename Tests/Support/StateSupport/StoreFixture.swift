@@ -71,12 +71,12 @@ final class StoreFixture {
 
     // MARK: Short forms
 
-    func dump() throws -> [StateRow] { try store.dump() }
+    func dump() throws -> [DumpedRow] { try store.dump() }
 
     func rowCount(_ name: String) throws -> Int { try dump().count { $0.table == name } }
 }
 
-struct StateRow: Equatable {
+struct DumpedRow: Equatable {
     var table: String
     var key: [UInt8]
     var value: [UInt8]
@@ -84,12 +84,12 @@ struct StateRow: Equatable {
 
 extension StateStore {
     /// Every row of every table, in order.
-    func dump() throws -> [StateRow] {
+    func dump() throws -> [DumpedRow] {
         try environment.read { txn in
-            var rows: [StateRow] = []
+            var rows: [DumpedRow] = []
             for table in tables.all {
                 try table.raw.forEach(in: txn) { key, value in
-                    rows.append(StateRow(table: table.name, key: key.withUnsafeBytes { [UInt8]($0) }, value: value.withUnsafeBytes { [UInt8]($0) }))
+                    rows.append(DumpedRow(table: table.name, key: key.withUnsafeBytes { [UInt8]($0) }, value: value.withUnsafeBytes { [UInt8]($0) }))
                     return .continue
                 }
             }

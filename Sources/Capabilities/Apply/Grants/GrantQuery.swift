@@ -81,7 +81,7 @@ struct GrantQuery: Codable, Sendable {
 extension StateStore {
     /// Returns the region from which this one copies the account. The state machine refuses changes to such a copy.
     fileprivate func followedHome(of account: AccountID) throws -> String? {
-        try accountSyncStates().contains { $0 == (account, .follows) } ? accountsHome()?.region : nil
+        try sharedAccounts.syncStates().contains { $0 == (account, .follows) } ? sharedAccounts.home()?.region : nil
     }
 
     /// Returns why nothing can be applied yet. An earlier release would drop the record of which file manages an item.

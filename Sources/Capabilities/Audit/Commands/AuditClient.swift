@@ -90,7 +90,7 @@ package struct AuditClient: ClusterTrails {
             query.includesScheduled = true
             query.limit = Self.secretsPerPage
             if account.rawValue == cursor.account { query.cursor = cursor.after.flatMap(ListCursor.init) }
-            let page = try store.list(query)
+            let page = try store.secrets.list(query)
             let next = page.next.map { SecretListCursor(account: account.rawValue, after: $0.bytes) }
             return (
                 page.records.map { SecretSummary($0, in: store) },
@@ -123,7 +123,8 @@ struct SecretListCursor: Codable, Sendable {
 extension SecretSummary {
     init(_ record: SecretRecord, in store: StateStore) {
         self.init(
-            arn: store.arn(of: record).description, account: record.account.description, name: record.name.rawValue,
+            arn: store.secrets.arn(of: record).description, account: record.account.description,
+            name: record.name.rawValue,
             createdAt: record.createdAt.millisecondsSince1970,
             lastReadOn: record.lastAccessedDay?.start.millisecondsSince1970,
             isDeleted: record.deletion != nil,

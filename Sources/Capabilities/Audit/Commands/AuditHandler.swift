@@ -94,10 +94,10 @@ struct AuditHandler: ClusterTrails {
             var query = ListQuery(account: account)
             query.includesScheduled = true
             repeat {
-                let page = try store.list(query)
+                let page = try store.secrets.list(query)
                 secrets += page.records.map { record in
                     SecretSummary(
-                        arn: store.arn(of: record).description, account: account.description,
+                        arn: store.secrets.arn(of: record).description, account: account.description,
                         name: record.name.rawValue,
                         createdAt: record.createdAt.millisecondsSince1970,
                         lastReadOn: record.lastAccessedDay?.start.millisecondsSince1970,

@@ -35,12 +35,12 @@ struct PresentProtection {
         secret.record.tags = last.tags
         guard last.kmsKeyID != earlier.kmsKeyID, keyChoice != .earlier else { return (notes, nil) }
 
-        let material = try store.material(ofKeyNamed: last.kmsKeyID, for: secret.arn.account)
+        let material = try store.kms.material(ofKeyNamed: last.kmsKeyID, for: secret.arn.account)
         guard keyChoice == .present || material?.keyID == secret.currentKey else {
             throw KeyChoice.Missing(earlier: secret.currentKey, present: material?.keyID, in: store.scope)
         }
         // A copy under another key would bypass a disabled one.
-        for key in secret.labelledKeys { _ = try store.material(of: key) }
+        for key in secret.labelledKeys { _ = try store.kms.material(of: key) }
         secret.record.kmsKeyID = last.kmsKeyID
         secret.record.hasOwnKey = last.kmsKeyID != nil
         return (notes, SecretRestoration.ReplacementKey(material: material))
@@ -48,13 +48,13 @@ struct PresentProtection {
 
     /// - Returns: Notes for the operator, and the parameter's present or last state if it is known.
     func applyTags(to parameter: inout WholeParameter) async throws -> (notes: [String], last: WholeParameter?) {
-        let present = try store.wholeParameter(parameter.id)
+        let present = try store.parameters.wholeParameter(parameter.id)
         var last = present?.isLaterState(of: parameter) == true ? present : nil
         if last == nil {
             last = try await history(of: .parameter(parameter.id), since: parameter.changedAt)?
                 .history(of: parameter.id).beforeDeletion
         }
-        guard let tags = try last?.tags ?? store.tagsAtDeletion(of: parameter.id) ?? present?.tags else {
+        guard let tags = try last?.tags ?? store.parameters.tagsAtDeletion(of: parameter.id) ?? present?.tags else {
             return ([Self.unknownNote("tags and KMS key")], nil)
         }
         let notes = (tags == parameter.tags ? [] : [Self.tagsNote]) + (last == nil ? [Self.unknownNote("KMS key")] : [])
@@ -79,12 +79,12 @@ struct PresentProtection {
     private func protection(of secret: WholeSecret, resuming partial: WholeSecret?) async throws -> SecretProtection? {
         let key = secret.record.key
         // A partly restored secret may lack its policy, or name the key of an old version.
-        if let present = try store.wholeSecret(key), present.arn == secret.arn, present.arn != partial?.arn,
+        if let present = try store.secrets.wholeSecret(key), present.arn == secret.arn, present.arn != partial?.arn,
             !present.record.versions.isEmpty || secret.record.versions.isEmpty
         {
             return present.protection
         }
-        if let protection = try store.protectionAtDeletion(of: secret) { return protection }
+        if let protection = try store.secrets.protectionAtDeletion(of: secret) { return protection }
         let last = try await history(of: .secret(key), since: secret.record.changedAt)?.history(of: key).beforeDeletion
         return last?.secret.arn == secret.arn ? last?.secret.protection : nil
     }

@@ -34,7 +34,7 @@ struct RestoreCheckpoint: Codable {
     /// - Returns: Nil if the secret was never created, or has been deleted.
     func partialSecret(in store: StateStore) throws -> WholeSecret? {
         guard case .arn(let arn) = SecretIdentifier(arn, in: store.scope),
-            let secret = try store.wholeSecret(arn.secretKey), secret.arn == arn
+            let secret = try store.secrets.wholeSecret(arn.secretKey), secret.arn == arn
         else { return nil }
         return secret
     }

@@ -145,7 +145,8 @@ extension SnapshotCommands {
                 throw CommandFailure("'\(newName ?? "")' (--as) cannot be the name of a secret")
             }
             do {
-                let existing = try present.store.wholeSecret(SecretKey(account: saved.secret.arn.account, name: target))
+                let existing = try present.store.secrets.wholeSecret(
+                    SecretKey(account: saved.secret.arn.account, name: target))
                 if existing?.record.deletion != nil { throw StoreFailure.nameScheduledForDeletion }
                 if existing != nil, partial == nil { throw StoreFailure.secretAlreadyExists(target) }
                 var saved = saved
@@ -244,12 +245,14 @@ extension SnapshotCommands {
             guard !NameSelection(name).isForParameters else { return nil }
             let matches: [WholeSecret]
             switch SecretIdentifier(name, in: store.scope) {
-            case .name(let name): matches = try store.wholeSecrets(named: name)
+            case .name(let name): matches = try store.secrets.wholeSecrets(named: name)
             case .arn(let arn):
-                matches = try [store.wholeSecret(SecretKey(account: arn.account, name: arn.name))].compactMap { $0 }
-                    .filter { $0.arn == arn }
+                matches = try [store.secrets.wholeSecret(SecretKey(account: arn.account, name: arn.name))].compactMap {
+                    $0
+                }
+                .filter { $0.arn == arn }
             case .partialARN(let account, let name):
-                matches = try [store.wholeSecret(SecretKey(account: account, name: name))].compactMap { $0 }
+                matches = try [store.secrets.wholeSecret(SecretKey(account: account, name: name))].compactMap { $0 }
             case .elsewhere, .invalid: matches = []
             }
             try requireOneAccount(matches.map(\.arn.description), kind: "secret", in: source)
@@ -264,7 +267,7 @@ extension SnapshotCommands {
             let matches = try store.accounts()
                 .compactMap { ParameterID(account: $0, name: path ?? name, in: store.scope) }
                 .filter { path == nil || $0.arn(in: store.scope) == name }
-                .compactMap { try store.wholeParameter($0) }
+                .compactMap { try store.parameters.wholeParameter($0) }
             try requireOneAccount(matches.map { $0.id.arn(in: store.scope) }, kind: "parameter", in: source)
             guard let parameter = matches.first else {
                 throw CommandFailure(

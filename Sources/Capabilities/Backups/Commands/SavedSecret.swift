@@ -44,11 +44,11 @@ extension StateStore {
     }
 
     func savedSecret(_ key: SecretKey, in txn: borrowing some Transaction & ~Copyable) throws -> SavedSecret? {
-        guard let record = try record(key, in: txn) else { return nil }
-        let rotation = try rotation(of: record.number, in: txn)
+        guard let record = try secrets.record(key, in: txn) else { return nil }
+        let rotation = try rotations.rotation(of: record.number, in: txn)
         return SavedSecret(
-            secret: try loadWholeSecret(record, in: txn), rotation: rotation?.replicatedRotation,
+            secret: try secrets.loadWholeSecret(record, in: txn), rotation: rotation?.replicatedRotation,
             isRotating: rotation?.run.map { !$0.isTest && $0.phase != .paused } ?? false,
-            replicaRole: try replicaRole(of: record, in: txn))
+            replicaRole: try replicas.replicaRole(of: record, in: txn))
     }
 }

@@ -107,7 +107,7 @@ extension SnapshotCommands {
             let regions: [String]
             do {
                 (restored, store) = try await restore(source, as: node, to: directory, undo: directorySetup.undo)
-                regions = try store.regions().map(\.region.name)
+                regions = try store.replicas.regions().map(\.region.name)
                 // The keyring file marks a directory as a node's, so it is written last.
                 try source.keyring.write(
                     to: directory.keyringFile, restoredWith: source.sealKey, isInitialSeal: !seal.isKeyFileOverridden)
@@ -185,7 +185,7 @@ extension SnapshotCommands {
             try TextFile.write(cluster.trustedPEM, to: directory.caFile)
             try CertificateNames.write(node.certificateNames, to: directory)
             let restored = RestoreResult(
-                clusterId: keyring.clusterID, region: region, node: id.raw, secrets: UInt64(try store.secretCount()),
+                clusterId: keyring.clusterID, region: region, node: id.raw, secrets: UInt64(try store.secrets.count()),
                 caFile: directory.caFile, index: index, restoredTo: time?.rfc3339,
                 scheduleCommand: try store.scheduleBeforeRestore()?.command, lost: losses)
             return (restored, store)

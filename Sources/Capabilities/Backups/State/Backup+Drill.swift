@@ -69,8 +69,8 @@ extension StateStore {
     ///
     /// - Returns: Their number, including those whose KMS key is deleted.
     fileprivate func openReplacedValues() throws -> Int {
-        try replacedSecrets().reduce(0) { count, replaced in
-            let secret = try environment.read { txn in try loadWholeSecret(replaced.record, in: txn) }
+        try replicas.replacedSecrets().reduce(0) { count, replaced in
+            let secret = try environment.read { txn in try secrets.loadWholeSecret(replaced.record, in: txn) }
             try secret.forEachPlaintext(with: keyring) { _, _ in }
             return count + secret.record.versions.count
         }

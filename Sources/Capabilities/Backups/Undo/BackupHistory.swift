@@ -130,7 +130,7 @@ final class BackupHistory: ChangeHistory, ReplayObserver {
                 var bytes: [UInt8] = []
                 switch change.item {
                 case .secret(let key): try store.savedSecret(key, in: txn)?.encode(to: &bytes)
-                case .parameter(let id): try store.wholeParameter(id, in: txn)?.encode(to: &bytes)
+                case .parameter(let id): try store.parameters.wholeParameter(id, in: txn)?.encode(to: &bytes)
                 }
                 change.encodedState = bytes
             }

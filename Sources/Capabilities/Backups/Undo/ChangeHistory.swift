@@ -44,8 +44,8 @@ enum ItemID: Hashable, Sendable {
 extension StateStore {
     /// Omits the items that have been deleted.
     func items(changedAfter time: Timestamp) throws -> [ItemID] {
-        var items = try parameterIDs(changedAfter: time).map(ItemID.parameter)
-        try forEachSecret { if $0.changedAt > time { items.append(.secret($0.key)) } }
+        var items = try parameters.ids(changedAfter: time).map(ItemID.parameter)
+        try secrets.forEachSecret { if $0.changedAt > time { items.append(.secret($0.key)) } }
         return items
     }
 }

@@ -66,9 +66,9 @@ extension StateStore {
     }
 
     private func revision(of key: SecretKey, in txn: borrowing some Transaction & ~Copyable) throws -> ItemRevision? {
-        guard let record = try record(key, in: txn) else { return nil }
-        let rotation = try rotation(of: record.number, in: txn)
-        let replication = try replication(of: record.number, in: txn)
+        guard let record = try secrets.record(key, in: txn) else { return nil }
+        let rotation = try rotations.rotation(of: record.number, in: txn)
+        let replication = try replicas.replication(of: record.number, in: txn)
         var token = rotation?.run?.isTest == false ? rotation?.run?.token : nil
         // A replica sees only the pending version of its primary's rotation.
         if replication?.primaryRegion != nil, rotation?.settings != nil {
@@ -80,7 +80,8 @@ extension StateStore {
                 ItemRevision.Version(id: $0.id.rawValue, createdAt: $0.createdAt, author: $0.author)
             },
             labels: Dictionary(labels) { first, _ in first }, tags: record.tags ?? [], description: record.description,
-            policy: try accessAttributes(of: record, in: txn).policy, isScheduledForDeletion: record.deletion != nil,
+            policy: try secrets.accessAttributes(of: record, in: txn).policy,
+            isScheduledForDeletion: record.deletion != nil,
             lastRotatedAt: rotation?.lastRotatedAt)
         return ItemRevision(
             content: content, changeIndex: record.changeIndex, changedAt: record.changedAt,
@@ -89,8 +90,8 @@ extension StateStore {
     }
 
     private func revision(of id: ParameterID, in txn: borrowing some Transaction & ~Copyable) throws -> ItemRevision? {
-        guard let summary = try parameterSummary(id, in: txn) else { return nil }
-        let row = try replicationRow(of: summary.resourceNumber, in: txn)
+        guard let summary = try parameters.summary(id, in: txn) else { return nil }
+        let row = try replicas.replicationRow(of: summary.resourceNumber, in: txn)
         let suffix: ARNSuffix? = if case .parameter(_, let suffix)? = row?.resource { suffix } else { nil }
         let content = ItemRevision.Content(
             current: ItemRevision.Version(

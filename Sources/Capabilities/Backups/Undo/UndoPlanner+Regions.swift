@@ -20,7 +20,7 @@ enum RoleAtDeletion: Sendable {
 extension UndoPlanner {
     /// Counts the changed items that other regions own.
     func changedReplicas() throws -> [UndoReport.ChangedReplicas] {
-        guard try !store.regions().isEmpty else { return [] }
+        guard try !store.replicas.regions().isEmpty else { return [] }
         var counts: [String: Int] = [:]
         for item in history.items {
             if let region = try owningRegion(of: item) { counts[region, default: 0] += 1 }
@@ -33,7 +33,7 @@ extension UndoPlanner {
         try store.environment.read { txn in
             if let revision = try store.revision(of: item, in: txn) { return revision.replication?.primaryRegion }
             // A deleted item takes no part in a takeover. The rules and the accounts' home show where it would be.
-            let home = try store.accountsHome(in: txn)
+            let home = try store.sharedAccounts.home(in: txn)
             let isHome = home?.region == store.scope.region && home?.isSuperseded == false
             let senders = try regions(.incoming, covering: item, in: txn)
             let receivers = try regions(.outgoing, covering: item, in: txn)
@@ -42,7 +42,9 @@ extension UndoPlanner {
             case .primary(let standbyRegions)?:
                 return senders.first { standbyRegions.contains($0) && $0 == home?.region }
             case .replica(let region, let isRuleReplica)?:
-                guard let record = try store.region(region, in: txn) else { return isRuleReplica ? nil : region }
+                guard let record = try store.replicas.region(region, in: txn) else {
+                    return isRuleReplica ? nil : region
+                }
                 let hasTakenOver =
                     record.lastPromotion != nil && receivers.contains(region) && (isHome || senders.isEmpty)
                 return hasTakenOver ? nil : senders.first { $0 == home?.region } ?? region
@@ -53,7 +55,7 @@ extension UndoPlanner {
     private func regions(_ direction: StandbyRecord.Direction, covering item: ItemID, in txn: borrowing ReadTransaction)
         throws -> [String]
     {
-        try store.standbyRecords(direction, in: txn).filter { record in
+        try store.standby.records(direction, in: txn).filter { record in
             record.rules.contains { rule in
                 switch item {
                 case .secret(let key): rule.covers(.secret, named: key.name.rawValue, in: key.account)

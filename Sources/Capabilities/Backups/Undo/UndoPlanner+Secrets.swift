@@ -230,7 +230,7 @@ extension UndoPlanner {
         if keyChoice == .earlier, !usesKey(earlierKey, current) {
             let name =
                 usesKey(earlierKey, target) ? target.secret.protection.kmsKeyID : earlierKey?.arn(in: store.scope)
-            return (try earlierKey.flatMap { try store.material(of: $0) }, name ?? "")
+            return (try earlierKey.flatMap { try store.kms.material(of: $0) }, name ?? "")
         }
         let material = try keyMaterial(of: current.secret.record)
         if keyChoice == nil, let earlierKey, earlierKey != material?.keyID {
@@ -317,7 +317,7 @@ extension UndoPlanner {
 
     /// - Throws: `KeyFailure` unless the version's key is enabled, since a copy under another key would bypass that.
     private func value(of version: SecretVersion, in secret: WholeSecret) throws -> SecretBytes {
-        if let key = secret.material(of: version.id)?.keyID { _ = try store.material(of: key) }
+        if let key = secret.material(of: version.id)?.keyID { _ = try store.kms.material(of: key) }
         guard let value = try secret.plaintext(of: version.id, with: store.keyring) else {
             throw KeyFailure.notFound("it is deleted")
         }
@@ -326,7 +326,7 @@ extension UndoPlanner {
 
     /// Returns the material for the secret's new versions; nil for the default key.
     private func keyMaterial(of record: SecretRecord) throws -> KeyMaterial? {
-        record.hasOwnKey ? try store.material(ofKeyNamed: record.kmsKeyID, for: record.account) : nil
+        record.hasOwnKey ? try store.kms.material(ofKeyNamed: record.kmsKeyID, for: record.account) : nil
     }
 
     /// Whether the secret's new versions get `key`, which is nil for the default key.

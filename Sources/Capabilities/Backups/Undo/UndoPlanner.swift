@@ -68,7 +68,7 @@ struct UndoPlanner: Sendable {
         switch item {
         case .secret(let key):
             let history = try history.history(of: key)
-            let record = try store.environment.read { try store.record(key, in: $0) }
+            let record = try store.environment.read { try store.secrets.record(key, in: $0) }
             let isReplica = try owner != nil || isCrossAccountReplica(record, history)
             if isReplica, history.summary.isOnlyReplicated { return nil }
             var plan =
@@ -81,7 +81,7 @@ struct UndoPlanner: Sendable {
         case .parameter(let id):
             let history = try history.history(of: id)
             guard owner == nil else { return history.summary.isOnlyReplicated ? nil : .leave(Self.replicaReason) }
-            let exists = try store.environment.read { try store.changeIndex(of: id, in: $0) } != nil
+            let exists = try store.environment.read { try store.parameters.changeIndex(of: id, in: $0) } != nil
             var plan = try plan(history, exists: exists, using: planParameter)
             plan?.arn = id.arn(in: store.scope)
             return plan
@@ -90,7 +90,7 @@ struct UndoPlanner: Sendable {
 
     private func isCrossAccountReplica(_ record: SecretRecord?, _ history: ItemHistory<SavedSecret>) throws -> Bool {
         guard let record else { return (history.beforeDeletion ?? history.target)?.replicaRole == .crossAccountReplica }
-        return try store.environment.read { try store.replicaRole(of: record, in: $0) } == .crossAccountReplica
+        return try store.environment.read { try store.replicas.replicaRole(of: record, in: $0) } == .crossAccountReplica
     }
 
     private func plan<Saved>(
@@ -135,7 +135,7 @@ struct UndoPlanner: Sendable {
 
     private func planParameter(_ target: WholeParameter, _ history: ItemHistory<WholeParameter>) throws -> ItemPlan {
         let restoration = ParameterRestoration(target, keysIn: store, at: now, keyChoice: keyChoice)
-        let current = try store.wholeParameter(target.id)
+        let current = try store.parameters.wholeParameter(target.id)
         guard current == nil || !history.summary.isNameReused else { return .leave(Self.reusedNameReason) }
         let plan =
             try current.map {

@@ -39,10 +39,10 @@ struct VersionHistory: ChangeHistory {
             }
         }
         var removedReplicas: [ItemID: String] = [:]
-        for replaced in try store.replacedSecrets() where replaced.replacedAt > selection.since {
+        for replaced in try store.replicas.replacedSecrets() where replaced.replacedAt > selection.since {
             removedReplicas[.secret(replaced.record.key)] = replaced.region
         }
-        try store.forEachReplacedParameter { replaced in
+        try store.replicas.forEachReplacedParameter { replaced in
             if replaced.replacedAt > selection.since {
                 removedReplicas[.parameter(replaced.parameter.id)] = replaced.region
             }
@@ -59,10 +59,10 @@ struct VersionHistory: ChangeHistory {
         for item in items {
             switch item {
             case .secret(let key):
-                let versions = try currentState.wholeSecret(key)?.record.versions ?? []
+                let versions = try currentState.secrets.wholeSecret(key)?.record.versions ?? []
                 authors.formUnion(versions.filter { $0.createdAt > selection.since }.compactMap(\.author))
             case .parameter(let id):
-                let writes = try currentState.wholeParameter(id)?.writes ?? []
+                let writes = try currentState.parameters.wholeParameter(id)?.writes ?? []
                 authors.formUnion(writes.filter { $0.time > selection.since }.map(\.author))
             }
         }
@@ -80,8 +80,8 @@ struct VersionHistory: ChangeHistory {
     /// Whether the secret was a replica at some time after the selected one.
     private func wasReplica(_ record: SecretRecord) throws -> Bool {
         try currentState.environment.read { txn in
-            guard case .primary(_, let former?)? = try currentState.replication(of: record.number, in: txn),
-                let promotion = try currentState.region(former.region, in: txn)?.lastPromotion
+            guard case .primary(_, let former?)? = try currentState.replicas.replication(of: record.number, in: txn),
+                let promotion = try currentState.replicas.region(former.region, in: txn)?.lastPromotion
             else { return false }
             return promotion.at > selection.since
         }
@@ -104,7 +104,7 @@ struct VersionHistory: ChangeHistory {
         }
         let cutoff = selection.principals.isEmpty ? selection.since : laterVersions.suffix(undoneCount).first?.createdAt
         let lastRotatedAt = try currentState.environment.read { [number = record.number] in
-            try currentState.rotation(of: number, in: $0)
+            try currentState.rotations.rotation(of: number, in: $0)
         }?.lastRotatedAt
         if let cutoff, let lastRotatedAt, lastRotatedAt > cutoff {
             // Values from before the rotation no longer log in, so only later changes are undone.
@@ -175,7 +175,8 @@ struct VersionHistory: ChangeHistory {
     }
 
     func history(of id: ParameterID) throws -> ItemHistory<WholeParameter> {
-        guard !deletedItems.contains(.parameter(id)), let parameter = try currentState.wholeParameter(id) else {
+        guard !deletedItems.contains(.parameter(id)), let parameter = try currentState.parameters.wholeParameter(id)
+        else {
             return ItemHistory(summary: self.summary(ofDeleted: .parameter(id)))
         }
         let dates = parameter.writes.map(\.time)

@@ -24,7 +24,7 @@ struct ClusterDescription: Encodable {
             status.nodes[index].stateHashIndex = nil
         }
         cluster = status
-        regions = try store.regions().map { record in
+        regions = try store.replicas.regions().map { record in
             let lag = try RegionLag(of: record.region.name, in: store, at: WallClock.now)
             return PairedRegion(
                 region: record.region.name, paused: record.isPaused, pendingChanges: lag.changeCount,

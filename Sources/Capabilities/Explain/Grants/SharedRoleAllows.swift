@@ -45,7 +45,7 @@ struct SharedRoleAllows {
     private func secretPolicies(naming role: Identity) throws -> [Document] {
         let rows = try rows(of: SecretPolicies.self, naming: role)
         guard !rows.isEmpty else { return [] }
-        return try store.secrets(withPolicyRows: Set(rows.keys)).map { ("\($1)", rows[$0]?.text ?? "") }
+        return try store.secrets.arns(ofPolicyRows: Set(rows.keys)).map { ("\($1)", rows[$0]?.text ?? "") }
     }
 
     private func keyPolicies(naming role: Identity) throws -> [Document] {
@@ -106,7 +106,7 @@ extension StateStore {
     /// Returns nil for the row of a key or an alias.
     fileprivate func keyGrant(inRow row: [UInt8], _ txn: borrowing ReadTransaction) throws -> KeyGrant? {
         guard let content = try open(tables[.keys], key: row.span.bytes, in: txn),
-            case .grant(let grant) = try keyChange(rowKey: row, content: content)
+            case .grant(let grant) = try kms.keyChange(rowKey: row, content: content)
         else { return nil }
         return grant
     }

@@ -99,7 +99,7 @@ extension AccessAnalyzer {
         var principals: Set<NamedPrincipal> = []
         for key in keys.filter(mayRevealKey) {
             principals.formUnion(key.policy.namedPrincipals)
-            for grantee in Set(try accountPrincipals.services.state.store.grants(on: key.id).map(\.grantee)) {
+            for grantee in Set(try accountPrincipals.services.state.store.kms.grants(on: key.id).map(\.grantee)) {
                 principals.formUnion((try? Policy(allowing: grantee))?.namedPrincipals ?? [])
             }
         }

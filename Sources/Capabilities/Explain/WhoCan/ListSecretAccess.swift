@@ -66,7 +66,7 @@ struct ListSecretAccess: AdminQuery {
         let accounts = try (isARN ? nil : account).map { [$0] } ?? services.identities.accountIDs()
         let matches = try accounts.map { ParameterID(account: $0, name: name) }
             .filter { !isARN || $0.arn(in: services.scope) == text }
-            .filter { try !services.state.store.versionKeys(of: $0).isEmpty }
+            .filter { try !services.state.store.parameters.versionKeys(of: $0).isEmpty }
         guard matches.count <= 1 else {
             throw CommandFailure(
                 "\(matches.count) accounts have a parameter '\(secret)': give an ARN, such as "
@@ -88,7 +88,7 @@ struct ListSecretAccess: AdminQuery {
         var matches: [(address: SecretAddress, arn: String)] = []
         for account in try account.map({ [$0] }) ?? services.identities.accountIDs() {
             guard let address = identifier.address(for: account),
-                let storedAttributes = try services.state.store.accessAttributes(of: address)
+                let storedAttributes = try services.state.store.secrets.accessAttributes(of: address)
             else { continue }
             let arn = services.identities.attributes(of: storedAttributes).arn
             if matches.last?.arn != arn { matches.append((address, arn)) }

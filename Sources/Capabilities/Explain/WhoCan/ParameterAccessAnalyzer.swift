@@ -32,7 +32,7 @@ struct ParameterAccessAnalyzer: AccessAnalyzer {
     init?(of id: ParameterID, _ services: Services, within onlyAccount: AccountID?) throws {
         let service = Service.parameterStore
         let explainers = services.state.components(of: (any ResourceExplainer).self)
-        versionKeys = try services.state.store.versionKeys(of: id)
+        versionKeys = try services.state.store.parameters.versionKeys(of: id)
         guard !versionKeys.isEmpty, let account = try services.identities.account(id.account),
             let explainer = explainers.first(where: { $0.service == service.name })
         else { return nil }

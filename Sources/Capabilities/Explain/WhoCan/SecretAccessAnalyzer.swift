@@ -35,8 +35,8 @@ struct SecretAccessAnalyzer: AccessAnalyzer {
     /// - Returns: Nil if the secret no longer exists.
     init?(of address: SecretAddress, _ services: Services, within onlyAccount: AccountID?) throws {
         let store = services.state.store
-        guard let storedAttributes = try store.accessAttributes(of: address),
-            let record = try store.record(at: address, withDeprecated: true),
+        guard let storedAttributes = try store.secrets.accessAttributes(of: address),
+            let record = try store.secrets.record(at: address, withDeprecated: true),
             let account = try services.identities.account(record.account)
         else { return nil }
         secretAttributes = services.identities.attributes(of: storedAttributes)
@@ -60,7 +60,7 @@ struct SecretAccessAnalyzer: AccessAnalyzer {
         )
         let currentVersion = record.version(labelled: .current)
         for version in (currentVersion.map { [$0] } ?? []) + record.versions {
-            let name = try store.keyID(of: version).map(KeyName.key)
+            let name = try store.secrets.keyID(of: version).map(KeyName.key)
             if !readKeys.contains(where: { $0.name == name }) { readKeys.append(try versionKey(name, version.id)) }
         }
         if readKeys.isEmpty { readKeys = [writeKey] }
@@ -159,7 +159,7 @@ struct SecretAccessAnalyzer: AccessAnalyzer {
         let primaryKeys = try accountPrincipals.services.primaryKeys(
             matching: key, in: secretAttributes.standbyPrimaryRegion, named: record.kmsKeyID)
         let use = KeyUse(
-            secret: accountPrincipals.services.state.store.arn(of: record), version: versionKey.version,
+            secret: accountPrincipals.services.state.store.secrets.arn(of: record), version: versionKey.version,
             alias: name.aliasName, primaryKeys: primaryKeys)
         return try reasons(for: keyActions, on: key, use, of: principal)
     }

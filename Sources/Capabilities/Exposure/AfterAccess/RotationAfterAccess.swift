@@ -187,7 +187,7 @@ struct RotationAfterAccess: LeaderTask {
     /// somebody has abandoned one. The IDs are derived from the request, so no leader repeats a rotation.
     private func nextToken(for report: RotationReport, after request: AccessRequestRecord) throws -> VersionID? {
         let address = SecretAddress(key: report.record.key)
-        let record = try node.store.record(at: address, withDeprecated: true)
+        let record = try node.store.secrets.record(at: address, withDeprecated: true)
         for number in 1...2 {
             let seed = "\(request.id) \(report.record.number) \(number)"
             let token = VersionID(String(SHA256.hash(seed.utf8.span.bytes).hex.prefix(32)))
@@ -206,7 +206,7 @@ struct RotationAfterAccess: LeaderTask {
             trail.recording.isRecordingCalls
         else { return }
         var fields = AuditFields(.act, ExposureAuditAction.rotateAfterAccess, ["accessRequest": request.id])
-        fields.add(secret: node.store.arn(of: report.record))
+        fields.add(secret: node.store.secrets.arn(of: report.record))
         trail.recordEvent(fields.with(.ok))
     }
 

@@ -77,15 +77,18 @@ extension StateStore {
     fileprivate func lastChange(of row: UnrotatedValue) throws -> (index: UInt64, mayUndoReplacement: Bool)? {
         try environment.read { txn in
             if let key = secretKey(of: row.arn) {
-                guard let record = try record(key, in: txn) else { return nil }
+                guard let record = try secrets.record(key, in: txn) else { return nil }
                 // An undo never goes back beyond a rotation.
-                let isRotated = try rotation(of: record.number, in: txn)?.lastRotatedAt ?? row.since > row.since
+                let isRotated =
+                    try rotations.rotation(of: record.number, in: txn)?.lastRotatedAt ?? row.since > row.since
                 return (
                     record.changeIndex,
                     !isRotated && record.version(labelled: .current)?.author == SecretVersion.undoAuthor
                 )
             }
-            guard let id = parameterID(of: row.arn), let summary = try parameterSummary(id, in: txn) else { return nil }
+            guard let id = parameterID(of: row.arn), let summary = try parameters.summary(id, in: txn) else {
+                return nil
+            }
             return (summary.changeIndex, summary.author == SecretVersion.undoAuthor)
         }
     }

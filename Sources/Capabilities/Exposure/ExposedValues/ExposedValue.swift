@@ -113,10 +113,12 @@ extension StateStore {
     func valueHistory(of arn: String) throws -> ValueHistory? {
         try environment.read { txn in
             if let key = secretKey(of: arn) {
-                guard let record = try record(key, in: txn) else { return nil }
+                guard let record = try secrets.record(key, in: txn) else { return nil }
                 return try ValueHistory(record, in: self, txn)
             }
-            guard let id = parameterID(of: arn), let parameter = try decryptedParameter(id, in: txn) else { return nil }
+            guard let id = parameterID(of: arn), let parameter = try parameters.decryptedParameter(id, in: txn) else {
+                return nil
+            }
             return ValueHistory(parameter, in: scope)
         }
     }

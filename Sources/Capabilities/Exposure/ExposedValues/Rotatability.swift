@@ -20,11 +20,11 @@ enum Rotatability: Sendable {
             self = .impossible(reason: "it is a parameter")
             return
         }
-        guard let record = try store.record(at: SecretAddress(key: key)), record.deletion == nil else {
+        guard let record = try store.secrets.record(at: SecretAddress(key: key)), record.deletion == nil else {
             self = .impossible(reason: "it is scheduled for deletion")
             return
         }
-        let report = try store.rotationReport(of: record)
+        let report = try store.rotations.report(of: record)
         if let region = record.primaryRegion {
             self = .impossible(reason: "it is a replica of \(region)")
         } else if report.rotation.settings?.isEnabled != true {

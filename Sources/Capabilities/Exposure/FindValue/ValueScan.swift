@@ -102,7 +102,7 @@ struct ValueScan {
             try scan("the secret \(StateKeys.describe(key))") {
                 try $0.search(
                     try store.environment.read { txn in
-                        guard let record = try store.record(row: key, in: txn) else { return nil }
+                        guard let record = try store.secrets.record(row: key, in: txn) else { return nil }
                         return try ValueHistory(record, in: store, txn)
                     })
             }
@@ -114,8 +114,8 @@ struct ValueScan {
         try store.forEachRowKey(of: store.tables[.parameters]) { key in
             try scan("the parameter \(StateKeys.describe(key))") {
                 let parameter: DecryptedParameter? = try store.environment.read { txn in
-                    guard let id = try store.parameterID(at: key, in: txn) else { return nil }
-                    return try store.decryptedParameter(id, in: txn)
+                    guard let id = try store.parameters.id(at: key, in: txn) else { return nil }
+                    return try store.parameters.decryptedParameter(id, in: txn)
                 }
                 try $0.search(parameter.map { ValueHistory($0, in: store.scope) })
             }
@@ -125,8 +125,8 @@ struct ValueScan {
     /// Scans the secrets that another region has overwritten or removed, and that an operator can still restore.
     private mutating func scanReplacedSecrets() throws {
         let store = store
-        for replaced in try store.replacedSecrets() {
-            try scan("the replaced secret \(store.arn(of: replaced.record))") {
+        for replaced in try store.replicas.replacedSecrets() {
+            try scan("the replaced secret \(store.secrets.arn(of: replaced.record))") {
                 let history = try store.environment.read { txn in try ValueHistory(replaced.record, in: store, txn) }
                 try $0.search(history, replacedBy: replaced.region)
             }
@@ -136,14 +136,14 @@ struct ValueScan {
     private mutating func scanReplacedParameters() throws {
         let store = store
         var parameters: [ReplacedParameter] = []
-        try store.forEachReplacedParameter {
+        try store.replicas.forEachReplacedParameter {
             parameters.append($0)
             return .continue
         }
         for replaced in parameters {
             try scan("the replaced parameter \(replaced.parameter.id.arn(in: store.scope))") {
                 let parameter = try store.environment.read { txn in
-                    try store.decryptedParameter(replaced.parameter, in: txn)
+                    try store.parameters.decryptedParameter(replaced.parameter, in: txn)
                 }
                 try $0.search(ValueHistory(parameter, in: store.scope), replacedBy: replaced.region)
             }

@@ -41,12 +41,12 @@ extension StateStore {
             }
         }
         try collect(tables.secrets, "secret") { key in
-            let secret = try environment.read { txn in try record(row: key, in: txn) }
-            return secret.flatMap { $0.createdAt <= time ? arn(of: $0).description : nil }
+            let secret = try environment.read { txn in try secrets.record(row: key, in: txn) }
+            return secret.flatMap { $0.createdAt <= time ? secrets.arn(of: $0).description : nil }
         }
         if includesParameters {
             try collect(tables[.parameters], "parameter") { key in
-                try environment.read { txn in try parameterID(at: key, in: txn) }?.arn(in: scope)
+                try environment.read { txn in try parameters.id(at: key, in: txn) }?.arn(in: scope)
             }
         }
         return (arns, unreadable)

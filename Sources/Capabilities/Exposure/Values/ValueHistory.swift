@@ -32,7 +32,7 @@ struct ValueHistory {
 
 extension ValueHistory {
     init(_ record: SecretRecord, in store: StateStore, _ txn: borrowing ReadTransaction) throws {
-        let secret = try store.loadWholeSecret(record, in: txn)
+        let secret = try store.secrets.loadWholeSecret(record, in: txn)
         let versions = try secret.record.versions.map {
             Version(
                 id: $0.id.rawValue, createdAt: $0.createdAt, labels: $0.labels.map(\.rawValue),
@@ -40,7 +40,8 @@ extension ValueHistory {
         }
         self.init(
             arn: secret.arn.description, account: record.account, name: record.name.rawValue, versions: versions,
-            primaryRegion: try store.primaryRegion(of: record, in: txn), isScheduledForDeletion: record.deletion != nil)
+            primaryRegion: try store.secrets.primaryRegion(of: record, in: txn),
+            isScheduledForDeletion: record.deletion != nil)
     }
 
     init(_ parameter: DecryptedParameter, in scope: ARNScope) {

@@ -8,7 +8,7 @@ package enum KMSState {
     package static let description = StateDescription(
         commands: [ChangeKeys.self], tables: [.keys, .keyMaterial], salvage: { try $0.salvageKeys() },
         listOverdueDeletions: { store, time, limit in
-            try store.keys { $0.isDeletionDue(by: time) }.prefix(limit).map {
+            try store.kms.keys { $0.isDeletionDue(by: time) }.prefix(limit).map {
                 OverdueDeletion(.key, arn: $0.id.arn(in: store.scope))
             }
         })
@@ -27,7 +27,7 @@ extension TableDescription {
     static let keyMaterial = TableDescription(
         "keyMaterial", snapshotOrder: 24,
         sweep: .sealed(.keyMaterial) { row, key, transition in try transition.rewrap(material: row, at: key) },
-        verify: { try $0.verifyAllMaterial() })
+        verify: { try $0.kms.verifyAllMaterial() })
 }
 
 extension SweptTable {
@@ -42,12 +42,12 @@ extension Transition {
     }
 }
 
-extension StateStore {
+extension KeyQueries {
     /// Unwraps every generation of every key.
     fileprivate func verifyAllMaterial() throws -> TableCheck {
         let generations = try keys(where: { _ in true }).flatMap(\.generations)
         for generation in generations where try material(generation) == nil {
-            throw StoreError.corrupted(table: tables.keyMaterial.name)
+            throw StoreError.corrupted(table: store.tables.keyMaterial.name)
         }
         return TableCheck(rowCount: generations.count, valueCount: generations.count, destroyedValueCount: 0)
     }

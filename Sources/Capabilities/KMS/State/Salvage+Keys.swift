@@ -14,14 +14,14 @@ extension Salvage {
         reportLostRows(of: tables.keys, content: "KMS keys, aliases and grants")
         var survivingKeys = Set<KeyID>()
         var referencedMaterial = Set<[UInt8]>()
-        for key in try store.keys(where: { _ in true }) {
+        for key in try store.kms.keys(where: { _ in true }) {
             try store.environment.write { txn in
                 try recreateAccountRow(key.id.account, in: &txn)
                 survivingKeys.insert(key.id)
                 for generation in key.generations {
                     let reference = Array(generation.reference.utf8)
                     referencedMaterial.insert(reference)
-                    guard (try? store.material(generation, in: txn)) == nil else { continue }
+                    guard (try? store.kms.material(generation, in: txn)) == nil else { continue }
                     // Replace the lost material, so that the key and its other generations stay usable.
                     let wrapped = try store.keyring.wrapKeyMaterial(
                         .random(count: AESGCM.keyByteCount), reference: generation.reference)
@@ -41,7 +41,7 @@ extension Salvage {
             reportLoss(key.arn(in: store.scope), "is lost, and with it all that it has encrypted")
         }
         try forEachKey(tables.keys) { row, txn in
-            guard let key = try store.kmsKeyID(referencedByRow: row, in: txn), !key.isDefault,
+            guard let key = try store.kms.kmsKeyID(referencedByRow: row, in: txn), !key.isDefault,
                 !survivingKeys.contains(key)
             else {
                 return

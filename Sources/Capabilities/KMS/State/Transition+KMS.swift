@@ -31,11 +31,13 @@ extension Transition {
     }
 
     private mutating func destroy(_ id: KeyID, in txn: inout WriteTransaction) throws {
-        guard let key = try store.key(id, in: txn) else { return }
-        for alias in try store.aliases(of: id.account, in: txn) where alias.key == id {
+        guard let key = try store.kms.key(id, in: txn) else { return }
+        for alias in try store.kms.aliases(of: id.account, in: txn) where alias.key == id {
             try applyKeyChange(.removeAlias(alias.name), in: &txn)
         }
-        for grant in try store.grants(on: id, in: txn) { try applyKeyChange(.removeGrant(id, id: grant.id), in: &txn) }
+        for grant in try store.kms.grants(on: id, in: txn) {
+            try applyKeyChange(.removeGrant(id, id: grant.id), in: &txn)
+        }
         for reference in key.generations.map(\.reference) {
             try delete(tables.keyMaterial, key: reference.utf8.span.bytes, in: &txn)
         }

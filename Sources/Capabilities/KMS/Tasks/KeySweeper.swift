@@ -25,8 +25,8 @@ package struct KeySweeper: LeaderTask {
         func isDue(_ key: KeyRecord) -> Bool {
             key.isRotationOrDeletionDue(at: now) && deletionHoldCutoff.map(key.isDeletionDue(by:)) != true
         }
-        try await store.keys(where: isDue).attemptEach { dueKey in
-            guard let key = try store.key(.key(dueKey.id)), isDue(key.record) else { return }
+        try await store.kms.keys(where: isDue).attemptEach { dueKey in
+            guard let key = try store.kms.key(.key(dueKey.id)), isDue(key.record) else { return }
             // Read the key term before wrapping new material, so that the log entry is retired no later than the key
             // that wraps the material.
             let keyTerm = store.keyring.currentTerm

@@ -16,12 +16,12 @@ extension ParameterReader {
     fileprivate func canDecrypt(_ id: ParameterID) throws -> Bool {
         var versionsByKey: [[String?]: ParameterVersion] = [:]
         let found: (ParameterRecord, ParameterAccessAttributes)? = try query { txn in
-            guard let record = try call.store.parameter(id, in: txn) else { return nil }
+            guard let record = try call.store.parameters.parameter(id, in: txn) else { return nil }
             for number in record.retainedVersions {
-                guard let version = try call.store.version(number, of: record, in: txn) else { continue }
+                guard let version = try call.store.parameters.version(number, of: record, in: txn) else { continue }
                 versionsByKey[[version.value.keyReference, version.settings.keyID]] = version
             }
-            return (record, try call.store.accessAttributes(of: record, in: txn))
+            return (record, try call.store.parameters.accessAttributes(of: record, in: txn))
         }
         guard let (record, attributes) = found, try canRead(id, attributes) else { return false }
         for version in versionsByKey.values {

@@ -70,7 +70,9 @@ extension Call {
     /// `apply` refuses the deletion if a parameter gets a key or other tags after this check.
     private func deleteCheckingProtection() throws(APIError) -> Reply<[ParameterName?]> {
         let ids = parameterIDs
-        let (records, level) = try store.runQuery { store in (try ids.map(store.parameter), try store.level()) }
+        let (records, level) = try store.runQuery { store in
+            (try ids.map(store.parameters.parameter), try store.level())
+        }
         let fingerprint = Digest(tagsOfParameters: records.map { $0?.tags ?? [] })
         guard state.permit?.resourceFingerprint ?? fingerprint == fingerprint else { throw .accessChanged }
         for case let record? in records where try isProtected(record) { try authorizeRemovingProtection(of: record) }

@@ -65,7 +65,8 @@ private enum GetParameterTarget: Sendable {
             let arn = id.arn(in: reader.call.services.scope)
             let (record, version, primaryRegion) = try reader.query { txn in
                 guard let record = try reader.authorizedRecord(id, arn, for: action, in: txn),
-                    let version = try reader.call.store.version(try requested.version(in: record), of: record, in: txn)
+                    let version = try reader.call.store.parameters.version(
+                        try requested.version(in: record), of: record, in: txn)
                 else { throw APIError.parameterNotFound }
                 return (record, version, try reader.primaryRegion(of: record, decrypts: decrypts, in: txn))
             }

@@ -42,7 +42,9 @@ enum GetParameterHistory: ReadOperation {
             let cursor = try call.cursor(in: input.token, scope).flatMap { Int64($0) } ?? 0
             var versions: [ParameterVersion] = []
             for number in record.retainedVersions.drop(while: { $0 <= cursor }).prefix(input.limit) {
-                if let version = try call.store.version(number, of: record, in: txn) { versions.append(version) }
+                if let version = try call.store.parameters.version(number, of: record, in: txn) {
+                    versions.append(version)
+                }
             }
             return (record, versions, scope, try reader.primaryRegion(of: record, decrypts: input.decrypts, in: txn))
         }

@@ -56,10 +56,10 @@ final class ParameterExplainer: ResourceExplainer, DescribePermissionSource {
         } else if let secret = SecretParameter(path) {
             resource.dependentPermission = ("secretsmanager:GetSecretValue", secret.secretID)
             if let address = SecretIdentifier(secret.secretID, in: scope).address(for: account) {
-                resource.primaryRegion = try store.accessAttributes(of: address)?.standbyPrimaryRegion
+                resource.primaryRegion = try store.secrets.accessAttributes(of: address)?.standbyPrimaryRegion
             }
         } else if let name = try? ParameterName(path), path.utf8.count <= ParameterName.byteCountMax {
-            guard let record = try store.parameter(ParameterID(account: account, name: name)) else {
+            guard let record = try store.parameters.parameter(ParameterID(account: account, name: name)) else {
                 resource.caveat =
                     "The account \(account) has no parameter '\(name.displayName)' now. One of that name may have tags that change the answer."
                 return resource
@@ -68,7 +68,9 @@ final class ParameterExplainer: ResourceExplainer, DescribePermissionSource {
             resource.conditions = { key in
                 key == .known(.removesProtection) ? .flag(removesProtection) : record.tags.condition(ofParameter: key)
             }
-            resource.primaryRegion = try store.environment.read { txn in try store.primaryRegion(of: record, in: txn) }
+            resource.primaryRegion = try store.environment.read { txn in
+                try store.parameters.primaryRegion(of: record, in: txn)
+            }
             resource.encryptionKey = key(of: record.currentVersion, arn, for: action)
             if resource.encryptionKey?.action == .decrypt,
                 record.withheldVersions.contains(record.currentVersion.number)

@@ -53,7 +53,7 @@ enum GetParametersByPath: ReadOperation {
                 record -> (record: ParameterRecord, version: ParameterVersion, primaryRegion: String?)? in
                 guard path.contains(record.id.name, isRecursive: input.isRecursive),
                     let number = filters.version(in: record),
-                    let version = try call.store.version(number, of: record, in: txn),
+                    let version = try call.store.parameters.version(number, of: record, in: txn),
                     filters.matchesAll(version, of: record),
                     try !reader.isExcluded(
                         record.id, reader.attributes(of: record, in: txn), from: input.path,

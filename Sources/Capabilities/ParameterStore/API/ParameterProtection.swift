@@ -21,7 +21,7 @@ extension ParameterRecord {
         guard !tags.isEmpty, let name = ResourceName(arn: id.arn(in: store.scope)) else { return false }
         let reads: [Action] = [.getParameter, .getParameters, .getParametersByPath, .getParameterHistory]
         let session = TagRestrictions(in: sessionPolicies)
-        let names = try [name] + store.replicaRegions(of: self).map(name.inRegion)
+        let names = try [name] + store.parameters.replicaRegions(of: self).map(name.inRegion)
         return names.contains { name in
             account.restricts(reads, on: name, byTags: tags.condition(ofParameter:))
                 || session.restricts(reads, on: name, tags: tags.condition(ofParameter:))

@@ -34,7 +34,7 @@ struct ParameterReader {
 
     /// Returns what the caller's policies are evaluated against. The root's are not evaluated.
     func attributes(of record: ParameterRecord, in txn: borrowing ReadTransaction) throws -> ParameterAccessAttributes {
-        isRoot ? ParameterAccessAttributes() : try call.store.accessAttributes(of: record, in: txn)
+        isRoot ? ParameterAccessAttributes() : try call.store.parameters.accessAttributes(of: record, in: txn)
     }
 
     /// Returns the parameter after authorizing `action` on it, or nil if it does not exist.
@@ -42,7 +42,7 @@ struct ParameterReader {
         throws
         -> ParameterRecord?
     {
-        let record = try call.store.parameter(id, in: txn)
+        let record = try call.store.parameters.parameter(id, in: txn)
         let missing = ParameterAccessAttributes()
         let attributes = try record.map { try self.attributes(of: $0, in: txn) } ?? missing
         do throws(APIError) { try require(action, on: arn, attributes) } catch {
@@ -123,7 +123,7 @@ struct ParameterReader {
     /// Returns the region of a standby replica's primary, if the read may need that region's key checked.
     func primaryRegion(of record: ParameterRecord, decrypts: Bool, in txn: borrowing ReadTransaction) throws -> String?
     {
-        decrypts ? try call.store.primaryRegion(of: record, in: txn) : nil
+        decrypts ? try call.store.parameters.primaryRegion(of: record, in: txn) : nil
     }
 
     /// Returns the text of the `Value` member and audits the read. The caller must already be authorized to read the

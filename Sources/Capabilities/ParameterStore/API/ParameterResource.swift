@@ -50,7 +50,9 @@ final class ParameterResource: CapabilityResource {
         }
         let upToDateCall = requirement.isOptimistic ? .now(call) : try call.whenVisible(ids.map(\.resource))
         return try upToDateCall.map { [ids] _ throws(APIError) in
-            let tagLists = try call.store.runQuery { store in try ids.map { try store.parameter($0)?.tags ?? [] } }
+            let tagLists = try call.store.runQuery { store in
+                try ids.map { try store.parameters.parameter($0)?.tags ?? [] }
+            }
             for (index, id) in ids.enumerated() {
                 // A caller that would also be denied for a missing parameter gets that error, so the message does not
                 // reveal that the parameter exists.

@@ -170,8 +170,8 @@ enum PutParameter: Operation {
             try store.environment.read { txn in
                 let counts =
                     request.tier == .intelligent
-                    ? try store.parameterCounts(of: call.account, in: txn) : ParameterCounts()
-                return (try store.parameter(request.id, in: txn), counts)
+                    ? try store.parameters.counts(of: call.account, in: txn) : ParameterCounts()
+                return (try store.parameters.parameter(request.id, in: txn), counts)
             }
         }
         // Fail if the tags have changed since the call was authorized, because an error from here on could reveal a

@@ -123,10 +123,10 @@ package struct WatchedParameters: WatchableResources {
     package static func change(at key: [UInt8], in store: StateStore, _ txn: borrowing ReadTransaction) throws
         -> ChangedParameter?
     {
-        try store.parameter(at: key.span.bytes, in: txn).map { record in
+        try store.parameters.parameter(at: key.span.bytes, in: txn).map { record in
             ChangedParameter(
                 index: record.changeIndex, changedAt: record.changedAt, id: record.id,
-                attributes: try store.accessAttributes(of: record, in: txn),
+                attributes: try store.parameters.accessAttributes(of: record, in: txn),
                 state: .init(
                     type: record.currentVersion.settings.type, version: record.currentVersion.number,
                     labels: record.labels))

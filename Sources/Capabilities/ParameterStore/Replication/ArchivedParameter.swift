@@ -40,7 +40,7 @@ extension Transition {
     package mutating func archiveParameter(_ id: ParameterID, isNameReused: Bool, in txn: inout WriteTransaction) throws
         -> ArchivedParameter?
     {
-        guard let record = try store.parameter(id, in: txn) else { return nil }
+        guard let record = try store.parameters.parameter(id, in: txn) else { return nil }
         try writeOlderVersion(record.currentVersion, of: record, in: &txn)
         try removeKeepingVersions(record, leavesTombstone: !isNameReused, in: &txn)
         return ArchivedParameter(
@@ -53,9 +53,10 @@ extension Transition {
     /// - Throws: A refusal, before the first change, if the name is taken or the tier is full.
     package mutating func restore(_ archived: ArchivedParameter, in txn: inout WriteTransaction) throws {
         let id = archived.id
-        guard try store.parameter(id, in: txn) == nil else { throw StoreFailure.parameter(.alreadyExists) }
+        guard try store.parameters.parameter(id, in: txn) == nil else { throw StoreFailure.parameter(.alreadyExists) }
         try checkChange(of: id, nil, in: txn)
-        guard var version = try store.olderVersion(archived.versionNumber, of: archived.number, in: txn) else {
+        guard var version = try store.parameters.olderVersion(archived.versionNumber, of: archived.number, in: txn)
+        else {
             throw StoreFailure.parameter(.notFound)
         }
         if let expiration = version.expiration, expiration <= mutation.at { version.policies = [] }
@@ -83,7 +84,7 @@ extension Salvage {
     ///
     /// - Returns: False if the newest version is lost, so that the parameter cannot be restored.
     package func keepReadableVersions(of archived: ArchivedParameter, in txn: inout WriteTransaction) throws -> Bool {
-        guard (try? store.olderVersion(archived.versionNumber, of: archived.number, in: txn)) != nil else {
+        guard (try? store.parameters.olderVersion(archived.versionNumber, of: archived.number, in: txn)) != nil else {
             reportLoss(archived.id.arn(in: store.scope), "was replaced, and can no longer be restored")
             return false
         }

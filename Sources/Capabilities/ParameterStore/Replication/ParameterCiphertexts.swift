@@ -17,8 +17,8 @@ final class ParameterCiphertexts: CiphertextSource {
     func replica(of ciphertext: [UInt8]?, context: EncryptionContext) throws -> ReplicaCiphertext? {
         guard let id = parameterID(in: context) else { return nil }
         return try store.environment.read { txn -> ReplicaCiphertext? in
-            let record = try store.parameter(id, in: txn)
-            if let record, let region = try store.primaryRegion(of: record, in: txn) {
+            let record = try store.parameters.parameter(id, in: txn)
+            if let record, let region = try store.parameters.primaryRegion(of: record, in: txn) {
                 let withheld = record.withheldVersions
                 guard let version = try version(of: ciphertext, in: record, txn) else {
                     return ReplicaCiphertext(primaryRegion: region, status: withheld.isEmpty ? .superseded : .withheld)
@@ -27,7 +27,7 @@ final class ParameterCiphertexts: CiphertextSource {
                     primaryRegion: region, status: withheld.contains(version.number) ? .withheld : .readable,
                     keyName: version.settings.keyID)
             }
-            guard let region = try store.primaryRegion(ofName: id, in: txn) else { return nil }
+            guard let region = try store.parameters.primaryRegion(ofName: id, in: txn) else { return nil }
             // A local parameter may have taken the name of a deleted replica, so only its own values are exempt.
             if let record, try version(of: ciphertext, in: record, txn) != nil { return nil }
             return ReplicaCiphertext(primaryRegion: region, status: .replicaAbsent)
@@ -39,7 +39,7 @@ final class ParameterCiphertexts: CiphertextSource {
     {
         guard let ciphertext else { return record.currentVersion }
         for number in record.retainedVersions.reversed() {
-            let version = try store.version(number, of: record, in: txn)
+            let version = try store.parameters.version(number, of: record, in: txn)
             if version?.value.ciphertext == ciphertext { return version }
         }
         return nil

@@ -18,7 +18,7 @@ extension Transition {
     package func compareHistory(
         of id: ParameterID, to content: ParameterContent<ParameterValue>, in txn: borrowing WriteTransaction
     ) throws -> ParameterHistoryMatch {
-        guard let local = try store.parameter(id, in: txn)?.currentVersion else { return .contained }
+        guard let local = try store.parameters.parameter(id, in: txn)?.currentVersion else { return .contained }
         guard local.number <= content.versionNumber else { return .diverged }
         let createdAt =
             local.number == content.versionNumber
@@ -31,8 +31,8 @@ extension Transition {
         for content: ParameterContent<ParameterValue>, as id: ParameterID, in txn: borrowing WriteTransaction
     ) throws -> Bool {
         let tier = content.currentVersion.settings.tier
-        if try store.parameter(id, in: txn)?.currentVersion.settings.tier == tier { return true }
-        return try store.parameterCounts(of: id.account, in: txn)[tier] < tier.parametersMax
+        if try store.parameters.parameter(id, in: txn)?.currentVersion.settings.tier == tier { return true }
+        return try store.parameters.counts(of: id.account, in: txn)[tier] < tier.parametersMax
     }
 
     /// Creates or updates a replica, whose history must not have diverged. Versions that have not arrived yet get
@@ -42,7 +42,7 @@ extension Transition {
     package mutating func storeReplica(
         _ content: ParameterContent<ParameterValue>, as id: ParameterID, in txn: inout WriteTransaction
     ) throws -> UInt64 {
-        let previous = try store.parameter(id, in: txn)
+        let previous = try store.parameters.parameter(id, in: txn)
         try updateCounts(
             in: id.account, from: previous?.currentVersion.settings.tier, to: content.currentVersion.settings.tier,
             in: &txn)
@@ -84,11 +84,11 @@ extension Transition {
 
     /// Whether the command that is being applied has changed the parameter.
     package func hasChangedParameter(_ id: ParameterID, in txn: borrowing WriteTransaction) throws -> Bool {
-        try store.parameter(id, in: txn)?.changeIndex == index
+        try store.parameters.parameter(id, in: txn)?.changeIndex == index
     }
 
     package mutating func setReplicaTags(_ tags: [Tag], of id: ParameterID, in txn: inout WriteTransaction) throws {
-        guard var record = try store.parameter(id, in: txn), record.tags != tags else { return }
+        guard var record = try store.parameters.parameter(id, in: txn), record.tags != tags else { return }
         record.tags = tags
         markChanged(&record)
         try writeRow(record, in: &txn)
@@ -98,7 +98,9 @@ extension Transition {
     package mutating func setWithheldVersions(_ numbers: [Int64], of id: ParameterID, in txn: inout WriteTransaction)
         throws
     {
-        guard var record = try store.parameter(id, in: txn), record.withheldVersions != numbers else { return }
+        guard var record = try store.parameters.parameter(id, in: txn), record.withheldVersions != numbers else {
+            return
+        }
         record.withheldVersions = numbers
         markChanged(&record)
         try writeRow(record, in: &txn)
@@ -108,7 +110,7 @@ extension Transition {
     package mutating func setEnforcesPolicies(_ isEnforced: Bool, of id: ParameterID, in txn: inout WriteTransaction)
         throws
     {
-        guard try store.parameter(id, in: txn)?.currentVersion.policies.isEmpty == false else { return }
+        guard try store.parameters.parameter(id, in: txn)?.currentVersion.policies.isEmpty == false else { return }
         try setPolicyIndexRow(isEnforced, of: id, in: &txn)
     }
 }

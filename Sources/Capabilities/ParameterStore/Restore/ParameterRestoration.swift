@@ -60,9 +60,9 @@ package struct ParameterRestoration: Sendable {
         if let latest, case let version = latest.parameter.record.currentVersion, version.key != newest.key,
             version.settings.type == .secureString, try requireKeyChoice(present: version) == .present
         {
-            if let key = newest.key { _ = try latest.store.material(of: key) }
+            if let key = newest.key { _ = try latest.store.kms.material(of: key) }
             newest.settings.useEncryption(of: version.settings)
-            newestMaterial = try version.key.flatMap { try latest.store.material(of: $0) }
+            newestMaterial = try version.key.flatMap { try latest.store.kms.material(of: $0) }
         }
         var widened: [String] = []
         if let beforeDeletion {
@@ -144,7 +144,7 @@ package struct ParameterRestoration: Sendable {
         bytes.write(labels: saved.record.labels)
         bytes.write(list: tags) { $0.write($1) }
         return try saved.olderVersions.sorted { rank($0) > rank($1) }.filter { version in
-            if let generation = version.value.generation, try store.material(generation) == nil { return false }
+            if let generation = version.value.generation, try store.kms.material(generation) == nil { return false }
             bytes.write(version)
             return bytes.count <= Self.commandBytesMax
         }.sorted { $0.number < $1.number }
@@ -281,14 +281,14 @@ package struct ParameterRestoration: Sendable {
     private func hasSameValue(as other: ParameterVersion) throws -> Bool {
         let version = saved.record.currentVersion
         guard version.value != other.value else { return true }
-        if let generation = other.value.generation, try store.material(generation) == nil { return false }
+        if let generation = other.value.generation, try store.kms.material(generation) == nil { return false }
         let (savedValue, otherValue) = (try plaintext(of: version), try plaintext(of: other))
         return savedValue.withUnsafeBytes { bytes in otherValue.withUnsafeBytes { $0.elementsEqual(bytes) } }
     }
 
     private func material(of version: ParameterVersion) throws -> KeyMaterial? {
         guard let generation = version.value.generation else { return nil }
-        guard let material = try store.material(generation) else {
+        guard let material = try store.kms.material(generation) else {
             throw Refusal(description: "its KMS key is deleted")
         }
         return material
@@ -296,7 +296,7 @@ package struct ParameterRestoration: Sendable {
 
     /// - Throws: `KeyFailure` if the key is disabled, pending deletion or deleted.
     private func requireUsableKey(of version: ParameterVersion) throws {
-        if let key = version.key { _ = try store.material(of: key) }
+        if let key = version.key { _ = try store.kms.material(of: key) }
     }
 
     private func requireKeyChoice(present: ParameterVersion) throws(KeyChoice.Missing) -> KeyChoice {

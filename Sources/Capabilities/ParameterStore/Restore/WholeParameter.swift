@@ -72,8 +72,8 @@ package struct ParameterSummary: Sendable {
     package let tags: [Tag]
 }
 
-extension StateStore {
-    package func parameterSummary(_ id: ParameterID, in txn: borrowing some Transaction & ~Copyable) throws
+extension ParameterQueries {
+    package func summary(_ id: ParameterID, in txn: borrowing some Transaction & ~Copyable) throws
         -> ParameterSummary?
     {
         guard let record = try parameter(id, in: txn) else { return nil }
@@ -87,8 +87,8 @@ extension StateStore {
     /// Returns the tags that a parameter had when it was last deleted; nil if its tombstone has expired.
     package func tagsAtDeletion(of id: ParameterID) throws -> [Tag]? {
         var tags: [Tag]?
-        try environment.read { txn in
-            try forEachRemoved(ChangedParameter.self, of: id.account, in: txn) { _, removed in
+        try store.environment.read { txn in
+            try store.forEachRemoved(ChangedParameter.self, of: id.account, in: txn) { _, removed in
                 if removed.id == id { tags = removed.attributes.tags }
                 return .continue
             }
@@ -97,7 +97,7 @@ extension StateStore {
     }
 
     package func wholeParameter(_ id: ParameterID) throws -> WholeParameter? {
-        try environment.read { txn in try wholeParameter(id, in: txn) }
+        try store.environment.read { txn in try wholeParameter(id, in: txn) }
     }
 
     package func wholeParameter(_ id: ParameterID, in txn: borrowing some Transaction & ~Copyable) throws
@@ -116,10 +116,10 @@ extension StateStore {
         try parameter(id, in: txn)?.changeIndex
     }
 
-    package func parameterIDs(changedAfter time: Timestamp) throws -> [ParameterID] {
+    package func ids(changedAfter time: Timestamp) throws -> [ParameterID] {
         var ids: [ParameterID] = []
-        try environment.read { txn in
-            try tables.parameters.raw.forEach(in: txn) { key, sealed in
+        try store.environment.read { txn in
+            try store.tables.parameters.raw.forEach(in: txn) { key, sealed in
                 let record = try parameter(sealed: sealed, at: key)
                 if record.changedAt > time { ids.append(record.id) }
                 return .continue

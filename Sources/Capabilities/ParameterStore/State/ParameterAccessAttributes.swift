@@ -8,7 +8,7 @@ struct ParameterAccessAttributes: Equatable, Sendable {
     var primaryRegion: String?
 }
 
-extension StateStore {
+extension ParameterQueries {
     func accessAttributes(of record: ParameterRecord, in txn: borrowing some Transaction & ~Copyable) throws
         -> ParameterAccessAttributes
     {

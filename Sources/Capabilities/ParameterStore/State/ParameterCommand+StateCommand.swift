@@ -46,7 +46,7 @@ extension ParameterCommand: StateCommand {
 
     func resourceFingerprint(in transition: Transition, _ txn: borrowing WriteTransaction) throws -> Digest? {
         var tagLists: [[Tag]] = []
-        for id in parameterIDs { tagLists.append(try transition.store.parameter(id, in: txn)?.tags ?? []) }
+        for id in parameterIDs { tagLists.append(try transition.store.parameters.parameter(id, in: txn)?.tags ?? []) }
         return Digest(tagsOfParameters: tagLists)
     }
 
@@ -55,7 +55,7 @@ extension ParameterCommand: StateCommand {
         case .put(let put): return .answer(try transition.putParameter(put, in: &txn))
         case .restore(let restore): return .answer(try transition.restoreParameter(restore, in: &txn))
         case .delete(let ids, let withoutKey):
-            for id in withoutKey where try transition.store.parameter(id, in: txn)?.hasCustomerKey == true {
+            for id in withoutKey where try transition.store.parameters.parameter(id, in: txn)?.hasCustomerKey == true {
                 throw StoreFailure.accessChanged
             }
             return .answer(try transition.deleteParameters(ids, in: &txn))

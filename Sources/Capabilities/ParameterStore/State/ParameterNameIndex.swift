@@ -29,7 +29,7 @@ package struct ParameterNameIndex: NameIndex {
     package func record(at key: RawSpan, value: RawSpan, in store: StateStore, _: borrowing ReadTransaction) throws
         -> ParameterRecord?
     {
-        try store.parameter(sealed: value, at: key)
+        try store.parameters.parameter(sealed: value, at: key)
     }
 
     package static func complete(_: inout ParameterRecord, in _: StateStore, _: borrowing ReadTransaction) {}
@@ -43,7 +43,7 @@ package struct ParameterNameIndex: NameIndex {
     package static func resource(of record: ParameterRecord, _ call: Call, _ txn: borrowing ReadTransaction) throws -> (
         resource: Resource, arn: String
     ) {
-        let attributes = try call.store.accessAttributes(of: record, in: txn)
+        let attributes = try call.store.parameters.accessAttributes(of: record, in: txn)
         let resource = ParameterResource([record.id], tags: attributes.tags, primaryRegion: attributes.primaryRegion)
         return (.capability(resource), record.id.arn(in: call.services.scope))
     }

@@ -39,27 +39,28 @@ final class ParameterObserverList: Sendable {
     init(_ observers: [any ParameterObserver]) { self.observers = observers }
 }
 
-extension StateStore {
-    var parameterObservers: [any ParameterObserver] { schema.context(ParameterObserverList.self).observers }
+extension ParameterQueries {
+    var observers: [any ParameterObserver] { store.schema.context(ParameterObserverList.self).observers }
 
     /// Returns nil unless the parameter is a read-only replica.
     func primaryRegion(of record: ParameterRecord, in txn: borrowing some Transaction & ~Copyable) throws -> String? {
-        for observer in parameterObservers {
-            if let region = try observer.primaryRegion(of: record.parameterNumber, in: self, txn) { return region }
+        for observer in observers {
+            if let region = try observer.primaryRegion(of: record.parameterNumber, in: store, txn) { return region }
         }
         return nil
     }
 
     func replicaRegions(of record: ParameterRecord) throws -> [String] {
-        try parameterObservers.flatMap { observer in
-            try environment.read { txn in try observer.replicaRegions(of: record.parameterNumber, in: self, txn) }
+        try observers.flatMap { observer in
+            try store.environment.read { txn in try observer.replicaRegions(of: record.parameterNumber, in: store, txn)
+            }
         }
     }
 
     /// Returns nil unless this region may have been a standby for the name.
     func primaryRegion(ofName id: ParameterID, in txn: borrowing ReadTransaction) throws -> String? {
-        for observer in parameterObservers {
-            if let region = try observer.primaryRegion(ofName: id, in: self, txn) { return region }
+        for observer in observers {
+            if let region = try observer.primaryRegion(ofName: id, in: store, txn) { return region }
         }
         return nil
     }

@@ -89,7 +89,7 @@ struct ParameterScan {
                 result = (Array(key[...slash]) + [0x7F], nil)
             } else {
                 budgetLeft -= Cost.decryptRow + sealed.byteCount / Cost.bytesPerUnit
-                result = (key, try store.parameter(sealed: sealed, at: row))
+                result = (key, try store.parameters.parameter(sealed: sealed, at: row))
             }
             return .stop
         }

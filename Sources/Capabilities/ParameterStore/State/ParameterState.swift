@@ -8,7 +8,7 @@ package enum ParameterState {
             tables: [.parameters, .parameterVersions, .parameterCounts, .parameterPolicies, .parameterRemovals],
             context: ParameterObserverList(observers),
             salvage: { try $0.salvageParameters() },
-            listOverdueDeletions: { try $0.expiredParameters(by: $1, limit: $2) })
+            listOverdueDeletions: { try $0.parameters.expired(by: $1, limit: $2) })
     }
 }
 
@@ -22,7 +22,7 @@ extension StateTables {
 extension TableDescription {
     /// Account and name -> sealed ``ParameterRecord``.
     package static let parameters = TableDescription(
-        "parameters", snapshotOrder: 28, sweep: .parameters, verify: { try $0.verifyAllParameters() })
+        "parameters", snapshotOrder: 28, sweep: .parameters, verify: { try $0.parameters.verifyAll() })
     /// Parameter number, version -> sealed ``OlderVersion``. Verified with its parameter.
     static let parameterVersions = TableDescription(
         "parameterVersions", snapshotOrder: 29, sweep: .parameterVersions, verify: nil, hasRowChecksums: false)

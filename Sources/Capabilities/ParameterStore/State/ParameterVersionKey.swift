@@ -1,6 +1,6 @@
 package import KMS
 internal import LMDB
-package import State
+internal import State
 
 /// The protection of one version of a parameter, for `conclave access who-can`.
 package struct ParameterVersionKey: Sendable {
@@ -14,18 +14,18 @@ package struct ParameterVersionKey: Sendable {
     package let isWithheld: Bool
 }
 
-extension StateStore {
+extension ParameterQueries {
     /// Returns the newest version for each distinct protection, starting with the current one. Empty if the parameter
     /// does not exist.
     package func versionKeys(of id: ParameterID) throws -> [ParameterVersionKey] {
-        try environment.read { txn in
+        try store.environment.read { txn in
             guard let record = try parameter(id, in: txn) else { return [] }
             var keys: [ParameterVersionKey] = []
             for number in record.retainedVersions.reversed() {
                 guard let version = try version(number, of: record, in: txn) else { continue }
                 let next = ParameterVersionKey(
                     version: number, key: version.value.generation?.key, keyName: version.settings.keyID,
-                    context: EncryptionContext(parameter: id.arn(in: scope)),
+                    context: EncryptionContext(parameter: id.arn(in: store.scope)),
                     isWithheld: record.withheldVersions.contains(number))
                 let isRepeated = keys.contains {
                     $0.key == next.key && $0.keyName == next.keyName && $0.isWithheld == next.isWithheld

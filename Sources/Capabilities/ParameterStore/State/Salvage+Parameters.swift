@@ -11,14 +11,14 @@ extension Salvage {
         if !missingRows(tables[.parameterRemovals]).isEmpty { try clear(tables[.parameterRemovals]) }
         var counts = [AccountID: ParameterCounts]()
         try forEachKey(tables.parameters) { key, txn in
-            guard let record = try store.parameter(at: key.span.bytes, in: txn) else { return }
-            guard (try? store.checkValue(of: record.currentVersion, in: record.id, txn)) != nil else {
+            guard let record = try store.parameters.parameter(at: key.span.bytes, in: txn) else { return }
+            guard (try? store.parameters.checkValue(of: record.currentVersion, in: record.id, txn)) != nil else {
                 try tables.parameters.raw.delete(key.span.bytes, in: &txn)
                 return reportLoss(record.id.arn(in: store.scope), "is lost with the material of its KMS key")
             }
             resourceNumbers.insert(record.parameterNumber)
             counts[record.id.account, default: ParameterCounts()][record.currentVersion.settings.tier] += 1
-            if !record.currentVersion.policies.isEmpty, try store.primaryRegion(of: record, in: txn) == nil {
+            if !record.currentVersion.policies.isEmpty, try store.parameters.primaryRegion(of: record, in: txn) == nil {
                 try tables.parameterPolicies.raw.put(
                     key.span.bytes, ShortBytes { $0.write(UInt8(1)) }.span.bytes, in: &txn)
             }
@@ -43,8 +43,8 @@ extension Salvage {
     ) throws {
         for number in versions {
             do {
-                if let version = try store.olderVersion(number, of: parameterNumber, in: txn) {
-                    _ = try store.checkValue(of: version, in: id, txn)
+                if let version = try store.parameters.olderVersion(number, of: parameterNumber, in: txn) {
+                    _ = try store.parameters.checkValue(of: version, in: id, txn)
                 }
             } catch {
                 try seal(

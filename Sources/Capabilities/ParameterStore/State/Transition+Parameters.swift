@@ -7,7 +7,7 @@ internal import State
 /// Applies parameter commands to the state.
 extension Transition {
     mutating func putParameter(_ put: ParameterCommand.Put, in txn: inout WriteTransaction) throws -> ParameterAnswer {
-        let existingRecord = try store.parameter(put.id, in: txn)
+        let existingRecord = try store.parameters.parameter(put.id, in: txn)
         try checkChange(of: put.id, existingRecord, in: txn)
         guard existingRecord == nil || put.overwrites else { throw StoreFailure.parameter(.alreadyExists) }
         let previousVersion = existingRecord?.currentVersion
@@ -46,13 +46,13 @@ extension Transition {
     mutating func restoreParameter(_ restore: ParameterRestore, in txn: inout WriteTransaction) throws
         -> ParameterAnswer
     {
-        let existingRecord = try store.parameter(restore.id, in: txn)
+        let existingRecord = try store.parameters.parameter(restore.id, in: txn)
         try checkChange(of: restore.id, existingRecord, in: txn)
         guard existingRecord?.changeIndex == restore.expectedChangeIndex else {
             throw restore.expectedChangeIndex == nil ? StoreFailure.parameter(.alreadyExists) : .accessChanged
         }
         var versions = try restore.versions.filter { version in
-            try version.value.generation.map { try store.material($0, in: txn) != nil } ?? true
+            try version.value.generation.map { try store.kms.material($0, in: txn) != nil } ?? true
         }
         guard versions.last?.number == restore.versions.last?.number else { throw StoreFailure.accessChanged }
         guard let newest = versions.last ?? existingRecord?.currentVersion else {
@@ -99,11 +99,11 @@ extension Transition {
 
     mutating func deleteParameters(_ ids: [ParameterID], in txn: inout WriteTransaction) throws -> ParameterAnswer {
         for id in ids {
-            if let record = try store.parameter(id, in: txn) { try checkChange(of: id, record, in: txn) }
+            if let record = try store.parameters.parameter(id, in: txn) { try checkChange(of: id, record, in: txn) }
         }
         var types: [ParameterType?] = []
         for id in ids {
-            let record = try store.parameter(id, in: txn)
+            let record = try store.parameters.parameter(id, in: txn)
             if let record { try remove(record, in: &txn) }
             types.append(record?.currentVersion.settings.type)
         }
@@ -187,10 +187,10 @@ extension Transition {
 
     /// Refuses a change to a replica, and whatever an observer refuses. `record` is nil before a creation.
     func checkChange(of id: ParameterID, _ record: ParameterRecord?, in txn: borrowing WriteTransaction) throws {
-        if let record, let region = try store.primaryRegion(of: record, in: txn) {
+        if let record, let region = try store.parameters.primaryRegion(of: record, in: txn) {
             throw StoreFailure.parameter(.isReplica(primaryRegion: region))
         }
-        for observer in store.parameterObservers {
+        for observer in store.parameters.observers {
             try observer.checkChange(of: id, number: record?.parameterNumber, in: self, txn)
         }
     }
@@ -199,7 +199,7 @@ extension Transition {
     private func requireParameter(_ id: ParameterID, version: Int64?, in txn: borrowing WriteTransaction) throws
         -> ParameterRecord
     {
-        guard let record = try store.parameter(id, in: txn) else { throw StoreFailure.parameter(.notFound) }
+        guard let record = try store.parameters.parameter(id, in: txn) else { throw StoreFailure.parameter(.notFound) }
         try checkChange(of: id, record, in: txn)
         if let version, !record.retainedVersions.contains(version) {
             throw StoreFailure.parameter(.versionNotFound(version))
@@ -209,7 +209,7 @@ extension Transition {
 
     mutating func create(_ record: ParameterRecord, in txn: inout WriteTransaction) throws {
         try saveAndNotify(record, hadPolicies: false, in: &txn)
-        for observer in store.parameterObservers {
+        for observer in store.parameters.observers {
             try observer.didCreate(record.id, number: record.parameterNumber, in: &self, &txn)
         }
     }
@@ -237,7 +237,7 @@ extension Transition {
         // Write the index row even if it exists: that makes the index of due times re-read the record.
         let hasPolicies = !record.currentVersion.policies.isEmpty
         if hasPolicies || hadPolicies { try setPolicyIndexRow(hasPolicies, of: record.id, in: &txn) }
-        for observer in store.parameterObservers {
+        for observer in store.parameters.observers {
             try observer.didChange(number: record.parameterNumber, in: &self, &txn)
         }
     }
@@ -281,10 +281,10 @@ extension Transition {
         if leavesTombstone {
             let removed = ChangedParameter(
                 index: index, changedAt: mutation.at, id: record.id,
-                attributes: try store.accessAttributes(of: record, in: txn), state: nil)
+                attributes: try store.parameters.accessAttributes(of: record, in: txn), state: nil)
             try recordRemoval(removed: removed, resourceNumber: record.parameterNumber, in: &txn)
         }
-        for observer in store.parameterObservers {
+        for observer in store.parameters.observers {
             try observer.didRemove(number: record.parameterNumber, in: &self, &txn)
         }
     }
@@ -294,7 +294,7 @@ extension Transition {
         in account: AccountID, from old: ParameterTier?, to new: ParameterTier?, in txn: inout WriteTransaction
     ) throws {
         guard old != new else { return }
-        var counts = try store.parameterCounts(of: account, in: txn)
+        var counts = try store.parameters.counts(of: account, in: txn)
         if let new {
             guard counts[new] < new.parametersMax else { throw StoreFailure.parameter(.tierIsFull(new)) }
             counts[new] += 1

@@ -27,7 +27,7 @@ struct ParameterFindings {
                     let listedEntries = dueEntries.prefix(min(remainingCount, scope.listedMax))
                     remainingCount -= listedEntries.count
                     for entry in listedEntries {
-                        if let record = try store.parameter(at: entry.key.span.bytes, in: txn) {
+                        if let record = try store.parameters.parameter(at: entry.key.span.bytes, in: txn) {
                             findings.append(finding(notice, record, entry.time))
                         }
                     }
@@ -74,7 +74,7 @@ struct ParameterFindings {
     }
 
     private func nearlyFullTierFindings() throws -> [Finding] {
-        try store.parameterCounts().flatMap { account, counts in
+        try store.parameters.counts().flatMap { account, counts in
             ParameterTier.allCases.filter { counts[$0] >= $0.parametersMax / 10 * 9 }.map { tier in
                 Finding(
                     ParameterStoreFindingCode.parameterTierNearlyFull,

@@ -26,7 +26,7 @@ enum PolicyDueTimeGroup: RowGroup {
     static func groups(ofRow key: [UInt8], value: RawSpan, in store: StateStore, _ txn: borrowing ReadTransaction)
         throws -> [Self: Timestamp]
     {
-        guard let record = try store.parameter(at: key.span.bytes, in: txn) else {
+        guard let record = try store.parameters.parameter(at: key.span.bytes, in: txn) else {
             throw StoreError.corrupted(table: table.name)
         }
         var times: [(Self, Timestamp)] = []
@@ -48,12 +48,12 @@ enum PolicyDueTimeGroup: RowGroup {
     }
 }
 
-extension StateStore {
-    func expiredParameters(by time: Timestamp, limit: Int) throws -> [OverdueDeletion] {
-        try withIndex(PolicyDueTimeGroup.self) { index, txn in
+extension ParameterQueries {
+    func expired(by time: Timestamp, limit: Int) throws -> [OverdueDeletion] {
+        try store.withIndex(PolicyDueTimeGroup.self) { index, txn in
             try index.entries(of: .expiration, before: time.adding(milliseconds: 1)).prefix(limit).compactMap { entry in
                 try parameter(at: entry.key.span.bytes, in: txn).map {
-                    OverdueDeletion(.parameter, arn: $0.id.arn(in: scope))
+                    OverdueDeletion(.parameter, arn: $0.id.arn(in: store.scope))
                 }
             }
         }

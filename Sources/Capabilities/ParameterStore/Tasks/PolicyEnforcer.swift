@@ -42,10 +42,10 @@ struct PolicyEnforcer: LeaderTask {
             }
             var ids: [ParameterID] = []
             for entry in entries where ids.count < commandsMax {
-                guard let record = try store.parameter(at: entry.key.span.bytes, in: txn) else { continue }
+                guard let record = try store.parameters.parameter(at: entry.key.span.bytes, in: txn) else { continue }
                 // Skips fenced parameters, whose commands would be refused in every round and crowd out the others.
                 var isFenced = false
-                for observer in store.parameterObservers where !isFenced {
+                for observer in store.parameters.observers where !isFenced {
                     isFenced = try observer.isFenced(record.parameterNumber, in: store, txn)
                 }
                 if !isFenced { ids.append(record.id) }

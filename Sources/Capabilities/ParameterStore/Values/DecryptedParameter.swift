@@ -23,8 +23,8 @@ package struct DecryptedParameter {
     package var primaryRegion: String?
 }
 
-extension StateStore {
-    package func parameterID(at key: [UInt8], in txn: borrowing ReadTransaction) throws -> ParameterID? {
+extension ParameterQueries {
+    package func id(at key: [UInt8], in txn: borrowing ReadTransaction) throws -> ParameterID? {
         try parameter(at: key.span.bytes, in: txn)?.id
     }
 
@@ -54,12 +54,13 @@ extension StateStore {
         _ version: ParameterVersion, of id: ParameterID, _ labels: [ParameterLabel], in txn: borrowing ReadTransaction
     ) throws -> DecryptedParameter.Version {
         var material: KeyMaterial?
-        if let generation = version.value.generation { material = try self.material(generation, in: txn) }
+        if let generation = version.value.generation { material = try store.kms.material(generation, in: txn) }
         let isKeyDeleted = version.value.generation != nil && material == nil
         return DecryptedParameter.Version(
             number: version.number, createdAt: version.createdAt,
             labels: labels.filter { $0.version == version.number }.map(\.name),
             isStringList: version.settings.type == .stringList,
-            value: isKeyDeleted ? nil : try version.plaintext(of: id.arn(in: scope), under: material, keyring))
+            value: isKeyDeleted
+                ? nil : try version.plaintext(of: id.arn(in: store.scope), under: material, store.keyring))
     }
 }

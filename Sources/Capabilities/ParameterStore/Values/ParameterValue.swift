@@ -127,7 +127,7 @@ extension SweepRule {
     }
 }
 
-extension StateStore {
+extension ParameterQueries {
     /// Decrypts one value to verify that it is readable.
     ///
     /// - Returns: False if the value's KMS key does not exist.
@@ -136,18 +136,18 @@ extension StateStore {
     ) throws -> Bool {
         var material: KeyMaterial?
         if let generation = version.value.generation {
-            material = try self.material(generation, in: txn)
+            material = try store.kms.material(generation, in: txn)
             guard material != nil else { return false }
         }
-        _ = try version.plaintext(of: id.arn(in: scope), under: material, keyring)
+        _ = try version.plaintext(of: id.arn(in: store.scope), under: material, store.keyring)
         return true
     }
 
     /// Decrypts every version of every parameter.
-    func verifyAllParameters() throws -> TableCheck {
+    func verifyAll() throws -> TableCheck {
         var check = TableCheck(rowCount: 0, valueCount: 0, destroyedValueCount: 0)
-        try environment.read { txn in
-            try tables.parameters.raw.forEach(in: txn) { key, sealed in
+        try store.environment.read { txn in
+            try store.tables.parameters.raw.forEach(in: txn) { key, sealed in
                 let record = try parameter(sealed: sealed, at: key)
                 check.rowCount += 1
                 for number in record.retainedVersions {

@@ -50,11 +50,13 @@ package struct AccountFetch: Sendable {
             return try reader.plaintextAccountPart(version: try reader.flag() ? try reader.accountVersion() : nil)
         }
         guard var part = try page?.wrapped(for: account, store.keyring),
-            try store.accountsHome()?.region == store.scope.region
+            try store.sharedAccounts.home()?.region == store.scope.region
         else { return isDone = true }
         if part.isFirst {
             version = part.version
-            takesRows = try takesNewer && store.environment.read { try store.canTake(version, of: account, in: $0) }
+            takesRows =
+                try takesNewer
+                && store.environment.read { try store.sharedAccounts.canTake(version, of: account, in: $0) }
         }
         guard part.version == version else { throw RegionRefusal.sessionEnded }
         lastRowKey = part.rows.last?.key ?? lastRowKey
@@ -78,8 +80,8 @@ package struct AccountFetch: Sendable {
             (try reader.account(), try reader.field(max: StateLimits.identityKeyBytesMax), try reader.number())
         }
         var page: PlaintextAccountPart?
-        if try store.accountsHome()?.region == region,
-            try store.environment.read({ try store.isAccount(account, sharedWith: region, in: $0) })
+        if try store.sharedAccounts.home()?.region == region,
+            try store.environment.read({ try store.standby.isAccount(account, sharedWith: region, in: $0) })
         {
             let rows = try (store.identities(of: account, after: 0)?.changedRows ?? []).filter {
                 ChangeIdentities.isShared($0.key) && lastRowKey.lexicographicallyPrecedes($0.key)
@@ -87,9 +89,9 @@ package struct AccountFetch: Sendable {
             // The active root keys of this region's operator never leave it.
             let rootKeys = try store.accessKeys().filter { key in
                 try key.account == account
-                    && (!key.isActive || store.environment.read { try store.followsHome(key, in: $0) })
+                    && (!key.isActive || store.environment.read { try store.sharedAccounts.followsHome(key, in: $0) })
             }
-            let version = try store.environment.read { try store.accountVersion(of: account, in: $0) }
+            let version = try store.environment.read { try store.sharedAccounts.accountVersion(of: account, in: $0) }
             var part = AccountPart.split(rows, Array(rootKeys.dropFirst(Int(rootKeyCount))), version: version)[0]
             part.isFirst = lastRowKey.isEmpty && rootKeyCount == 0
             page = try PlaintextAccountPart(part, of: account, store.keyring)

@@ -78,11 +78,11 @@ struct AccountsOutbox: Sendable {
 
     private mutating func makeRequest(canStartRound: Bool) async throws -> AccountsRequest? {
         let store = cluster.store
-        let home = try store.accountsHome()
+        let home = try store.sharedAccounts.home()
         // A former home starts no more rounds, so ``isBehind`` would keep replicas queued for the rest of the session.
         if home != announcedHome { (announcedHome, remoteAccounts) = (nil, nil) }
-        guard let home, home.includes(region), try store.region(region)?.isPaused == false else { return nil }
-        let isVersioned = try min(store.level(), store.level(ofRegion: region) ?? .v0_1) >= .v0_11
+        guard let home, home.includes(region), try store.replicas.region(region)?.isPaused == false else { return nil }
+        let isVersioned = try min(store.level(), store.replicas.level(ofRegion: region) ?? .v0_1) >= .v0_11
         if deferredRequest == nil, home.region == store.scope.region {
             deferredRequest = try await makeHomeRequest(home, canStartRound: canStartRound, isVersioned: isVersioned)
         } else if deferredRequest == nil, home.region == region, isVersioned {
@@ -108,7 +108,7 @@ struct AccountsOutbox: Sendable {
         }
         guard remoteAccounts != nil else {
             // A region that does not follow has no pending changes, so clear them.
-            try await confirmDelivered(try store.pendingAccounts(for: region))
+            try await confirmDelivered(try store.sharedAccounts.pending(for: region))
             return nil
         }
         if remainingAccounts.isEmpty, isVersioned, !unlistedRootKeys.isEmpty {
@@ -148,7 +148,7 @@ struct AccountsOutbox: Sendable {
         // `accountChangeIndex` rises just before its change is committed. Taking the minimum triggers another round in that
         // case.
         roundStartIndex = min(index, try cluster.store.committedIndex())
-        pendingAccounts = try cluster.store.pendingAccounts(for: region)
+        pendingAccounts = try cluster.store.sharedAccounts.pending(for: region)
         let keys = Dictionary(grouping: try cluster.store.accessKeys(), by: \.account)
         remainingAccounts = ArraySlice(
             try cluster.store.accounts().filter { !contestedAccounts.contains($0) }.map { ($0, keys[$0] ?? []) })

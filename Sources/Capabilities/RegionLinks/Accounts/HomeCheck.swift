@@ -13,9 +13,9 @@ struct HomeCheck: Sendable {
     /// Stores the last response if it is new, and returns the next request if one is due.
     mutating func nextRequest(to home: AccountsHome, of cluster: LocalClusterContext) async throws -> AccountsRequest? {
         // A rejoin and a switch-over have their own findings.
-        guard !home.isSuperseded, try cluster.store.activeSwitchOver() == nil else { return nil }
+        guard !home.isSuperseded, try cluster.store.standby.activeSwitchOver() == nil else { return nil }
         if let lastCheck, lastCheck.home == home {
-            if try cluster.store.reportedAccountsHome() != reportedHome {
+            if try cluster.store.sharedAccounts.reportedHome() != reportedHome {
                 try await cluster.commit(.setReportedHome(reportedHome, by: home))
             }
             guard cluster.runtime.now - lastCheck.at >= Self.interval else { return nil }
@@ -31,9 +31,9 @@ struct HomeCheck: Sendable {
         async throws -> AccountsHome?
     {
         let store = cluster.store
-        if try store.accountsHome()?.region != store.scope.region { try await cluster.handle.catchUp() }
-        guard let home = try store.accountsHome(), !home.isSuperseded, home.includes(region),
-            try store.activeSwitchOver() == nil
+        if try store.sharedAccounts.home()?.region != store.scope.region { try await cluster.handle.catchUp() }
+        guard let home = try store.sharedAccounts.home(), !home.isSuperseded, home.includes(region),
+            try store.standby.activeSwitchOver() == nil
         else { return nil }
         guard home.region == store.scope.region else { return home }
         if promotionEpoch > home.promotionEpoch {

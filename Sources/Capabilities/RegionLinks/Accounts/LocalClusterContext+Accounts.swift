@@ -11,7 +11,7 @@ internal import State
 /// see the session's earlier writes.
 extension LocalClusterContext {
     func answer(_ request: AccountsRequest, from region: String, session: UInt64) async throws -> ByteBuffer {
-        guard try store.region(region)?.session == session else { throw RegionRefusal.sessionEnded }
+        guard try store.replicas.region(region)?.session == session else { throw RegionRefusal.sessionEnded }
         var answer = ByteBuffer()
         switch request {
         case .heartbeat: break
@@ -20,7 +20,7 @@ extension LocalClusterContext {
             answer.write(
                 summaries: try await applyAnnouncement(home, session: session) ? try store.accountSummaries() : nil)
         case .listRowDigests(let account, let key):
-            guard try store.accountsHome()?.region == region else { throw RegionRefusal.sessionEnded }
+            guard try store.sharedAccounts.home()?.region == region else { throw RegionRefusal.sessionEnded }
             answer.write(try [RowDigest](of: account, in: store, after: key, max: RowDigest.pageSizeMax))
         case .storePart(let account, let part):
             let command = AccountsCommand.storePart(
@@ -33,12 +33,12 @@ extension LocalClusterContext {
             }
             answer.write(outcome == .deliveries([.done]))
         case .mergeRevocations(let revocations):
-            let isShared = try store.accountsHome()?.includes(region) == true
+            let isShared = try store.sharedAccounts.home()?.includes(region) == true
             if isShared { try await merge(revocations, from: region, session: session) }
             answer.write(isShared)
         case .retainRootKeys(let accounts, let isLast):
             try await retainRootKeys(of: accounts, from: region, session: session)
-            if isLast, try store.environment.read({ try store.isRejoiningAccounts(in: $0) }) {
+            if isLast, try store.environment.read({ try store.sharedAccounts.isRejoining(in: $0) }) {
                 try await commit(.finishRejoin(from: region, session: session))
             }
         case .checkHome(let epoch):
@@ -57,7 +57,9 @@ extension LocalClusterContext {
     }
 
     private func merge(_ revocations: [KeyRevocation], from region: String, session: UInt64) async throws {
-        let missing = try store.environment.read { txn in try revocations.filter { try store.lacks($0, in: txn) } }
+        let missing = try store.environment.read { txn in
+            try revocations.filter { try store.sharedAccounts.lacks($0, in: txn) }
+        }
         for (account, revocations) in Dictionary(grouping: missing, by: \.account).sorted(by: { $0.key < $1.key }) {
             try await commit(.mergeRevocations(revocations, from: region, session: session), in: account)
         }
@@ -68,7 +70,7 @@ extension LocalClusterContext {
     {
         let idsByAccount = Dictionary(accounts.map { ($0.account, Set($0.ids)) }) { $0.union($1) }
         for key in try store.accessKeys() where idsByAccount[key.account]?.contains(key.id) == false {
-            guard try store.environment.read({ try store.followsHome(key, in: $0) }) else { continue }
+            guard try store.environment.read({ try store.sharedAccounts.followsHome(key, in: $0) }) else { continue }
             try await commit(.removeRootKey(key.id, from: region, session: session), in: key.account)
         }
     }
@@ -77,14 +79,14 @@ extension LocalClusterContext {
     ///
     /// - Returns: Whether this region now follows the announcing region.
     private func applyAnnouncement(_ home: AccountsHome, session: UInt64) async throws -> Bool {
-        guard let storedHome = try store.accountsHome(), storedHome.canBeReplaced(by: home) else { return false }
+        guard let storedHome = try store.sharedAccounts.home(), storedHome.canBeReplaced(by: home) else { return false }
         if storedHome != home { try await commit(.announceHome(home, session: session)) }
         if storedHome.region != home.region {
             logger.notice(
                 "another region is home to the accounts",
                 metadata: ["region": "\(home.region)", "promotion": "\(home.promotionEpoch)"])
         }
-        return try store.accountsHome()?.region == home.region
+        return try store.sharedAccounts.home()?.region == home.region
     }
 }
 
@@ -92,7 +94,7 @@ extension StateStore {
     /// Summarizes the accounts that follow the home region.
     package func accountSummaries() throws -> [AccountSummary] {
         let keys = Dictionary(grouping: try accessKeys(), by: \.account)
-        return try accountSyncStates().filter { $0.syncState == .follows }.prefix(AccountSummary.countMax).map {
+        return try sharedAccounts.syncStates().filter { $0.syncState == .follows }.prefix(AccountSummary.countMax).map {
             account, _ in
             let rootKeys = (keys[account] ?? []).prefix(AccountSummary.rootKeysMax).map { ($0.id, $0.isActive) }
             return AccountSummary(

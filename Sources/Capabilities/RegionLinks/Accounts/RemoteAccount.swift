@@ -72,7 +72,8 @@ struct RemoteAccount: Sendable {
 
         let version =
             try isVersioned
-            ? store.environment.read { try store.accountVersion(of: account, in: $0) } ?? .initial(in: store) : nil
+            ? store.environment.read { try store.sharedAccounts.accountVersion(of: account, in: $0) }
+                ?? .initial(in: store) : nil
         queuedParts = AccountPart.split(rowsToSend, keysToSend, version: version)[...]
     }
 

@@ -15,7 +15,7 @@ struct RevocationOutbox: Sendable {
     mutating func nextBatch(in cluster: LocalClusterContext) throws -> [KeyRevocation]? {
         if let retryAt, cluster.runtime.now < retryAt { return nil }
         if queue.isEmpty {
-            let changes = try cluster.store.keyRevocations(after: revision)
+            let changes = try cluster.store.sharedAccounts.keyRevocations(after: revision)
             (queue, revision) = (changes.revocations[...], changes.revision)
         }
         return queue.isEmpty ? nil : Array(queue.prefix(KeyRevocation.batchSizeMax))

@@ -98,13 +98,15 @@ package struct ComparisonChannel: DeliveryChannel {
     private mutating func startRun() throws -> Run? {
         guard now >= nextPollAt else { return nil }
         nextPollAt = now + Outbox.pollInterval / 2
-        guard try store.canCompare(with: region) else { return nil }
+        guard try store.comparisons.canCompare(with: region) else { return nil }
         for purpose in ComparisonPurpose.allCases {
-            let record = try store.comparisonRecord(of: region, for: purpose)
+            let record = try store.comparisons.record(of: region, for: purpose)
             guard record.isOpen || purpose == .verification && now >= nextVerificationAt,
                 try !purpose.isVerification || isDelivering()
             else { continue }
-            guard try record.isOpen || isAfterRollback || store.backlog(of: region).count <= Self.queueLengthMax else {
+            guard
+                try record.isOpen || isAfterRollback || store.replicas.backlog(of: region).count <= Self.queueLengthMax
+            else {
                 nextVerificationAt = now + Self.retryDelay
                 continue
             }
@@ -121,7 +123,7 @@ package struct ComparisonChannel: DeliveryChannel {
     }
 
     /// A copy or a superseded cluster has paused all regions, so it neither verifies nor repairs.
-    private func isDelivering() throws -> Bool { try store.region(region)?.isPaused == false }
+    private func isDelivering() throws -> Bool { try store.replicas.region(region)?.isPaused == false }
 
     // MARK: Responses
 
@@ -140,7 +142,7 @@ package struct ComparisonChannel: DeliveryChannel {
             if now - current.progressStoredAt > Self.progressInterval {
                 // A request that waits for this run to end is making progress too.
                 for waiting in ComparisonPurpose.allCases
-                where try store.comparisonRecord(of: region, for: waiting).isOpen {
+                where try store.comparisons.record(of: region, for: waiting).isOpen {
                     try await propose(.setProgress(region: region, waiting, pageCount: current.comparison.pageCount))
                 }
                 current.progressStoredAt = now
@@ -157,7 +159,7 @@ package struct ComparisonChannel: DeliveryChannel {
         let duration = now - run.startedAt
         let areEqual = differences.isEmpty
         if run.comparison.isAfterRollback {
-            differences.insert(try store.rollbackNotice(for: region), at: 0)
+            differences.insert(try store.comparisons.rollbackNotice(for: region), at: 0)
             // The session's first ordinary verification then answers an open request.
             if purpose != .dryRun, try await resolveRollback(differences, foundBy: run) { return task.recordSuccess() }
         } else if purpose == .dryRun {
@@ -165,7 +167,8 @@ package struct ComparisonChannel: DeliveryChannel {
         } else if purpose == .verification {
             differences = try await repair(differences, foundBy: run)
         }
-        let isNew = try differences != store.differences(from: region, for: purpose, answering: run.record.request)
+        let isNew =
+            try differences != store.comparisons.differences(from: region, for: purpose, answering: run.record.request)
         if isNew {
             for page in ComparisonPage.split(differences, runID: run.id, answering: run.record.request) {
                 try await propose(.storePage(region: region, purpose, page))
@@ -262,7 +265,9 @@ package struct ComparisonChannel: DeliveryChannel {
         try await localCluster.handle.catchUp()
         let store = localCluster.store
         // Another session may have delivered changes that the asking node has not seen.
-        guard try session == 0 || store.region(region)?.session == session else { throw RegionRefusal.sessionEnded }
+        guard try session == 0 || store.replicas.region(region)?.session == session else {
+            throw RegionRefusal.sessionEnded
+        }
         let bytes = request.withUnsafeBytes { [UInt8]($0) }
         if bytes.first == DivergedReplicas.marker, session != 0 {
             let replicas = try ByteReader.decode(bytes.span.bytes, DivergedReplicas.init(from:))
@@ -272,7 +277,9 @@ package struct ComparisonChannel: DeliveryChannel {
         }
         do {
             return ByteBuffer(
-                bytes: try await localCluster.runtime.runBlocking { try store.answerComparison(bytes, from: region) })
+                bytes: try await localCluster.runtime.runBlocking {
+                    try store.comparisons.answerComparison(bytes, from: region)
+                })
         } catch {
             PeriodicTask("answer a comparison from \(region)", store, localCluster.logger).recordFailure(error)
             return ByteBuffer()

@@ -19,7 +19,7 @@ extension LocalClusterContext {
     {
         let command = ComparisonCommand.request(region: region, purpose, acceptedPlan: acceptedPlan)
         try await handle.proposeAndWait(Command(command)).throwIfRefused()
-        return try store.comparisonRecord(of: region, for: purpose).request
+        return try store.comparisons.record(of: region, for: purpose).request
     }
 
     /// Requests a new comparison, and waits for its result. The request stays open if there is none.
@@ -30,17 +30,19 @@ extension LocalClusterContext {
         stallTimeout: Duration = .seconds(10)
     ) async throws -> ComparisonResult {
         // The level of a region that has just been paired is not known yet.
-        guard try min(store.level(), store.level(ofRegion: region) ?? .newest) >= .v0_11 else { return .unsupported }
+        guard try min(store.level(), store.replicas.level(ofRegion: region) ?? .newest) >= .v0_11 else {
+            return .unsupported
+        }
         let request = try await requestComparison(with: region, for: purpose, acceptedPlan: acceptedPlan)
         var progress = (count: UInt64(0), at: runtime.now)
         while runtime.now - progress.at < stallTimeout {
             try await runtime.sleep(for: Self.comparisonPollInterval)
             await handle.waitUntilVisibleOrStalled()
-            if let differences = try store.differences(from: region, for: purpose, answering: request) {
+            if let differences = try store.comparisons.differences(from: region, for: purpose, answering: request) {
                 return .compared(differences)
             }
-            if let level = try store.level(ofRegion: region), level < .v0_11 { return .unsupported }
-            let count = try store.comparisonRecord(of: region, for: purpose).pageCount
+            if let level = try store.replicas.level(ofRegion: region), level < .v0_11 { return .unsupported }
+            let count = try store.comparisons.record(of: region, for: purpose).pageCount
             if count != progress.count { progress = (count, runtime.now) }
         }
         return .unreachable

@@ -47,7 +47,8 @@ struct RollbackGuard: Sendable {
     /// Returns the request that must precede any other, if there is one.
     mutating func nextRequest() async throws -> Delivery? {
         switch state {
-        case .unchecked: return try localCluster.store.canCompare(with: region) ? request(storing: nil) : nil
+        case .unchecked:
+            return try localCluster.store.comparisons.canCompare(with: region) ? request(storing: nil) : nil
         case .comparing(var channel) where channel.isResolvingRollback:
             let request = try await channel.nextRequest()
             state = .comparing(channel)
@@ -77,7 +78,7 @@ struct RollbackGuard: Sendable {
     }
 
     private mutating func check(_ received: DeliveryCheckpoint) throws {
-        let sent = try localCluster.store.checkpoint(.sent, of: region)
+        let sent = try localCluster.store.comparisons.checkpoint(.sent, of: region)
         lastNumber = max(sent.number, received.number)
         // A cluster on another timeline has been compared by its resume.
         guard received.number > sent.number, try received.timeline == localCluster.store.timeline().id else {
@@ -107,7 +108,7 @@ struct RollbackGuard: Sendable {
         }
         // This node has begun the session, and so sees all earlier checkpoints.
         guard let checkpoint else {
-            return ByteBuffer(bytes: try localCluster.store.checkpoint(.received, of: region).encode())
+            return ByteBuffer(bytes: try localCluster.store.comparisons.checkpoint(.received, of: region).encode())
         }
         try await propose(
             .recordReceivedCheckpoint(region: region, session: delivery.session, checkpoint), in: localCluster)

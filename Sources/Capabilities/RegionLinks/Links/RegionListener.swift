@@ -34,7 +34,7 @@ package final class RegionListener: Sendable {
     /// The link protocol and the CAs trusted for it: those of the regions that are paired at the time of the handshake.
     package var linkProtocol: ExternalPeerProtocol {
         ExternalPeerProtocol(name: RegionProtocol.link) { [store] in
-            (try? store.regions())?.flatMap(\.region.caCertificates) ?? []
+            (try? store.replicas.regions())?.flatMap(\.region.caCertificates) ?? []
         }
     }
 

@@ -63,7 +63,7 @@ struct PairingService: Sendable {
     private func findTokenKey(withID tokenID: Digest?) async throws(RegionRefusal) -> Digest {
         do {
             for isFirstAttempt in [true, false] {
-                if let token = try localCluster.store.regionTokenKeys().first(where: {
+                if let token = try localCluster.store.replicas.regionTokenKeys().first(where: {
                     PairingProof(tokenKey: $0).tokenID == tokenID
                 }) {
                     return token

@@ -65,10 +65,12 @@ final class InboundRegionConnection: Sendable {
     private func authenticatedRegion(isGreeting: Bool = false) -> RegionRecord? {
         do {
             let store = localCluster.store
-            guard let record = try store.regions().first(where: { $0.node(of: certificate) != nil }) else { return nil }
+            guard let record = try store.replicas.regions().first(where: { $0.node(of: certificate) != nil }) else {
+                return nil
+            }
             if !isGreeting, !record.isCurrentNode(certificate) {
                 guard let id = remote.withLock({ $0.timeline }),
-                    try store.succession(ofRegion: record.region.name).isApproved(id, at: localCluster.clock())
+                    try store.replicas.succession(ofRegion: record.region.name).isApproved(id, at: localCluster.clock())
                 else { return nil }
             }
             let inputs = (caPEM: record.region.caPEM, second: localCluster.clock().millisecondsSince1970 / 1_000)
@@ -111,11 +113,11 @@ final class InboundRegionConnection: Sendable {
         remote.withLock { $0 = judged ?? RemoteCluster(verdict: .refused) }
         remoteLevel.withLock { $0 = greeting.level }
         if let judged, try localCluster.isIncumbent(judged, of: region),
-            let caller = try localCluster.store.region(region)
+            let caller = try localCluster.store.replicas.region(region)
         {
             await store(greeting, of: caller)
         }
-        guard let caller = try localCluster.store.region(region) else { throw RegionRefusal.unavailable }
+        guard let caller = try localCluster.store.replicas.region(region) else { throw RegionRefusal.unavailable }
         var introduction = try localCluster.introduction(to: caller, judging: judged)
         guard caller.isCurrentNode(certificate) else {
             // Tells a node that may be stolen nothing about this cluster's nodes.
@@ -176,7 +178,8 @@ final class InboundRegionConnection: Sendable {
 
     /// Whether the caller will be replaced by a successor unless it sends a request.
     private func isChallenged(_ caller: RegionRecord) throws -> Bool {
-        try caller.region.endpoints.isEmpty && localCluster.store.succession(ofRegion: caller.region.name).isChallenged
+        try caller.region.endpoints.isEmpty
+            && localCluster.store.replicas.succession(ofRegion: caller.region.name).isChallenged
             && caller.isCurrentNode(certificate)
             && localCluster.isIncumbent(remote.withLock { $0 }, of: caller.region.name)
     }
@@ -191,7 +194,8 @@ final class InboundRegionConnection: Sendable {
         try await localCluster.handle.catchUp()
         let deadline = localCluster.runtime.now + Self.longPollTimeout
         var batch: Delivery?
-        while batch == nil, localCluster.runtime.now < deadline, let record = try localCluster.store.region(region),
+        while batch == nil, localCluster.runtime.now < deadline,
+            let record = try localCluster.store.replicas.region(region),
             try !isChallenged(record)
         {
             guard try localCluster.linkMode(for: record) == outbox.mode else { throw RegionRefusal.sessionEnded }

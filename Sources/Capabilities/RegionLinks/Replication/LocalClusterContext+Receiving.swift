@@ -50,7 +50,7 @@ extension LocalClusterContext {
         -> [DeliveryResult]
     {
         try await handle.catchUp()
-        guard try store.region(region)?.session == session else { throw RegionRefusal.sessionEnded }
+        guard try store.replicas.region(region)?.session == session else { throw RegionRefusal.sessionEnded }
         return try digests.map { try store.compare($0, from: region) }
     }
 
@@ -58,7 +58,7 @@ extension LocalClusterContext {
         -> ByteBuffer
     {
         try await handle.catchUp()
-        guard try store.region(region)?.session == session else { throw RegionRefusal.sessionEnded }
+        guard try store.replicas.region(region)?.session == session else { throw RegionRefusal.sessionEnded }
         return ByteBuffer(bytes: try store.answerNameConflictQuery(request.bytes, for: region))
     }
 
@@ -81,7 +81,7 @@ extension LocalClusterContext {
     func receive(_ batch: SecretBytes, from region: String, session: UInt64) async throws -> [DeliveryResult] {
         var copies = try [SecretCopy<SecretBytes>](decoding: batch.bytes)
         try await cancelUnsafeOverwrites(from: &copies, of: region)
-        let replicas = try copies.map { try store.encryptedReplica(of: $0) }
+        let replicas = try copies.map { try store.replicas.encryptedReplica(of: $0) }
         let outcome: Outcome
         do throws(ProposalFailure) {
             outcome = try await propose(.deliver(from: region, session: session, replicas))

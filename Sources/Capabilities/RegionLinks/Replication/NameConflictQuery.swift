@@ -47,12 +47,12 @@ extension StateStore {
     /// `region`.
     package func conflictingSecret(of key: SecretKey, for region: String) throws -> SecretAccessAttributes? {
         try environment.read { txn -> SecretAccessAttributes? in
-            guard let record = try record(key, in: txn),
-                try replication(of: record.number, in: txn)?.isReplica(of: region) != true
+            guard let record = try secrets.record(key, in: txn),
+                try replicas.replication(of: record.number, in: txn)?.isReplica(of: region) != true
             else {
                 return nil
             }
-            return try accessAttributes(of: record, in: txn)
+            return try secrets.accessAttributes(of: record, in: txn)
         }
     }
 

@@ -163,7 +163,7 @@ package struct Outbox: Sendable {
     }
 
     private mutating func nextChannelOrSecretsDelivery(fromIndex start: Int) async throws -> Delivery? {
-        for index in start..<channels.count where try localCluster.store.region(region)?.isPaused == false {
+        for index in start..<channels.count where try localCluster.store.replicas.region(region)?.isPaused == false {
             guard let request = try await channels[index].nextRequest() else { continue }
             isChannelBusy = true
             state = .awaitingChannelResponse(index: index)
@@ -190,7 +190,7 @@ package struct Outbox: Sendable {
     }
 
     private mutating func nextSecretsDelivery() async throws -> Delivery? {
-        var pending = try localCluster.store.pendingDeliveries(to: region, after: cursor, skipping: backoff)
+        var pending = try localCluster.store.replicas.pendingDeliveries(to: region, after: cursor, skipping: backoff)
         cursor = pending.last.map { $0.isLast ? 0 : $0.secretNumber } ?? 0
         if !supportsStandby { pending.removeAll(where: \.requiresStandbySupport) }
         sentCount += pending.count
@@ -232,7 +232,7 @@ package struct Outbox: Sendable {
                 continue
             }
             do {
-                copies.append(try localCluster.store.decryptDelivery(delivery, withAuthors: supportsAuthors))
+                copies.append(try localCluster.store.replicas.decryptDelivery(delivery, withAuthors: supportsAuthors))
                 sent.append(delivery)
             } catch is KeyFailure {
                 unsentResults.append((delivery, .unreadable))

@@ -35,7 +35,7 @@ struct ReadOnlyOutbox: DeliverySource {
     }
 
     mutating func nextDelivery() async throws -> Delivery? {
-        let isAccepted = try localCluster.store.isSuccessionAccepted(by: region)
+        let isAccepted = try localCluster.store.replicas.isSuccessionAccepted(by: region)
         for index in channels.indices where isAccepted || type(of: channels[index]).access == .fromCopy {
             guard let request = try await channels[index].nextRequest() else { continue }
             let channel = channels.remove(at: index)

@@ -70,9 +70,10 @@ package struct RegionDialer: Sendable {
     /// Greets the other clusters of a region that cannot dial this one, since they would otherwise get no verdict: the
     /// last predecessor, and any claimant at the region's addresses. Normally there is none, so failures are ignored.
     func greetOtherClusters() async throws {
-        guard let record = try localCluster.store.region(region.name), record.configuredEndpoints.local == [],
+        guard let record = try localCluster.store.replicas.region(region.name), record.configuredEndpoints.local == [],
             try localCluster.claimsRegion(towards: record),
-            case let succession = try localCluster.store.succession(ofRegion: region.name), succession.timeline != nil
+            case let succession = try localCluster.store.replicas.succession(ofRegion: region.name),
+            succession.timeline != nil
         else { return }
         // The arbiter checks each certificate against the members of its own cluster.
         var anyNode = record
@@ -86,7 +87,9 @@ package struct RegionDialer: Sendable {
     }
 
     func currentRecord() throws -> RegionRecord {
-        guard let record = try localCluster.store.region(region.name) else { throw RegionLinkFailure.notPaired }
+        guard let record = try localCluster.store.replicas.region(region.name) else {
+            throw RegionLinkFailure.notPaired
+        }
         return record
     }
 }

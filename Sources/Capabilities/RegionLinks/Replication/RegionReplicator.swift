@@ -67,7 +67,7 @@ package struct RegionReplicator: LeaderTask {
     /// paused region is dialled too, for comparisons and for its verdict on this cluster.
     private func dialableRegions() throws -> [Region] {
         let dialsPaused = try localCluster.store.level() >= .v0_11
-        return try localCluster.store.regions().filter { dialsPaused || !$0.isPaused }.map(\.region)
+        return try localCluster.store.replicas.regions().filter { dialsPaused || !$0.isPaused }.map(\.region)
             .filter { !$0.endpoints.isEmpty }
     }
 
@@ -97,7 +97,7 @@ package struct RegionReplicator: LeaderTask {
     }
 
     private func runSession(with region: Region, _ progress: RegionProgressReporter) async throws {
-        guard let record = try localCluster.store.region(region.name) else { return }
+        guard let record = try localCluster.store.replicas.region(region.name) else { return }
         let session = Session(
             dialer: RegionDialer(localCluster: localCluster, region: region, group: group),
             mode: try localCluster.linkMode(for: record), localLevel: try localCluster.store.level())
@@ -125,7 +125,7 @@ package struct RegionReplicator: LeaderTask {
     private func applyGreeting(of peer: GreetedLink, from region: Region) async throws {
         let (greeting, link) = (peer.greeting, peer.link)
         guard try localCluster.isIncumbent(peer.remote, of: region.name),
-            let record = try localCluster.store.region(region.name)
+            let record = try localCluster.store.replicas.region(region.name)
         else { return }
         try await localCluster.updateMembership(greeting.members, of: record)
         try await localCluster.updateLevel(greeting.level, ofRegion: region.name)
@@ -143,7 +143,7 @@ package struct RegionReplicator: LeaderTask {
 
     /// Returns the region's record while the session's mode and CA bundle hold, and the linked node is a member.
     private func authorizedRecord(of peer: GreetedLink, in session: Session) throws -> RegionRecord? {
-        guard let record = try localCluster.store.region(session.region.name),
+        guard let record = try localCluster.store.replicas.region(session.region.name),
             try localCluster.linkMode(for: record) == session.mode, record.isCurrentNode(peer.link.certificate),
             record.region.caPEM == session.region.caPEM
         else { return nil }

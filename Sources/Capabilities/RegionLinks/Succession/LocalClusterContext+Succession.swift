@@ -26,7 +26,9 @@ extension LocalClusterContext {
         try await handle.catchUp()
         guard try store.level() >= .v0_11 else { return [] }
         let before = try store.timeline()
-        if before.role == .superseded, let name = before.rejectedBy, let region = try store.region(name)?.region {
+        if before.role == .superseded, let name = before.rejectedBy,
+            let region = try store.replicas.region(name)?.region
+        {
             try await requireApproval(of: before.id, by: region, on: group)
         }
         if !before.isActive {
@@ -61,7 +63,7 @@ extension LocalClusterContext {
         // Error ignored: without the approval, the check below fails.
         _ = try? await RegionDialer(localCluster: self, region: region, group: group).connect()
         let deadline = runtime.now + Self.verdictTimeout
-        while try !store.succession(ofRegion: region.name).hasApprovedReturn {
+        while try !store.replicas.succession(ofRegion: region.name).hasApprovedReturn {
             guard region.endpoints.isEmpty, runtime.now < deadline else {
                 throw CommandFailure(
                     "this cluster stays superseded, because region \(region.name) has accepted a "
@@ -80,7 +82,7 @@ extension LocalClusterContext {
             _ = try? await RegionDialer(localCluster: self, region: region, group: group).connect()
         }
         func willDial(_ region: Region) throws -> Bool {
-            try region.endpoints.isEmpty && store.level(ofRegion: region.name) ?? .newest >= .v0_11
+            try region.endpoints.isEmpty && store.replicas.level(ofRegion: region.name) ?? .newest >= .v0_11
         }
         while !Task.isCancelled, runtime.now < deadline, try store.timeline().isActive,
             try regionsWithoutVerdict().contains(where: willDial)
@@ -90,7 +92,7 @@ extension LocalClusterContext {
     }
 
     private func regionsWithoutVerdict() throws -> [Region] {
-        try store.regions().map(\.region).filter { try !store.isSuccessionAccepted(by: $0.name) }
+        try store.replicas.regions().map(\.region).filter { try !store.replicas.isSuccessionAccepted(by: $0.name) }
     }
 
     // MARK: Links
@@ -113,7 +115,7 @@ extension LocalClusterContext {
             timeline: timeline, claimsRegion: timeline.claimsRegion(towards: record), members: try membership(),
             endpoints: try record.configuredEndpoints.local ?? endpoints())
         guard let remote, let id = remote.timeline else { return introduction }
-        let succession = try store.succession(ofRegion: record.region.name)
+        let succession = try store.replicas.succession(ofRegion: record.region.name)
         let verdict = remote.verdict ?? (succession.isApproved(id, at: clock()) ? .approved : nil)
         // A copy takes every claim at face value, so an acceptance is reported only once it is stored.
         if let verdict, verdict != .accepted || succession.timeline?.id == id, !remote.isVerdictWithheld {
@@ -124,7 +126,8 @@ extension LocalClusterContext {
 
     /// Whether `remote` was accepted, and has not been replaced since.
     func isIncumbent(_ remote: RemoteCluster, of region: String) throws -> Bool {
-        try remote.verdict == .accepted && store.timeline(ofRegion: region).map { $0.id == remote.timeline } ?? true
+        try remote.verdict == .accepted
+            && store.replicas.timeline(ofRegion: region).map { $0.id == remote.timeline } ?? true
     }
 
     /// A copy's record of the incumbent is as old as its backup, so it compares with any cluster that claims the region.

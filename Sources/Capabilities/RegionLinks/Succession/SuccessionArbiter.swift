@@ -41,7 +41,7 @@ struct SuccessionArbiter: Sendable {
     func judge() async throws -> RemoteCluster {
         let verdict = try await verdict(isCaughtUp: false)
         if verdict == .accepted, let judgement = introduction?.judgement, try store.level() >= .v0_11,
-            try judgement.verdict != .accepted || !store.isSuccessionAccepted(by: region)
+            try judgement.verdict != .accepted || !store.replicas.isSuccessionAccepted(by: region)
         {
             try await propose(.recordVerdict(region: region, judgement.verdict, on: judgement.timeline))
         }
@@ -54,7 +54,7 @@ struct SuccessionArbiter: Sendable {
     private func mustWithhold(_ verdict: SuccessionVerdict) throws -> Bool {
         guard let introduction, introduction.claimsRegion else { return true }
         guard verdict == .superseded, introduction.timeline.role == .successor,
-            try store.region(region)?.localHistoryID == 0
+            try store.replicas.region(region)?.localHistoryID == 0
         else { return false }
         localCluster.logger.warning(
             "a region's cluster is superseded in the restored state; if it serves that region, accept its timeline",
@@ -63,8 +63,8 @@ struct SuccessionArbiter: Sendable {
     }
 
     private func verdict(isCaughtUp: Bool) async throws -> SuccessionVerdict? {
-        guard let record = try store.region(region) else { throw RegionLinkFailure.notPaired }
-        let succession = try store.succession(ofRegion: region)
+        guard let record = try store.replicas.region(region) else { throw RegionLinkFailure.notPaired }
+        let succession = try store.replicas.succession(ofRegion: region)
         let incumbentID = succession.timeline?.id
         let isApproved = succession.isApproved(senderID ?? .founding, at: localCluster.clock())
         let isSuperseded = senderID.map(succession.supersedes) == true
@@ -101,7 +101,7 @@ struct SuccessionArbiter: Sendable {
             }
             if try await doesIncumbentAnswer(record, timeline: incumbentID) {
                 // A concurrent greeting of the same sender may have been accepted meanwhile.
-                return try store.timeline(ofRegion: region)?.id == incumbentID ? refusal() : acceptance()
+                return try store.replicas.timeline(ofRegion: region)?.id == incumbentID ? refusal() : acceptance()
             }
         }
         try await propose(
@@ -138,7 +138,7 @@ struct SuccessionArbiter: Sendable {
 
     /// - Throws: If a third cluster was accepted meanwhile. The sender's next greeting is judged against that one.
     private func acceptance() throws -> SuccessionVerdict {
-        guard try store.timeline(ofRegion: region)?.id == senderID else { throw RegionRefusal.unavailable }
+        guard try store.replicas.timeline(ofRegion: region)?.id == senderID else { throw RegionRefusal.unavailable }
         return .accepted
     }
 
@@ -197,7 +197,9 @@ struct SuccessionArbiter: Sendable {
     /// goes through the log.
     private func isChallengeAnswered() async throws -> Bool {
         let startIndex = try store.committedIndex()
-        func isAnswered() throws -> Bool { try store.succession(ofRegion: region).lastAnswerIndex > startIndex }
+        func isAnswered() throws -> Bool {
+            try store.replicas.succession(ofRegion: region).lastAnswerIndex > startIndex
+        }
         try await propose(.setChallenged(region: region, true))
         let deadline = localCluster.runtime.now + Self.challengeTimeout
         while localCluster.runtime.now < deadline, try !isAnswered() {

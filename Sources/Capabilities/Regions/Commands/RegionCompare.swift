@@ -128,7 +128,7 @@ extension RegionHandler {
         }
         try validateName(region)
         try await localCluster.handle.catchUp()
-        guard let record = try localCluster.store.region(region) else {
+        guard let record = try localCluster.store.replicas.region(region) else {
             throw failure("no region '\(region)' is paired; 'conclave region list' shows those that are")
         }
         guard !record.isPaused else { throw failure("region \(region) is paused; 'conclave status' shows what to do") }

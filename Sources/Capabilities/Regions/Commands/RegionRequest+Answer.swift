@@ -56,7 +56,7 @@ extension RegionRequest {
                     endsSwitchOver: plan.endsSwitchOver)
                 promotion.leavesRotationsDormant = try node.store.level() >= .v0_10
                 if promotion.isEmpty {
-                    promotion.lastPromotion = try node.store.region(region)?.lastPromotion.map { .init($0) }
+                    promotion.lastPromotion = try node.store.replicas.region(region)?.lastPromotion.map { .init($0) }
                 }
                 if !acceptsLoss { await promotion.addReadiness(on: node, handler: handler) }
                 return AdminHandler.Response(json: promotion)

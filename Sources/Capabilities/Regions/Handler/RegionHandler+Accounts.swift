@@ -18,12 +18,12 @@ extension RegionHandler {
     package func accounts() async throws -> SharedAccounts {
         try await localCluster.handle.catchUp()
         let store = localCluster.store
-        let home = try store.accountsHome()
+        let home = try store.sharedAccounts.home()
         let syncStates = Dictionary(
-            uniqueKeysWithValues: try store.accountSyncStates().map { ($0.account, $0.syncState) })
+            uniqueKeysWithValues: try store.sharedAccounts.syncStates().map { ($0.account, $0.syncState) })
         return SharedAccounts(
             home: home, accounts: try store.accounts().map { ($0, syncStates[$0]) },
-            locallyRevokedKeyIDs: try store.locallyRevokedKeyIDs())
+            locallyRevokedKeyIDs: try store.sharedAccounts.locallyRevokedKeyIDs())
     }
 
     package func shareAccounts(with region: String) async throws {

@@ -45,7 +45,7 @@ extension RegionHandler {
     func replacedParameters(namePrefix: String) throws -> (rows: [ReplacedSecrets.Row], omittedCount: Int) {
         var rows: [ReplacedSecrets.Row] = []
         var matchCount = 0
-        try localCluster.store.forEachReplacedParameter { replaced in
+        try localCluster.store.replicas.forEachReplacedParameter { replaced in
             let path = replaced.parameter.id.name.path
             guard path.hasPrefix(namePrefix) || path.dropFirst().hasPrefix(namePrefix) else { return .continue }
             matchCount += 1
@@ -64,7 +64,7 @@ extension RegionHandler {
         try await localCluster.handle.catchUp()
         let store = localCluster.store
         var matches: [ReplacedParameter] = []
-        try store.forEachReplacedParameter { replaced in
+        try store.replicas.forEachReplacedParameter { replaced in
             if replaced.parameter.id.arn(in: store.scope) == arn { matches.append(replaced) }
             return .continue
         }
@@ -73,13 +73,13 @@ extension RegionHandler {
         let outcome = try await localCluster.handle.proposeAndWait(.parameterReplicas(.restoreReplaced(id, newest.key)))
         if case .failed(.secretNotFound) = outcome { return false }
         if case .failed(let failure) = outcome,
-            try store.environment.read({ try store.parameterNumber(of: id, in: $0) }) == nil
+            try store.environment.read({ try store.parameters.number(of: id, in: $0) }) == nil
         {
             throw CommandFailure("the parameter is not restored: \(APIError(failure).message ?? "\(failure)")")
         }
         guard outcome == .done else {
             let primaryRegion = try store.environment.read { txn in
-                try store.parameterNumber(of: id, in: txn).flatMap { try store.replication(of: $0, in: txn) }
+                try store.parameters.number(of: id, in: txn).flatMap { try store.replicas.replication(of: $0, in: txn) }
             }?.primaryRegion
             guard let primaryRegion else {
                 throw CommandFailure("another parameter has the name '\(id.name.displayName)'; delete that first")

@@ -15,8 +15,8 @@ extension RegionHandler {
     /// - Throws: If an account has grants, or uses an AWS-managed policy, that the region's release may not have.
     func requirePolicies(areKnownTo region: String) async throws {
         try await localCluster.handle.catchUp()
-        let storedLevel = try localCluster.store.level(ofRegion: region) ?? .v0_1
-        guard let record = try localCluster.store.region(region), storedLevel < .v0_11 else { return }
+        let storedLevel = try localCluster.store.replicas.level(ofRegion: region) ?? .v0_1
+        guard let record = try localCluster.store.replicas.region(region), storedLevel < .v0_11 else { return }
         let (grants, policyInUse) = try newerFeaturesInUse()
         guard storedLevel < grants?.level ?? .v0_1 || policyInUse != nil && storedLevel < .v0_9 else { return }
         let level = try await refreshLevel(of: record.region) ?? storedLevel
@@ -49,10 +49,10 @@ extension RegionHandler {
             return level
         }
         let deadline = localCluster.runtime.now + Self.greetingTimeout
-        while localCluster.runtime.now < deadline, try localCluster.store.level(ofRegion: region.name) == nil {
+        while localCluster.runtime.now < deadline, try localCluster.store.replicas.level(ofRegion: region.name) == nil {
             try await localCluster.runtime.sleep(for: .milliseconds(100))
         }
-        return try localCluster.store.level(ofRegion: region.name)
+        return try localCluster.store.replicas.level(ofRegion: region.name)
     }
 
     /// Finds the account whose grants need the highest level, and one that uses an AWS-managed policy that

@@ -22,11 +22,11 @@ extension RegionHandler {
         try await localCluster.handle.catchUp()
         let store = localCluster.store
         var comparison: ComparisonResult?
-        if try store.takenOverCountByRegion()[region] != nil, try store.region(region) != nil {
+        if try store.replicas.takenOverCountByRegion()[region] != nil, try store.replicas.region(region) != nil {
             try await waitForHomeAnnouncement(from: region)
             comparison = try await localCluster.compare(with: region, for: .rejoin)
         }
-        var plan = try store.rejoinPlan(region, keepingHistory: keepingHistory)
+        var plan = try store.replicas.rejoinPlan(region, keepingHistory: keepingHistory)
         if case .compared(let differences)? = comparison { plan.addComparison(differences) }
         return plan
     }
@@ -36,7 +36,7 @@ extension RegionHandler {
     /// a second rejoin if the announcement still arrives.
     private func waitForHomeAnnouncement(from region: String) async throws {
         let deadline = localCluster.runtime.now + Self.homeAnnouncementTimeout
-        while localCluster.runtime.now < deadline, let home = try localCluster.store.accountsHome(),
+        while localCluster.runtime.now < deadline, let home = try localCluster.store.sharedAccounts.home(),
             home.region == localCluster.store.scope.region, home.sharedWithRegions.contains(region)
         {
             try await localCluster.runtime.sleep(for: .milliseconds(100))
@@ -55,7 +55,7 @@ extension RegionHandler {
         for _ in 0..<Self.rejoinAttemptsMax {
             let plan = try await rejoinPlan(region, keepingHistory: keepingHistory)
             let store = localCluster.store
-            if try store.timeline().role == .copy, try store.takenOverCountByRegion()[region] == nil {
+            if try store.timeline().role == .copy, try store.replicas.takenOverCountByRegion()[region] == nil {
                 throw CommandFailure("nothing was changed: \(Self.copyReason)")
             }
             try checkPlan(plan.digest, is: approvedID)

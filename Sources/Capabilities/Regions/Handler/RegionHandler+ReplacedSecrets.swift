@@ -11,12 +11,12 @@ extension RegionHandler {
     func replacedSecrets(namePrefix: String) async throws -> ReplacedSecrets {
         try await localCluster.handle.catchUp()
         return try await localCluster.runtime.runBlocking { [store = localCluster.store] in
-            let (secrets, omittedCount) = try store.replacedSecrets(
+            let (secrets, omittedCount) = try store.replicas.replacedSecrets(
                 namePrefix: namePrefix, limit: ReplacedSecrets.listedMax)
             let parameters = try replacedParameters(namePrefix: namePrefix)
             let omittedTotal = omittedCount + parameters.omittedCount
             return ReplacedSecrets(
-                secrets: secrets.map { ReplacedSecrets.Row(store.arn(of: $0.record), $0) },
+                secrets: secrets.map { ReplacedSecrets.Row(store.secrets.arn(of: $0.record), $0) },
                 parameters: parameters.rows, omitted: omittedTotal > 0 ? omittedTotal : nil)
         }
     }
@@ -29,8 +29,8 @@ extension RegionHandler {
         let store = localCluster.store
         guard case .arn(let arn) = SecretIdentifier(arnText, in: store.scope),
             try store.environment.read({ txn in
-                try store.replacedSecrets(arn.reference, of: arn.account, in: txn).contains {
-                    store.arn(of: $0.record) == arn
+                try store.replicas.replacedSecrets(arn.reference, of: arn.account, in: txn).contains {
+                    store.secrets.arn(of: $0.record) == arn
                 }
             })
         else {
@@ -39,8 +39,8 @@ extension RegionHandler {
         let outcome = try await localCluster.proposeAndWait(.restoreReplaced(arn.reference), in: arn.account)
         if case .failed(.refusal(SecretFailure.secretAlreadyExists)) = outcome {
             let holder = try store.environment.read { txn in
-                try store.record(SecretKey(account: arn.account, name: arn.name), in: txn).flatMap {
-                    try store.replication(of: $0.number, in: txn)
+                try store.secrets.record(SecretKey(account: arn.account, name: arn.name), in: txn).flatMap {
+                    try store.replicas.replication(of: $0.number, in: txn)
                 }
             }
             if let holder, holder.isRuleReplica, let primaryRegion = holder.primaryRegion {

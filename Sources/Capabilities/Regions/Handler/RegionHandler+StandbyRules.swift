@@ -18,8 +18,8 @@ extension RegionHandler {
         guard try localCluster.store.level() >= .v0_10 else {
             throw CommandFailure("no rule is added: this cluster has not finished its upgrade")
         }
-        if let record = try localCluster.store.region(region),
-            try localCluster.store.level(ofRegion: region) ?? .v0_1 < .v0_10
+        if let record = try localCluster.store.replicas.region(region),
+            try localCluster.store.replicas.level(ofRegion: region) ?? .v0_1 < .v0_10
         {
             try await refreshLevel(of: record.region)
         }
@@ -32,17 +32,17 @@ extension RegionHandler {
         let store = localCluster.store
         let deadline = localCluster.runtime.now + Self.standbyReportTimeout
         func sharesAccounts() throws -> Bool? {
-            guard let row = try store.storedFacts(.remote, of: region),
+            guard let row = try store.standby.storedFacts(.remote, of: region),
                 row.ageSeconds(at: localCluster.clock()) <= StoredFacts.staleSeconds
             else { return nil }
             return row.facts?.sharesAccounts
         }
         while localCluster.runtime.now < deadline, try sharesAccounts() != true,
-            try store.region(region)?.isPaused == false
+            try store.replicas.region(region)?.isPaused == false
         {
             try await localCluster.runtime.sleep(for: .milliseconds(50))
         }
-        let verb = try store.accountsHome()?.region == region ? "share" : "follow"
+        let verb = try store.sharedAccounts.home()?.region == region ? "share" : "follow"
         let command = "conclave region accounts \(verb) \(store.scope.region)"
         return switch try sharesAccounts() {
         case true?: nil
@@ -58,7 +58,7 @@ extension RegionHandler {
         try await localCluster.handle.catchUp()
         let store = localCluster.store
         func hasRules(_ direction: StandbyRecord.Direction) throws -> Bool {
-            try store.standbyRecords(direction).contains { $0.region == region && rules.allSatisfy($0.rules.contains) }
+            try store.standby.records(direction).contains { $0.region == region && rules.allSatisfy($0.rules.contains) }
         }
         if try hasRules(.incoming), try !hasRules(.outgoing) {
             throw CommandFailure(
@@ -83,14 +83,14 @@ extension RegionHandler {
     /// Waits for the keys to be compared under the current rules, and returns the warnings about keys and policies.
     func policyWarningsAfterKeyComparison(with region: String) async throws -> [String] {
         let store = localCluster.store
-        let rules = try store.standbyRecords(.outgoing).first { $0.region == region }?.rules ?? []
+        let rules = try store.standby.records(.outgoing).first { $0.region == region }?.rules ?? []
         let deadline = localCluster.runtime.now + Self.keyComparisonTimeout
         while localCluster.runtime.now < deadline,
-            try store.keyReport(.outgoing, of: region)?.rulesDigest != KeyReport.digest(of: rules)
+            try store.standby.keyReport(.outgoing, of: region)?.rulesDigest != KeyReport.digest(of: rules)
         {
             try await localCluster.runtime.sleep(for: .milliseconds(50))
         }
-        return try await localCluster.runtime.runBlocking { try store.standbyPolicyWarnings(for: region) }
+        return try await localCluster.runtime.runBlocking { try store.standbyKeys.policyWarnings(for: region) }
     }
 }
 

@@ -3,6 +3,7 @@ internal import LMDB
 internal import Logging
 internal import RegionLinks
 internal import Replicas
+internal import Rotation
 internal import Standby
 internal import State
 
@@ -29,29 +30,30 @@ extension RegionHandler {
             throw failure("this is region \(target); run the command in the region that gives up its primaries")
         }
         guard try store.level() >= .v0_10 else { throw failure("this cluster has not finished its upgrade") }
-        guard let record = try store.region(target) else {
+        guard let record = try store.replicas.region(target) else {
             throw failure("no region '\(target)' is paired; 'conclave region list' shows those that are")
         }
-        if let switchOver = try store.activeSwitchOver() {
+        if let switchOver = try store.standby.activeSwitchOver() {
             guard switchOver.target == target else {
                 throw failure("a switch-over to \(switchOver.target) is unfinished; finish or abort that one first")
             }
             return try status(of: switchOver)
         }
-        if try store.level(ofRegion: target) ?? .v0_1 < .v0_10 { try await refreshLevel(of: record.region) }
+        if try store.replicas.level(ofRegion: target) ?? .v0_1 < .v0_10 { try await refreshLevel(of: record.region) }
         let uncopiedFunctionCount =
-            try store.functions(toCopyTo: target, isSwitchingOver: true).count
-            - store.functions(toCopyTo: target, isSwitchingOver: false).count
+            try store.functions.list(toCopyTo: target, isSwitchingOver: true).count
+            - store.functions.list(toCopyTo: target, isSwitchingOver: false).count
         return try store.environment.read { txn in
-            let scan = try store.scanSwitchOver(to: target, in: txn)
-            if let blocker = try store.pairingBlocker(to: target, in: txn) ?? scan.blocker {
+            let scan = try store.switchOver.scan(to: target, in: txn)
+            if let blocker = try store.switchOver.pairingBlocker(to: target, in: txn) ?? scan.blocker {
                 throw failure(blocker.text)
             }
-            let rules = try store.standbyRecord(.outgoing, of: target, in: txn)
+            let rules = try store.standby.record(.outgoing, of: target, in: txn)
             if scan.scope.movesHome, scan.scope.secretCount + scan.scope.parameterCount == 0, rules.rules.isEmpty {
                 throw failure("nothing is replicated to \(target); run: conclave region standby add \(target)")
             }
-            var plan = SwitchOverStatus(to: target, .planned, scan.scope, try store.rotationBlocker(target, in: txn))
+            var plan = SwitchOverStatus(
+                to: target, .planned, scan.scope, try store.switchOver.rotationBlocker(target, in: txn))
             plan.uncheckedFunctions = max(0, uncopiedFunctionCount)
             return try withOtherStandbys(plan, in: txn)
         }
@@ -60,15 +62,15 @@ extension RegionHandler {
     func beginSwitchOver(to target: String) async throws -> SwitchOverStatus {
         let plan = try await planSwitchOver(to: target)
         guard plan.state == .planned, plan.problem == nil else { return plan }
-        guard try store.hasPrimariesOrHome(toMoveTo: target) else {
-            guard try store.resourcesWithoutPrimary(limit: 1).isEmpty else {
+        guard try store.switchOver.hasPrimariesOrHome(toMoveTo: target) else {
+            guard try store.switchOver.resourcesWithoutPrimary(limit: 1).isEmpty else {
                 throw CommandFailure(
                     "cannot switch over: an earlier switch-over has left secrets or parameters without "
                         + "a primary; 'conclave status' shows the fix")
             }
             return SwitchOverStatus(to: target, .completed, SwitchOverScope())
         }
-        if try store.canCompare(with: target) {
+        if try store.comparisons.canCompare(with: target) {
             _ = try await localCluster.requestComparison(with: target, for: .verification)
         }
         try requireSuccess(
@@ -90,7 +92,7 @@ extension RegionHandler {
                     return SwitchOverStatus(try lastSwitchOver(to: target, id: id))
                 }
                 status.problem = try store.environment.read { txn in
-                    try store.scanSwitchOver(to: target, in: txn).blocker?.text
+                    try store.switchOver.scan(to: target, in: txn).blocker?.text
                 }
             }
             pollCount += 1
@@ -104,7 +106,7 @@ extension RegionHandler {
     func abortSwitchOver(to target: String, id: String?) async throws -> SwitchOverStatus {
         try validateName(target)
         try await localCluster.handle.catchUp()
-        guard let switchOver = try store.activeSwitchOver(), switchOver.target == target,
+        guard let switchOver = try store.standby.activeSwitchOver(), switchOver.target == target,
             id == nil || id == "\(switchOver.id)"
         else { throw CommandFailure("nothing is aborted: no switch-over to \(target) is under way") }
         guard !switchOver.hasBegunHandover else {
@@ -129,7 +131,7 @@ extension RegionHandler {
     }
 
     private func lastSwitchOver(to target: String, id: String?) throws -> SwitchOver {
-        guard let switchOver = try store.environment.read({ txn in try store.lastSwitchOver(in: txn) }),
+        guard let switchOver = try store.environment.read({ txn in try store.standby.lastSwitchOver(in: txn) }),
             switchOver.target == target, id == nil || id == "\(switchOver.id)"
         else {
             throw CommandFailure(
@@ -144,8 +146,9 @@ extension RegionHandler {
             return try store.environment.read { txn in try withOtherStandbys(SwitchOverStatus(switchOver), in: txn) }
         }
         let target = switchOver.target
-        var blocker = try store.environment.read { txn in try store.blocker(of: switchOver, in: txn) }
-        let comparison = try switchOver.phase == .quiescing ? store.comparisonBlocker(ofSwitchOverTo: target) : nil
+        var blocker = try store.environment.read { txn in try store.switchOver.blocker(of: switchOver, in: txn) }
+        let comparison =
+            try switchOver.phase == .quiescing ? store.switchOver.comparisonBlocker(ofSwitchOverTo: target) : nil
         if blocker?.isTransient != false, comparison?.isTransient == false {
             // A difference may hold all deliveries, so waiting would not help.
             blocker = comparison
@@ -162,10 +165,11 @@ extension RegionHandler {
                 for: "region \(target) to take over (\(switchOver.demotedCount) of \(total) handed over)")
         }
         var status = SwitchOverStatus(switchOver, blocker)
-        let record = try store.region(target)
+        let record = try store.replicas.region(target)
         status.mayBeRestoredCopy =
             try record?.isPaused == true || record?.remoteHistoryID == 0
-            || switchOver.report?.refusalReason == .accountsNotShared || store.takenOverCountByRegion()[target] != nil
+            || switchOver.report?.refusalReason == .accountsNotShared
+            || store.replicas.takenOverCountByRegion()[target] != nil
         return status
     }
 
@@ -173,9 +177,9 @@ extension RegionHandler {
         -> SwitchOverStatus
     {
         var status = status
-        status.otherStandbys = try store.standbyRecords(.outgoing, in: txn)
+        status.otherStandbys = try store.standby.records(.outgoing, in: txn)
             .filter { $0.region != status.region && !$0.rules.isEmpty }.map(\.region)
-        status.functionWarnings = (try store.storedFacts(.remote, of: status.region)?.facts?.findings ?? [])
+        status.functionWarnings = (try store.standby.storedFacts(.remote, of: status.region)?.facts?.findings ?? [])
             .filter { $0.code.hasPrefix("standby-function-") }.map { "\($0.subject): \($0.text) \($0.advice)" }
         return status
     }

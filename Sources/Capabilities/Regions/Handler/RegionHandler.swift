@@ -97,7 +97,7 @@ package struct RegionHandler: Sendable {
     package func list() async throws -> [PairedRegionStatus] {
         try await localCluster.handle.catchUp()
         return try await withThrowingTaskGroup { group in
-            for record in try localCluster.store.regions() { group.addTask { try await status(record) } }
+            for record in try localCluster.store.replicas.regions() { group.addTask { try await status(record) } }
             return try await group.reduce(into: []) { $0.append($1) }.sorted {
                 $0.record.region.name < $1.record.region.name
             }
@@ -116,7 +116,7 @@ package struct RegionHandler: Sendable {
         let lag = try RegionLag(of: record.region.name, in: localCluster.store, at: localCluster.clock())
         return PairedRegionStatus(
             record: record, lag: lag, problem: problem,
-            needsRejoin: try localCluster.store.takenOverCountByRegion()[record.region.name] != nil)
+            needsRejoin: try localCluster.store.replicas.takenOverCountByRegion()[record.region.name] != nil)
     }
 
     // MARK: Failover
@@ -124,14 +124,14 @@ package struct RegionHandler: Sendable {
     package func promotionPlan(from region: String) async throws -> PromotionPlan {
         try validateName(region)
         try await localCluster.handle.catchUp()
-        var plan = try localCluster.store.promotionPlan(from: region)
+        var plan = try localCluster.store.replicas.promotionPlan(from: region)
         // Replicas remain after a pairing is removed, so an unknown region is an error only if it has no replicas here.
-        if !plan.hasResources, try localCluster.store.region(region) == nil {
+        if !plan.hasResources, try localCluster.store.replicas.region(region) == nil {
             try requireSuccess(.failed(.region(.regionNotFound(region))), "there is nothing to take over")
         }
         let now = localCluster.clock()
         plan.expiredParameters = try plan.parameters.filter {
-            try localCluster.store.expiration(of: $0).map { $0 <= now } ?? false
+            try localCluster.store.parameters.expiration(of: $0).map { $0 <= now } ?? false
         }.map { $0.arn(in: localCluster.store.scope) }
         return plan
     }
@@ -154,7 +154,7 @@ package struct RegionHandler: Sendable {
                 "promotion": "\(plan.epoch)",
                 "moves_home": "\(plan.movesHome)",
             ])
-        if try localCluster.store.region(region) != nil {
+        if try localCluster.store.replicas.region(region) != nil {
             try requireSuccess(
                 try await localCluster.proposeAndWait(.beginPromotion(from: region, number: plan.epoch)),
                 "nothing is taken over")
@@ -213,7 +213,7 @@ package struct RegionHandler: Sendable {
     }
 
     var ownRegionReason: String {
-        let others = ((try? localCluster.store.regions()) ?? []).map(\.region.name).joined(separator: " or ")
+        let others = ((try? localCluster.store.replicas.regions()) ?? []).map(\.region.name).joined(separator: " or ")
         return "'\(localCluster.store.scope.region)' is this cluster's own region; "
             + (others.isEmpty ? "no other is paired" : "run this command on a node of \(others)")
     }

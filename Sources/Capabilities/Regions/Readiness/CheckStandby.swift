@@ -28,11 +28,11 @@ struct CheckStandby: AdminQuery {
 
     func answer(for viewer: Viewer, on node: NodeContext) async throws -> Answer {
         try viewer.requireClusterAccess("A standby concerns all accounts, so only the cluster's account may check it.")
-        let pairedRegions = try node.store.regions().map(\.region.name)
+        let pairedRegions = try node.store.replicas.regions().map(\.region.name)
         guard region.map(pairedRegions.contains) ?? true else {
             throw CommandFailure("no such region is paired; 'conclave region list' shows those that are")
         }
-        let peers = try node.store.standbyPeers()
+        let peers = try node.store.standby.peers()
         var reports: [StandbyReport] = []
         for name in region.map({ [$0] }) ?? (peers.isEmpty ? pairedRegions : peers) {
             let facts = refresh == true && peers.contains(name) ? try await node.regionFacts(for: name) : nil
@@ -52,7 +52,7 @@ struct CheckStandby: AdminQuery {
     {
         let localRegion = node.store.scope.region
         let contactFailure = try node.capability(ReplicasCapability.self).contactTracker[region]?.lastFailure
-        var reports = try node.store.standbyComparisons(with: region, localFacts: localFacts, at: WallClock.now).map {
+        var reports = try node.store.standby.comparisons(with: region, localFacts: localFacts, at: WallClock.now).map {
             var comparison = $0
             comparison.contactFailure = contactFailure?.description
             return comparison.report
@@ -93,7 +93,7 @@ extension StateStore {
     fileprivate func replicaCountByPrimary(between region: String) throws -> [String: Int] {
         var counts: [String: Int] = [:]
         try environment.read { txn in
-            try forEachReplication(in: txn) { row in
+            try replicas.forEachReplication(in: txn) { row in
                 if row.replication.primaryRegion == region {
                     counts[region, default: 0] += 1
                 } else if row.replication.replicas.contains(where: { $0.region == region }) {

@@ -20,7 +20,7 @@ extension NodeContext {
 
     /// - Parameter uncovered: The result of a recent scan; nil to scan now.
     func regionFacts(for region: String, uncovered: RegionFacts.Uncovered? = nil) async throws -> RegionFacts {
-        let home = try store.accountsHome()
+        let home = try store.sharedAccounts.home()
         var facts = try await runBlocking { [store] in
             RegionFacts(
                 sharesAccounts: home?.includes(region) == true,
@@ -31,7 +31,7 @@ extension NodeContext {
             try source.addFeatures(to: &facts.features, on: self)
         }
         let runners = try services().state.component(RunnerRegistry.self)
-        let remoteAccounts = try store.storedFacts(.remote, of: region)?.facts?.primary?.rotatingAccounts ?? []
+        let remoteAccounts = try store.standby.storedFacts(.remote, of: region)?.facts?.primary?.rotatingAccounts ?? []
         for account in remoteAccounts.prefix(RegionFacts.rotatingAccountsMax).compactMap({ AccountID($0) })
         where try await runners.hasActiveRunner(in: account) {
             facts.accountsWithRunner.append(account.description)
@@ -46,7 +46,7 @@ extension NodeContext {
     private func findings(concerning region: String) async throws -> [Finding] {
         let replicas = try capability(ReplicasCapability.self)
         let all = try await replicas.replicationFindings() + statusReport().findings
-        let thirdRegions = Set(try store.regions().map(\.region.name)).subtracting([region])
+        let thirdRegions = Set(try store.replicas.regions().map(\.region.name)).subtracting([region])
         return StatusReport(findings: all).findings.filter { finding in
             guard Self.relevantCodePrefixes.contains(where: finding.code.hasPrefix),
                 StandbyGap(rawValue: finding.code) == nil
@@ -60,15 +60,15 @@ extension NodeContext {
 extension StateStore {
     fileprivate func primaryFacts(for region: String, uncovered: RegionFacts.Uncovered?) throws -> RegionFacts.Primary?
     {
-        guard let record = try standbyRecords(.outgoing).first(where: { $0.region == region }) else { return nil }
+        guard let record = try standby.records(.outgoing).first(where: { $0.region == region }) else { return nil }
         let lag = try RegionLag(of: region, in: self, at: WallClock.now)
-        let accounts = try rotatingAccounts().filter { account in
+        let accounts = try rotations.rotatingAccounts().filter { account in
             record.rules.contains { $0.account == nil || $0.account == account }
         }
         return RegionFacts.Primary(
             rulesDigest: KeyReport.digest(of: record.rules).hex, isBackfilling: record.backfill != nil,
             pendingChanges: lag.changeCount, lagSeconds: Int(lag.seconds),
-            uncovered: try uncovered ?? uncoveredResources(by: record),
+            uncovered: try uncovered ?? standby.uncoveredResources(by: record),
             rotatingAccounts: Array(accounts.map(\.description).sorted().prefix(RegionFacts.rotatingAccountsMax)))
     }
 }

@@ -21,7 +21,7 @@ struct ReadinessReporter: LeaderTask {
     func run(with state: StateHandle) async {
         var scans: [String: Scan] = [:]
         await PeriodicTask("check the readiness of standby regions", state, node.logger).run {
-            let regions = try state.store.standbyPeers()
+            let regions = try state.store.standby.peers()
             try await regions.attemptEach { try await storeFacts(for: $0, reusing: &scans[$0], with: state) }
             return regions.isEmpty ? Self.idlePollInterval : Self.pollInterval
         }
@@ -29,14 +29,14 @@ struct ReadinessReporter: LeaderTask {
 
     private func storeFacts(for region: String, reusing scan: inout Scan?, with state: StateHandle) async throws {
         let store = state.store
-        var record = try store.standbyRecords(.outgoing).first { $0.region == region } ?? StandbyRecord(region: region)
+        var record = try store.standby.records(.outgoing).first { $0.region == region } ?? StandbyRecord(region: region)
         record.backfill = nil
         if scan.map({ $0.record != record || .now - $0.at >= Self.scanInterval }) ?? true {
-            let result = try await runBlocking { [record] in try store.uncoveredResources(by: record) }
+            let result = try await runBlocking { [record] in try store.standby.uncoveredResources(by: record) }
             scan = (.now, record, result)
         }
         let json = try await node.regionFacts(for: region, uncovered: scan?.result).encode()
-        if let row = try store.storedFacts(.local, of: region), row.json == json,
+        if let row = try store.standby.storedFacts(.local, of: region), row.json == json,
             row.ageSeconds(at: state.now) < StoredFacts.refreshSeconds
         {
             return

@@ -14,12 +14,13 @@ extension RegionPromotion {
     mutating func addReadiness(on node: NodeContext, handler: RegionHandler) async {
         let (store, region) = (node.store, region)
         do {
-            guard try store.standbyRecords(.incoming).contains(where: { $0.region == region }) else { return }
+            guard try store.standby.records(.incoming).contains(where: { $0.region == region }) else { return }
             let reports = try await CheckStandby(region: region, refresh: true).answer(for: .operator, on: node).reports
             readiness = reports.first { $0.primary == region }
             readiness?.fillIn(dataDirectory: node.directory.path, endpoint: nil)
-            warnings = try await runBlocking { try store.standbyPolicyWarnings(for: region) }
-            guard !isEmpty, endsSwitchOver != true, let record = try store.region(region), !record.isPaused else {
+            warnings = try await runBlocking { try store.standbyKeys.policyWarnings(for: region) }
+            guard !isEmpty, endsSwitchOver != true, let record = try store.replicas.region(region), !record.isPaused
+            else {
                 return
             }
             let dialer = RegionDialer(localCluster: handler.localCluster, region: record.region, group: handler.group)

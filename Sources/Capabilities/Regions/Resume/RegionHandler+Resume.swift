@@ -53,7 +53,7 @@ extension RegionHandler {
     /// Pauses a region, and withdraws an approval under which the leader would resume it.
     func pause(region: String) async throws {
         try await setPaused(true, region)
-        guard try localCluster.store.resumeHold(of: region)?.isApproved == true else { return }
+        guard try localCluster.store.recovery.resumeHold(of: region)?.isApproved == true else { return }
         try await propose(.hold(region: region, .awaitingOperator(problem: nil)))
         // Pauses again, since the leader may have resumed the region between the two entries.
         try await setPaused(true, region)
@@ -77,7 +77,7 @@ extension RegionHandler {
     private func heldRegions() async throws -> [String] {
         let store = localCluster.store
         try await localCluster.handle.catchUp()
-        return try store.regions().map(\.region.name).filter { try store.resumeHold(of: $0) != nil }
+        return try store.replicas.regions().map(\.region.name).filter { try store.recovery.resumeHold(of: $0) != nil }
     }
 
     private func resumePlan(for regions: [String], _ policy: ResumeHold.Policy) async throws -> ResumePlan {
@@ -108,10 +108,10 @@ extension RegionHandler {
         guard try await wait(for: Self.levelTimeout, until: { try store.level() >= .v0_11 }) else {
             return .unsupported
         }
-        if try !store.canCompare(with: region), let remote = try store.region(region)?.region {
+        if try !store.comparisons.canCompare(with: region), let remote = try store.replicas.region(region)?.region {
             let dialer = RegionDialer(localCluster: localCluster, region: remote, group: group)
             if remote.endpoints.isEmpty {
-                _ = try await wait(for: Self.levelTimeout) { try store.canCompare(with: region) }
+                _ = try await wait(for: Self.levelTimeout) { try store.comparisons.canCompare(with: region) }
             } else if let greeting = try? await dialer.connect().greeting {
                 try await localCluster.updateLevel(greeting.level, ofRegion: region)
             } else if policy != .leaveOrphans {
@@ -131,7 +131,7 @@ extension RegionHandler {
         for (index, region) in plan.regions.enumerated() {
             try await approve(region, policy)
             if region.state == .compared { try await waitUntilResumed(region.region) }
-            guard let hold = try store.resumeHold(of: region.region) else { continue }
+            guard let hold = try store.recovery.resumeHold(of: region.region) else { continue }
             result.heldRegions?.append(region.region)
             guard case .awaitingOperator(let problem) = hold else { continue }
             result.regions[index].problem = problem ?? "It was paused again, or has refused the succession."
@@ -160,9 +160,9 @@ extension RegionHandler {
         let runtime = localCluster.runtime
         var recoveredCount = 0
         while try await !wait(
-            for: Self.resumeStallTimeout, until: { try store.resumeHold(of: region)?.isApproved != true })
+            for: Self.resumeStallTimeout, until: { try store.recovery.resumeHold(of: region)?.isApproved != true })
         {
-            let count = try await runtime.runBlocking { try store.recoveredItemCount() }
+            let count = try await runtime.runBlocking { try store.recovery.recoveredItemCount() }
             guard count > recoveredCount else { return }
             recoveredCount = count
         }
@@ -172,7 +172,7 @@ extension RegionHandler {
     func waitForTakeoverChecks(after plan: ResumePlan) async throws {
         let regions = plan.regions.map(\.region).filter { plan.heldRegions?.contains($0) != true }
         _ = try await wait(for: Self.takeoverCheckTimeout) {
-            try regions.map { try localCluster.store.takeoverCheck(with: $0) }.allSatisfy {
+            try regions.map { try localCluster.store.standby.takeoverCheck(with: $0) }.allSatisfy {
                 $0.confirmedIndex >= $0.requestedIndex
             }
         }

@@ -21,9 +21,11 @@ extension Call {
     /// Returns the secret's cross-account replication. Its status also depends on the linked secret in the other
     /// account, so this waits until that secret's changes are visible too.
     package func accountReplication(of record: SecretRecord) throws(APIError) -> Reply<AccountReplication?> {
-        guard let replication = try store.runQuery({ try $0.accountReplication(of: record) }) else { return .now(nil) }
+        guard let replication = try store.runQuery({ try $0.accountReplicas.accountReplication(of: record) }) else {
+            return .now(nil)
+        }
         return try withAPIErrors { () throws(StateFailure) in
-            try state.read(replication.linkedARN.secretKey) { try $0.accountReplication(of: record) }
+            try state.read(replication.linkedARN.secretKey) { try $0.accountReplicas.accountReplication(of: record) }
         }
     }
 
@@ -32,7 +34,7 @@ extension Call {
     package func managedPolicy(of secret: SecretARN) throws(APIError) -> String? {
         let address = SecretAddress(key: secret.secretKey, suffix: secret.suffix)
         return try store.runQuery { store in
-            try store.record(at: address).flatMap { try store.accountReplication(of: $0) }
+            try store.secrets.record(at: address).flatMap { try store.accountReplicas.accountReplication(of: $0) }
         }?.policy
     }
 }

@@ -18,7 +18,7 @@ extension Call {
             if keys?.areUnusable == true { hasUnusableKey = true }
         }
         for selector in record.versionSelectors { try requireReadAccess(selector) }
-        if hasUnusableKey, try store.runQuery({ try $0.region(primaryRegion) }) != nil {
+        if hasUnusableKey, try store.runQuery({ try $0.replicas.region(primaryRegion) }) != nil {
             throw RegionFailure.valuesWithheld.apiError
         }
     }
@@ -31,7 +31,7 @@ extension Call {
         let permissions = try services.authorizer.permissions(of: self)
         let secret = services.identities.attributes(
             of: try store.runQuery { store in
-                try store.environment.read { txn in try store.accessAttributes(of: record, in: txn) }
+                try store.environment.read { txn in try store.secrets.accessAttributes(of: record, in: txn) }
             })
         // The caller may come back with another session policy, or under other conditions.
         let policies = CallerPolicies(

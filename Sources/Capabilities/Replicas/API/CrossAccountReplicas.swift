@@ -60,10 +60,10 @@ package enum AssociateCrossAccountReplica: SecretOperation {
         -> SecretRecord
     {
         let address = SecretAddress(key: arn.secretKey, suffix: arn.suffix)
-        guard let replica = try call.store.runQuery({ try $0.record(at: address) }),
-            let link = try call.store.runQuery({ try $0.accountReplication(of: replica) }),
+        guard let replica = try call.store.runQuery({ try $0.secrets.record(at: address) }),
+            let link = try call.store.runQuery({ try $0.accountReplicas.accountReplication(of: replica) }),
             link.linkedARN == call.arn(of: primary), let document = link.policy,
-            let attributes = try call.store.runQuery({ try $0.accessAttributes(of: address) })
+            let attributes = try call.store.runQuery({ try $0.secrets.accessAttributes(of: address) })
         else { throw RegionFailure.notItsReplica.apiError }
         guard let managedPolicy = try? Policy(stored: document, for: .resource) else { throw .internalFailure }
         let resource = Resource.secret(

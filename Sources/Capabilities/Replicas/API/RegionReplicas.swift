@@ -120,7 +120,7 @@ enum StopReplicationToReplica: SecretOperation {
             guard record.replication != nil else { throw RegionFailure.notReplica.apiError }
             let store = call.services.state.store
             let primaryRegion = try store.runQuery { store in
-                try store.environment.read { txn in try store.accessAttributes(of: record, in: txn) }
+                try store.environment.read { txn in try store.secrets.accessAttributes(of: record, in: txn) }
             }.standbyPrimaryRegion
             guard let primaryRegion else { return try call.change(secret) { .region(.promote($0)) } }
             return try call.whenCurrent().flatMap { call throws(APIError) in

@@ -16,10 +16,10 @@ struct ReplicationKeyPermission {
     /// the permission for that key is added, because future versions will use it.
     static func decrypting(_ secret: SecretRecord, _ services: Services) throws(APIError) -> [ReplicationKeyPermission]
     {
-        let arn = services.state.store.arn(of: secret)
+        let arn = services.state.store.secrets.arn(of: secret)
         var permissions: [ReplicationKeyPermission] = []
         for version in secret.versions {
-            guard let id = try services.state.store.runQuery({ try $0.keyID(of: version) }),
+            guard let id = try services.state.store.runQuery({ try $0.secrets.keyID(of: version) }),
                 let key = try services.keys.key(.key(id))
             else { continue }
             permissions.append(ReplicationKeyPermission(action: .decrypt, key: key, secret: arn, version: version.id))
@@ -41,7 +41,7 @@ struct ReplicationKeyPermission {
         guard let key = try customerKey(of: replica, services) else { return [] }
         return versions.map {
             ReplicationKeyPermission(
-                action: .encrypt, key: key, secret: services.state.store.arn(of: replica), version: $0)
+                action: .encrypt, key: key, secret: services.state.store.secrets.arn(of: replica), version: $0)
         }
     }
 

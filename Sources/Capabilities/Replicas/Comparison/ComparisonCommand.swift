@@ -215,8 +215,8 @@ extension Transition {
             for resource in replicas.resources {
                 let number =
                     switch resource {
-                    case .secret(let key, _): try store.record(key, in: txn)?.number
-                    case .parameter(let id, _): try store.parameterNumber(of: id, in: txn)
+                    case .secret(let key, _): try store.secrets.record(key, in: txn)?.number
+                    case .parameter(let id, _): try store.parameters.number(of: id, in: txn)
                     }
                 guard let number, let row = try replicationRow(number, in: txn), row.resource.id == resource,
                     case .replica(var origin) = row.replication, origin.region == region
@@ -239,7 +239,7 @@ extension Transition {
         throws -> ComparisonRecord
     {
         _ = try requireRegion(region, in: txn)
-        return try store.comparisonRecord(of: region, for: purpose, in: txn)
+        return try store.comparisons.record(of: region, for: purpose, in: txn)
     }
 
     private mutating func save(

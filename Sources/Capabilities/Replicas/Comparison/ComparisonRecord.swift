@@ -1,7 +1,7 @@
 internal import ByteCodec
 package import Crypto
 internal import LMDB
-package import State
+internal import State
 
 /// Why two regions are compared, which determines whose state is kept. Raw values are stored and sent.
 package enum ComparisonPurpose: UInt8, CaseIterable, Sendable {
@@ -71,30 +71,32 @@ package struct ComparisonRecord: Equatable, Sendable {
     }
 }
 
-extension StateStore {
+extension ComparisonQueries {
     /// Whether both regions have a release that compares.
     package func canCompare(with region: String) throws -> Bool {
-        try min(level(), level(ofRegion: region) ?? .v0_1) >= .v0_11
+        try min(store.level(), store.replicas.level(ofRegion: region) ?? .v0_1) >= .v0_11
     }
 
-    package func comparisonRecord(of region: String, for purpose: ComparisonPurpose) throws -> ComparisonRecord {
-        try environment.read { txn in try comparisonRecord(of: region, for: purpose, in: txn) }
+    package func record(of region: String, for purpose: ComparisonPurpose) throws -> ComparisonRecord {
+        try store.environment.read { txn in try record(of: region, for: purpose, in: txn) }
     }
 
-    func comparisonRecord(
+    func record(
         of region: String, for purpose: ComparisonPurpose, in txn: borrowing some Transaction & ~Copyable
     ) throws -> ComparisonRecord {
         let key = ComparisonRecord.key(of: region, purpose)
-        guard let row = try open(tables.regions, key: key.span.bytes, in: txn) else { return ComparisonRecord() }
-        return try decode(tables.regions) { try ByteReader.decode(row.span.bytes, ComparisonRecord.read) }
+        guard let row = try store.open(store.tables.regions, key: key.span.bytes, in: txn) else {
+            return ComparisonRecord()
+        }
+        return try store.decode(store.tables.regions) { try ByteReader.decode(row.span.bytes, ComparisonRecord.read) }
     }
 
     /// Returns the whole result of a comparison that began after the request; nil until there is one.
     package func differences(from region: String, for purpose: ComparisonPurpose, answering request: UInt64) throws
         -> [Difference]?
     {
-        try environment.read { txn -> [Difference]? in
-            let record = try comparisonRecord(of: region, for: purpose, in: txn)
+        try store.environment.read { txn -> [Difference]? in
+            let record = try record(of: region, for: purpose, in: txn)
             guard record.isComplete, record.answeredRequest >= request else { return nil }
             var differences: [Difference] = []
             for index in UInt32.min... {
@@ -107,14 +109,16 @@ extension StateStore {
 
     /// Returns the first page of what the last verification could not repair. Orphaned replicas come last.
     package func firstUnrepairedDifferences(from region: String) throws -> [Difference] {
-        try environment.read { txn in try page(0, of: region, for: .verification, in: txn) ?? [] }
+        try store.environment.read { txn in try page(0, of: region, for: .verification, in: txn) ?? [] }
     }
 
     private func page(
         _ index: UInt32, of region: String, for purpose: ComparisonPurpose, in txn: borrowing ReadTransaction
     ) throws -> [Difference]? {
         let key = ComparisonRecord.key(of: region, purpose, page: index)
-        guard let row = try open(tables.regions, key: key.span.bytes, in: txn) else { return nil }
-        return try decode(tables.regions) { try ByteReader.decode(row.span.bytes, ComparisonPage.readDifferences) }
+        guard let row = try store.open(store.tables.regions, key: key.span.bytes, in: txn) else { return nil }
+        return try store.decode(store.tables.regions) {
+            try ByteReader.decode(row.span.bytes, ComparisonPage.readDifferences)
+        }
     }
 }

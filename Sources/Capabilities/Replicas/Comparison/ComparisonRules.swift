@@ -12,10 +12,10 @@ extension ComparisonRule {
 
     private static let kernel: [Self] = [
         .decoding("accounts") { key, _, store in
-            RowSummary(type: "account", name: store.rootARN(of: try store.account(inKey: key, of: "accounts")))
+            RowSummary(type: "account", name: store.comparisons.rootARN(of: try store.comparisons.account(inKey: key, of: "accounts")))
         },
-        .decoding("accessKeys") { _, row, store in store.summary(of: try StoredAccessKey(decoding: row.span.bytes)) },
-        Self("identities") { key, row, store, _ in try store.summary(ofIdentity: row, at: key) },
+        .decoding("accessKeys") { _, row, store in store.comparisons.summary(of: try StoredAccessKey(decoding: row.span.bytes)) },
+        Self("identities") { key, row, store, _ in try store.comparisons.summary(ofIdentity: row, at: key) },
         Self("cluster", prefix: "cluster".utf8) { _, _, store, txn in
             try store.clusterRecord(in: txn).map {
                 RowSummary(
@@ -40,11 +40,11 @@ extension ComparisonRule {
     private static let items: [Self] =
         [
             Self("secrets") { key, _, store, txn in
-                guard let record = try store.record(row: key, in: txn) else { return nil }
-                var summary = try store.summary(of: record, withHistory: true, in: txn)
+                guard let record = try store.secrets.record(row: key, in: txn) else { return nil }
+                var summary = try store.comparisons.summary(of: record, withHistory: true, in: txn)
                 summary.attributes["KMS key"] = record.kmsKeyID.map { Array($0.utf8) }
                 summary.attributes["withheld values"] = record.areValuesWithheld ? [] : nil
-                guard let rotation = try store.rotation(of: record.number, in: txn), rotation.settings != nil else {
+                guard let rotation = try store.rotations.rotation(of: record.number, in: txn), rotation.settings != nil else {
                     return summary
                 }
                 if let time = rotation.lastRotatedAt { summary.attributes["last rotation", default: []].write(time) }
@@ -54,7 +54,7 @@ extension ComparisonRule {
                 return summary
             },
             Self("parameters") { key, _, store, txn in
-                guard var parameter = try store.parameterSummary(at: key, withHistory: true, in: txn) else {
+                guard var parameter = try store.parameters.summary(at: key, withHistory: true, in: txn) else {
                     return nil
                 }
                 parameter.summary.uniqueID = "\(parameter.number)"
@@ -71,12 +71,12 @@ extension ComparisonRule {
     }
 
     private static let keysAndFunctions: [Self] = [
-        .decoding("keys") { key, row, store in try store.summary(ofKMSRow: row, at: key) },
+        .decoding("keys") { key, row, store in try store.comparisons.summary(ofKMSRow: row, at: key) },
         .exempt("keyMaterial", because: "the summary of the key covers it"),
         .decoding("functions") { key, row, store in
             // A standby's copy cannot be called, so its policy admits nobody.
             guard try RegionalFunctionKey(copyRowKey: key) == nil else { return nil }
-            return try store.functionPolicy(inRow: row, of: try store.account(inKey: key, of: "functions")).map {
+            return try store.functions.policy(inRow: row, of: try store.comparisons.account(inKey: key, of: "functions")).map {
                 RowSummary(type: "resource-policy", name: $0.arn, attributes: ["policy": $0.policy])
             }
         },
@@ -86,7 +86,7 @@ extension ComparisonRule {
                 copy.map { "\($0.key.name) from \($0.region)" }
                 ?? String(decoding: key.dropFirst(MemoryLayout<UInt64>.size), as: UTF8.self)
             var summary = RowSummary(type: "function", name: name, attributes: ["code or settings": row])
-            summary.owner = store.rootARN(of: try copy?.key.account ?? store.account(inKey: key, of: "functions"))
+            summary.owner = store.comparisons.rootARN(of: try copy?.key.account ?? store.comparisons.account(inKey: key, of: "functions"))
             return summary
         },
         .exempt("code", because: "the summary of the function covers it"),
@@ -130,7 +130,7 @@ extension ComparisonRule {
             return RowSummary(type: "replaced-parameter", name: id.arn(in: store.scope))
         },
         .decoding("regions", prefix: StateKeys.accountSyncStates.array) { key, row, store in
-            let account = try store.account(inKey: Array(key.dropFirst()), of: "regions")
+            let account = try store.comparisons.account(inKey: Array(key.dropFirst()), of: "regions")
             return RowSummary(type: "shared-account", name: "\(account)", attributes: ["state": row])
         },
         .setting("home of the accounts", in: "regions", key: StateKeys.accountsHome.array),
@@ -157,6 +157,6 @@ extension ComparisonRule {
         -> RowSummary?
     {
         let record = try ReplacedSecret(decoding: row.span.bytes).record
-        return RowSummary(type: "replaced-secret", name: store.arn(of: record).description)
+        return RowSummary(type: "replaced-secret", name: store.secrets.arn(of: record).description)
     }
 }

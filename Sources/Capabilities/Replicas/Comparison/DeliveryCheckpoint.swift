@@ -41,20 +41,20 @@ package struct DeliveryCheckpoint: Equatable, Sendable {
     }
 }
 
-extension StateStore {
+extension ComparisonQueries {
     /// The number is 0 before the first checkpoint.
     package func checkpoint(_ direction: DeliveryCheckpoint.Direction, of region: String) throws -> DeliveryCheckpoint {
-        try environment.read { txn in try checkpoint(direction, of: region, in: txn) }
+        try store.environment.read { txn in try checkpoint(direction, of: region, in: txn) }
     }
 
     /// Returns the first entry of a comparison after a rollback. It is a loss if the region follows KMS keys of this
     /// one, since no comparison covers their policies and states.
     package func rollbackNotice(for region: String) throws -> Difference {
         var hasKeys = false
-        if try keyReport(.outgoing, of: region) != nil,
-            let keys = tables.all.first(where: { $0.name == TableDescription.keys.name })
+        if try store.standby.keyReport(.outgoing, of: region) != nil,
+            let keys = store.tables.all.first(where: { $0.name == TableDescription.keys.name })
         {
-            try environment.read { txn in
+            try store.environment.read { txn in
                 try keys.raw.forEach(in: txn) { _, _ in
                     hasKeys = true
                     return .stop
@@ -62,7 +62,8 @@ extension StateStore {
             }
         }
         return Difference(
-            type: "region", name: scope.region, change: .changed, attributes: hasKeys ? ["possibly its KMS keys"] : nil,
+            type: "region", name: store.scope.region, change: .changed,
+            attributes: hasKeys ? ["possibly its KMS keys"] : nil,
             effects: [.clusterRolledBack] + (hasKeys ? [.accessMayWiden] : []))
     }
 
@@ -70,10 +71,12 @@ extension StateStore {
         _ direction: DeliveryCheckpoint.Direction, of region: String, in txn: borrowing some Transaction & ~Copyable
     ) throws -> DeliveryCheckpoint {
         let key = direction.key(of: region)
-        guard let row = try open(tables.regions, key: key.span.bytes, in: txn) else {
+        guard let row = try store.open(store.tables.regions, key: key.span.bytes, in: txn) else {
             return DeliveryCheckpoint(timeline: .founding, number: 0)
         }
-        return try decode(tables.regions) { try ByteReader.decode(row.span.bytes, DeliveryCheckpoint.init(from:)) }
+        return try store.decode(store.tables.regions) {
+            try ByteReader.decode(row.span.bytes, DeliveryCheckpoint.init(from:))
+        }
     }
 }
 
@@ -84,7 +87,9 @@ extension Transition {
         in txn: inout WriteTransaction
     ) throws {
         _ = try requireRegion(region, in: txn)
-        guard try checkpoint.number > store.checkpoint(direction, of: region, in: txn).number else { return }
+        guard try checkpoint.number > store.comparisons.checkpoint(direction, of: region, in: txn).number else {
+            return
+        }
         let key = direction.key(of: region)
         try seal(tables.regions, key: key.span.bytes, in: &txn) { $0 += checkpoint.encode() }
     }

@@ -95,19 +95,24 @@ struct Inventory {
                 let rootKey = try store.accessKey(String(decoding: key, as: UTF8.self), in: txn)
             else { return (.absent, nil) }
             guard let home = try home(of: rootKey.account, in: txn) else { return (.unshared, nil) }
-            var entry = InventoryEntry(summary: store.summary(of: rootKey), account: rootKey.account, primary: home)
-            entry.isStandalone = try !store.isRootKeyShared(rootKey.id, of: rootKey.account, in: txn)
+            var entry = InventoryEntry(
+                summary: store.comparisons.summary(of: rootKey), account: rootKey.account, primary: home)
+            entry.isStandalone = try !store.sharedAccounts.isRootKeyShared(rootKey.id, of: rootKey.account, in: txn)
             return (.shared(entry), nil)
         case .identities:
-            let account = try store.account(inKey: key, of: section.tableName)
+            let account = try store.comparisons.account(inKey: key, of: section.tableName)
             guard let home = try home(of: account, in: txn) else { return (.unshared, nil) }
             let content = try store.open(store.tables.identities, key: key.span.bytes, in: txn)
-            guard let summary = try store.summary(ofIdentity: content, at: key) else { return (.absent, nil) }
+            guard let summary = try store.comparisons.summary(ofIdentity: content, at: key) else {
+                return (.absent, nil)
+            }
             return (.shared(InventoryEntry(summary: summary, account: account, primary: home)), nil)
         case .secrets:
-            guard let record = try store.record(row: key, in: txn) else { return (.absent, nil) }
-            guard let replication = try store.replication(of: record.number, in: txn) else { return (.unshared, nil) }
-            var summary = try store.summary(of: record, withHistory: withHistory, in: txn)
+            guard let record = try store.secrets.record(row: key, in: txn) else { return (.absent, nil) }
+            guard let replication = try store.replicas.replication(of: record.number, in: txn) else {
+                return (.unshared, nil)
+            }
+            var summary = try store.comparisons.summary(of: record, withHistory: withHistory, in: txn)
             // A takeover stops the rotation in both regions.
             if purpose == .rejoin { summary.attributes["rotation"] = nil }
             // Between running regions, the standby's key findings report this.
@@ -116,10 +121,10 @@ struct Inventory {
             }
             return (row(of: record.localResource.id, summary, replication), (record.number, replication))
         case .parameters:
-            guard var parameter = try store.parameterSummary(at: key, withHistory: withHistory, in: txn) else {
+            guard var parameter = try store.parameters.summary(at: key, withHistory: withHistory, in: txn) else {
                 return (.absent, nil)
             }
-            guard let stored = try store.replicationRow(of: parameter.number, in: txn),
+            guard let stored = try store.replicas.replicationRow(of: parameter.number, in: txn),
                 case .parameter(_, let suffix) = stored.resource
             else { return (.unshared, nil) }
             parameter.summary.uniqueID = suffix.rawValue
@@ -131,10 +136,11 @@ struct Inventory {
 
     /// Returns nil unless one of the two regions is the account's home, and the other follows it or is about to.
     func home(of account: AccountID, in txn: borrowing ReadTransaction) throws -> String? {
-        guard let home = try store.accountsHome(in: txn) else { return nil }
+        guard let home = try store.sharedAccounts.home(in: txn) else { return nil }
         if purpose != .rejoin, home.isSuperseded { return nil }
         if home.region == peer {
-            return try home.isSuperseded || store.accountSyncState(of: account, in: txn) == .follows ? peer : nil
+            return try home.isSuperseded || store.sharedAccounts.syncState(of: account, in: txn) == .follows
+                ? peer : nil
         }
         guard home.region == store.scope.region, home.sharedWithRegions.contains(peer) else { return nil }
         // A home leaves alone an account that it lacks, but a restored one may take it back.

@@ -42,14 +42,14 @@ package struct RegionComparison: Sendable {
 
     // MARK: Pages
 
-    /// Returns the request for the next page, which ``StateStore/answerComparison(_:from:)`` answers.
+    /// Returns the request for the next page, which ``ComparisonQueries/answerComparison(_:from:)`` answers.
     package func nextRequest() throws -> [UInt8] {
         var request = request
         let digestKey = HMACKey(request.digestKey.span.bytes)
         let accounts = purpose == .rejoin && request.section == .identities ? try store.accounts() : []
         try store.environment.read { txn in
             for account in accounts.prefix(Inventory.pageRowCountMax) {
-                request.accountVersions[account] = try store.accountVersion(of: account, in: txn)
+                request.accountVersions[account] = try store.sharedAccounts.accountVersion(of: account, in: txn)
             }
             var inventory = Inventory(request.section, of: store, sharedWith: peer, for: purpose)
             let page = try inventory.keys(after: request.start, through: nil, in: txn)
@@ -111,7 +111,7 @@ package struct RegionComparison: Sendable {
                 rowDifferences.append(difference)
                 if let replicaKey = remote.keyName,
                     let name = try standbyKeys.recoveryKeyName(of: resource, replicaKey, in: txn),
-                    case .unusable = try store.replicaKey(named: name, for: subject.account, in: txn)
+                    case .unusable = try store.replicas.replicaKey(named: name, for: subject.account, in: txn)
                 {
                     (difference.attributes, difference.versions, difference.effects) = ([name], nil, [.kmsKeyMissing])
                     rowDifferences.append(difference)
@@ -171,7 +171,9 @@ package struct RegionComparison: Sendable {
             return difference
         }
         // A queued change replaces the whole replica, and a failed replica has its own finding.
-        guard replica.status == .inSync, try store.deliveryRow(to: peer, number, in: txn) == nil else { return nil }
+        guard replica.status == .inSync, try store.replicas.deliveryRow(to: peer, number, in: txn) == nil else {
+            return nil
+        }
         if item.remote == .absent { difference.effects = [] }
         return difference
     }
@@ -215,7 +217,7 @@ package struct RegionComparison: Sendable {
     /// Returns the ARNs whose removal is queued for the other region.
     private func removals(of kind: ReplicatedResource.Kind, in txn: borrowing ReadTransaction) throws -> Set<String> {
         var arns: Set<String> = []
-        try store.forEachDelivery(to: peer, of: kind, in: txn) { _, row in
+        try store.replicas.forEachDelivery(to: peer, of: kind, in: txn) { _, row in
             switch row.kind {
             case .removed, .primaryDeleted: arns.insert(row.resource.arn(in: store.scope))
             default: break
@@ -241,12 +243,12 @@ package struct RegionComparison: Sendable {
                 return addNotes(onKeys: ids, of: local, .deactivated, .accessKeyRevokedElsewhere)
             }
             if request.section == .identities, !isAfterRollback,
-                try store.includes(remote.accountVersion, of: account, in: txn)
+                try store.sharedAccounts.includes(remote.accountVersion, of: account, in: txn)
             {
                 return
             }
         case .rejoin:
-            if try store.accountsHome(in: txn)?.isSuperseded != true { return }
+            if try store.sharedAccounts.home(in: txn)?.isSuperseded != true { return }
         }
         let (kept, discarded) = purpose == .rejoin ? (remote.row.entry, local) : (local, remote.row.entry)
         if request.section == .rootKeys {
@@ -281,11 +283,11 @@ package struct RegionComparison: Sendable {
     private func isNewKey(_ id: String, of account: AccountID, in txn: borrowing ReadTransaction) throws -> Bool {
         switch purpose {
         case .verification, .dryRun: false
-        case .resume: try store.wasKeyCreatedDuringHold(id, of: account, in: txn)
+        case .resume: try store.recovery.wasKeyCreatedDuringHold(id, of: account, in: txn)
         // A received version shows that the deletions from before `FeatureLevel.v0_11`, which have no record, arrived.
         case .rejoin:
-            try store.accountVersion(of: account, in: txn) != nil
-                && (remoteVersions[account] ?? store.receivedAccountVersion(of: account, in: txn)) != nil
+            try store.sharedAccounts.accountVersion(of: account, in: txn) != nil
+                && (remoteVersions[account] ?? store.sharedAccounts.receivedAccountVersion(of: account, in: txn)) != nil
         }
     }
 
@@ -297,7 +299,7 @@ package struct RegionComparison: Sendable {
                 if let account = difference.account, difference.change == .deleted || difference.change == .deactivated
                 {
                     if try remotelyRevokedKeyIDs.contains(difference.name)
-                        || store.isAccessKeyRevoked(difference.name, of: account, in: txn)
+                        || store.sharedAccounts.isAccessKeyRevoked(difference.name, of: account, in: txn)
                     {
                         difference.effects = [.accessKeyStaysRevoked]
                     } else if difference.change == .deleted, try isNewKey(difference.name, of: account, in: txn) {
@@ -325,12 +327,13 @@ package struct RegionComparison: Sendable {
             + all.filter { $0.change == .deleted && $0.effects == [.accessKeyRevived] }.compactMap(\.account)
         // A former home's revocations reach the new one before the rejoin, so they no longer differ.
         let rejoiningAccounts =
-            try purpose == .rejoin && store.accountsHome()?.isSuperseded == true
-            ? store.accountSyncStates().map(\.account) : []
+            try purpose == .rejoin && store.sharedAccounts.home()?.isSuperseded == true
+            ? store.sharedAccounts.syncStates().map(\.account) : []
         for account in Set(differences.compactMap(\.account) + rejoiningAccounts).subtracting(accountsWithKey).sorted()
         {
             var difference = Difference(
-                type: "account", name: store.rootARN(of: account), change: .changed, attributes: ["root keys"],
+                type: "account", name: store.comparisons.rootARN(of: account), change: .changed,
+                attributes: ["root keys"],
                 effects: [.noRootKey])
             difference.account = account
             differences.append(difference)

@@ -52,7 +52,7 @@ package enum RestoredItemState: Equatable {
     case protected
 }
 
-extension StateStore {
+extension RecoveryQueries {
     /// - Parameter position: The replica's. A change here counts from the fork of its timeline, which may be several
     ///   restores ago.
     package func restoredState(
@@ -62,15 +62,15 @@ extension StateStore {
         -> RestoredItemState
     {
         guard let (number, changeIndex) = try lastChange(of: resource, in: txn) else { return .absent }
-        guard try replication(of: number, in: txn)?.primaryRegion == nil else { return .protected }
+        guard try store.replicas.replication(of: number, in: txn)?.primaryRegion == nil else { return .protected }
         let key = RecoveryMark.key(of: number)
-        if let row = try open(tables.regions, key: key.span.bytes, in: txn) {
-            let mark = try decode(tables.regions) { try RecoveryMark(decoding: row.span.bytes) }
+        if let row = try store.open(store.tables.regions, key: key.span.bytes, in: txn) {
+            let mark = try store.decode(store.tables.regions) { try RecoveryMark(decoding: row.span.bytes) }
             if mark.changeIndex == changeIndex {
                 return .replaceable(recoveredAt: mark.position == .unknown ? nil : mark.position)
             }
         }
-        guard changeIndex <= (try timeline(in: txn).forkIndex(from: position.timeline)) else { return .protected }
+        guard changeIndex <= (try store.timeline(in: txn).forkIndex(from: position.timeline)) else { return .protected }
         return .replaceable(recoveredAt: nil)
     }
 
@@ -79,19 +79,19 @@ extension StateStore {
         -> (number: UInt64, changeIndex: UInt64)?
     {
         switch resource {
-        case .secret(let key, _): try record(key, in: txn).map { ($0.number, $0.changeIndex) }
-        case .parameter(let id, _): try lastChange(ofParameter: id, in: txn)
+        case .secret(let key, _): try store.secrets.record(key, in: txn).map { ($0.number, $0.changeIndex) }
+        case .parameter(let id, _): try store.parameters.lastChange(ofParameter: id, in: txn)
         }
     }
 }
 
-extension StateStore {
+extension RecoveryQueries {
     /// The number of items that the unfinished resume has recovered, which shows its progress.
     package func recoveredItemCount() throws -> Int {
         var count = 0
         let prefix = RecoveryMark.keyPrefix
-        try environment.read { txn in
-            try tables.regions.raw.forEach(prefix: prefix.span.bytes, in: txn) { _, _ in
+        try store.environment.read { txn in
+            try store.tables.regions.raw.forEach(prefix: prefix.span.bytes, in: txn) { _, _ in
                 count += 1
                 return .continue
             }

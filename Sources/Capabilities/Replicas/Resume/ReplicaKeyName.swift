@@ -16,11 +16,11 @@ extension StandbyKeyResolver {
     mutating func currentKeyName(of resource: ReplicatedResource, in txn: borrowing ReadTransaction) throws -> String? {
         switch resource {
         case .secret(let secret, _):
-            guard let record = try store.record(secret, in: txn) else { return nil }
+            guard let record = try store.secrets.record(secret, in: txn) else { return nil }
             return try key(of: record, in: txn).name
         case .parameter(let id, _):
-            guard let version = try store.customerKeyVersions(of: id, in: txn).last,
-                try version.number == store.retainedVersions(of: id, in: txn).last
+            guard let version = try store.parameters.customerKeyVersions(of: id, in: txn).last,
+                try version.number == store.parameters.retainedVersions(of: id, in: txn).last
             else { return nil }
             return try key(matching: version.key, named: version.keyName, for: id.account, in: txn).name
         }
@@ -33,7 +33,7 @@ extension StandbyKeyResolver {
     mutating func recoveryKeyName(
         of resource: ReplicatedResource, _ replicaKey: ReplicaKeyName, in txn: borrowing ReadTransaction
     ) throws -> String? {
-        guard case .secret(let secret, _) = resource, let record = try store.record(secret, in: txn) else {
+        guard case .secret(let secret, _) = resource, let record = try store.secrets.record(secret, in: txn) else {
             return replicaKey.name
         }
         if replicaKey.isRuleReplica, case let localKey = try key(of: record, in: txn), localKey.refusal == nil,

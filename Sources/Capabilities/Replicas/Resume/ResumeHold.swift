@@ -56,23 +56,23 @@ extension StateKeys {
     }
 }
 
-extension StateStore {
+extension RecoveryQueries {
     /// Returns nil if the region is not paused, or only by `conclave region pause`.
     package func resumeHold(of region: String) throws -> ResumeHold? {
-        try environment.read { txn in try resumeHold(of: region, in: txn) }
+        try store.environment.read { txn in try resumeHold(of: region, in: txn) }
     }
 
     package func resumeHold(of region: String, in txn: borrowing some Transaction & ~Copyable) throws -> ResumeHold? {
-        guard let record = try self.region(region, in: txn), record.isPaused else { return nil }
-        let timeline = try timeline(in: txn)
+        guard let record = try store.replicas.region(region, in: txn), record.isPaused else { return nil }
+        let timeline = try store.timeline(in: txn)
         // Ignores the row in a copy, since it may be an approval that was given to the original.
         guard timeline.isActive else { return .awaitingOperator(problem: nil) }
         let key = StateKeys.resumeHold(of: region)
-        guard let row = try open(tables.regions, key: key.span.bytes, in: txn) else {
+        guard let row = try store.open(store.tables.regions, key: key.span.bytes, in: txn) else {
             // A succession below `FeatureLevel.v0_11` stores no hold. A fork resets the history ID until a delivery.
             return timeline.parent != nil && record.remoteHistoryID == 0 ? .awaitingOperator(problem: nil) : nil
         }
-        return try decode(tables.regions) {
+        return try store.decode(store.tables.regions) {
             try ByteReader.decode(row.span.bytes) { reader throws(DecodingFailure) in try ResumeHold(from: &reader) }
         }
     }
@@ -80,10 +80,11 @@ extension StateStore {
     func wasKeyCreatedDuringHold(_ keyID: String, of account: AccountID, in txn: borrowing ReadTransaction) throws
         -> Bool
     {
-        let timelines = try recoveryRows(RecoveryRow.createdKey.key(account, name: keyID), in: txn) {
+        let timelines = try store.sharedAccounts.recoveryRows(RecoveryRow.createdKey.key(account, name: keyID), in: txn)
+        {
             reader throws(DecodingFailure) in try reader.timelineID()
         }
-        return timelines == [try timeline(in: txn).id]
+        return timelines == [try store.timeline(in: txn).id]
     }
 }
 
@@ -98,7 +99,7 @@ extension Transition {
     /// Resumes the region, unless its approval has been withdrawn or replaced.
     package mutating func release(_ hold: ResumeHold, of region: String, in txn: inout WriteTransaction) throws {
         var record = try requireRegion(region, in: txn)
-        guard hold.isApproved, try store.resumeHold(of: region, in: txn) == hold else { return }
+        guard hold.isApproved, try store.recovery.resumeHold(of: region, in: txn) == hold else { return }
         record.isPaused = false
         try save(record, in: &txn)
         try removeResumeHold(of: region, in: &txn)
@@ -107,7 +108,8 @@ extension Transition {
     /// Records a new access key while a region is held, so that no plan mistakes it for one that the region has deleted.
     mutating func recordKeyCreation(_ keyID: String, in txn: inout WriteTransaction) throws {
         let timeline = try store.timeline(in: txn).id
-        for record in try store.regions(in: txn) where try store.resumeHold(of: record.region.name, in: txn) != nil {
+        for record in try store.replicas.regions(in: txn)
+        where try store.recovery.resumeHold(of: record.region.name, in: txn) != nil {
             let key = RecoveryRow.createdKey.key(mutation.account, name: keyID)
             return try saveRecoveryRow(key, in: &txn) { $0.write(timeline) }
         }
@@ -116,7 +118,7 @@ extension Transition {
     /// Removes all ``RecoveryMark``s and records of new keys with the last hold.
     mutating func removeResumeHold(of region: String, in txn: inout WriteTransaction) throws {
         try deleteRegionRows(StateKeys.resumeHold(of: region), in: &txn)
-        guard try store.regionRows(prefix: StateKeys.resumeHolds, in: txn).isEmpty else { return }
+        guard try store.replicas.regionRows(prefix: StateKeys.resumeHolds, in: txn).isEmpty else { return }
         try deleteRegionRows(RecoveryMark.keyPrefix, in: &txn)
         try deleteRegionRows(RecoveryRow.createdKey.key(), in: &txn)
     }

@@ -15,7 +15,7 @@ extension Transition {
         _ resource: ReplicatedResource, from source: RecoverySource, isNew: Bool, in txn: borrowing WriteTransaction
     ) throws -> DeliveryResult? {
         guard try store.accountRevision(of: resource.account, in: txn) != nil else { return .noAccount }
-        switch try store.restoredState(of: resource, forReplicaAt: source.position, in: txn) {
+        switch try store.recovery.restoredState(of: resource, forReplicaAt: source.position, in: txn) {
         case .protected: return .nameTaken
         case .absent: return isNew ? nil : .nameTaken
         case .replaceable(let recoveredAt):
@@ -32,7 +32,7 @@ extension Transition {
         in txn: inout WriteTransaction
     ) throws -> DeliveryResult {
         let keyID: KeyID?
-        switch try store.replicaKey(named: content.kmsKeyID, for: key.account, in: txn) {
+        switch try store.replicas.replicaKey(named: content.kmsKeyID, for: key.account, in: txn) {
         case .usable(let id): keyID = id
         case .unusable(let result): return result
         }
@@ -45,7 +45,7 @@ extension Transition {
             restored = nil
         }
         var record = restored ?? SecretRecord(number: takeResourceNumber(), key, suffix: suffix, at: mutation.at)
-        try store.loadVersions(into: &record, in: txn)
+        try store.secrets.loadVersions(into: &record, in: txn)
         try attachAnnexes(to: &record, in: txn)
         if content.kmsKeyID != nil || record.hasOwnKey {
             record.kmsKeyID = content.kmsKeyID
@@ -67,9 +67,9 @@ extension Transition {
     package mutating func finishRecovery(
         of id: ReplicatedResource, from source: RecoverySource, in region: String, _ txn: inout WriteTransaction
     ) throws {
-        guard let (number, changeIndex) = try store.lastChange(of: id, in: txn) else { return }
+        guard let (number, changeIndex) = try store.recovery.lastChange(of: id, in: txn) else { return }
         let resource = LocalResource(number: number, id: id)
-        let replication = try store.replication(of: number, in: txn) ?? .primary([], former: nil)
+        let replication = try store.replicas.replication(of: number, in: txn) ?? .primary([], former: nil)
         guard case .primary(var replicas, var formerPrimary) = replication else { return }
         if source.promotionEpoch > replication.promotionEpoch {
             formerPrimary = SecretReplication.Origin(
@@ -78,7 +78,7 @@ extension Transition {
         let sender = ReplicaRequest.Target(
             region: region, kmsKeyID: source.replicaKeyID, isRuleReplica: source.isRuleReplica)
         for target in [sender] + source.otherReplicas where replicas.count < StateLimits.replicasPerSecretMax {
-            guard try store.region(target.region, in: txn) != nil,
+            guard try store.replicas.region(target.region, in: txn) != nil,
                 !replicas.contains(where: { $0.region == target.region })
             else { continue }
             replicas.append(

@@ -49,8 +49,8 @@ package struct CopyHeaderBuilder {
         self.region = region
         // A greeting stores the region's timeline before its level.
         let isSupported =
-            try min(store.level(in: txn), store.level(ofRegion: region, in: txn) ?? .v0_1) >= .v0_11
-            || store.timeline(ofRegion: region, in: txn) != nil
+            try min(store.level(in: txn), store.replicas.level(ofRegion: region, in: txn) ?? .v0_1) >= .v0_11
+            || store.replicas.timeline(ofRegion: region, in: txn) != nil
         timeline = isSupported ? try store.timeline(in: txn).id : nil
     }
 

@@ -11,16 +11,17 @@ struct HeldResource {
     var resource: ReplicatedResource
 }
 
-extension StateStore {
+extension ReplicaQueries {
     /// The number of held resources, by the region that has taken them over.
     func heldResourceCounts() throws -> [String: [ReplicatedResource.Kind: Int]] {
-        try environment.read { txn in try heldResources(of: nil, in: txn) }.reduce(into: [:]) { counts, held in
+        try store.environment.read { txn in try heldResources(of: nil, in: txn) }.reduce(into: [:]) { counts, held in
             counts[held.region, default: [:]][held.resource.kind, default: 0] += 1
         }
     }
 
     func heldResources(of region: String?, in txn: borrowing some Transaction & ~Copyable) throws -> [HeldResource] {
-        try recoveryRows(RecoveryRow.heldResource.key(name: region), in: txn) { reader throws(DecodingFailure) in
+        try store.sharedAccounts.recoveryRows(RecoveryRow.heldResource.key(name: region), in: txn) {
+            reader throws(DecodingFailure) in
             guard let kind = ReplicatedResource.Kind(rawValue: try reader.number()) else { throw .unknownValue }
             let resource = try reader.resource(of: kind)
             return HeldResource(
@@ -48,7 +49,7 @@ extension Transition {
     /// Asks the region for the held resources.
     mutating func releaseHeldResources(of region: String, in txn: inout WriteTransaction) throws {
         guard mutation.level >= .v0_11 else { return }
-        for held in try store.heldResources(of: region, in: txn) {
+        for held in try store.replicas.heldResources(of: region, in: txn) {
             try deleteTombstones(of: held.resource, in: &txn)
             let resource = LocalResource(number: takeResourceNumber(), id: held.resource)
             try enqueueDelivery(region, .resendRequested, of: resource, in: &txn)

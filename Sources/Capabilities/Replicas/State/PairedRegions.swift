@@ -16,7 +16,7 @@ struct PairedRegions: PairedClusterRegistry {
         case .refounded(let isRestored): try transition.resetRegionHistories(isRestored: isRestored, in: &txn)
         case .restored: break
         case .unusedTokensRevoked:
-            for token in try transition.store.regionTokens(in: txn) where token.record.clusterID == nil {
+            for token in try transition.store.replicas.regionTokens(in: txn) where token.record.clusterID == nil {
                 try transition.delete(transition.tables.regions, key: token.key.span.bytes, in: &txn)
             }
         }
@@ -24,13 +24,13 @@ struct PairedRegions: PairedClusterRegistry {
 
     /// Deletes the pairing tokens inherited from the original cluster.
     func separateFromOriginal(_ store: StateStore, in txn: inout WriteTransaction) throws {
-        for token in try store.regionTokens(in: txn) {
+        for token in try store.replicas.regionTokens(in: txn) {
             _ = try store.tables.regions.raw.delete(token.key.span.bytes, in: &txn)
         }
     }
 
     func all(in store: StateStore, _ txn: borrowing some Transaction & ~Copyable) throws -> [PairedCluster] {
-        try store.regions(in: txn).map {
+        try store.replicas.regions(in: txn).map {
             PairedCluster(name: $0.region.name, clusterID: $0.region.clusterID, isPaused: $0.isPaused)
         }
     }
@@ -51,8 +51,8 @@ struct PairedRegions: PairedClusterRegistry {
     }
 
     func downstreamClusters(below level: FeatureLevel, in store: StateStore) throws -> [String] {
-        guard let home = try store.accountsHome(), home.region == store.scope.region else { return [] }
-        return try home.sharedWithRegions.filter { (try store.level(ofRegion: $0) ?? .v0_1) < level }
+        guard let home = try store.sharedAccounts.home(), home.region == store.scope.region else { return [] }
+        return try home.sharedWithRegions.filter { (try store.replicas.level(ofRegion: $0) ?? .v0_1) < level }
     }
 
     func homeCluster(namedBy failure: StoreFailure) -> String? {
@@ -68,7 +68,7 @@ extension Transition {
     /// Keeps the stored CA bundle when a region is paired again during its CA rotation, and so presents one CA more or
     /// fewer. A token does not prove that its holder is that region; only an authenticated link does.
     func preservingStoredCABundle(_ region: Region, in txn: borrowing WriteTransaction) throws -> Region {
-        guard mutation.level >= .v0_9, let storedPEM = try store.region(region.name, in: txn)?.region.caPEM,
+        guard mutation.level >= .v0_9, let storedPEM = try store.replicas.region(region.name, in: txn)?.region.caPEM,
             region.caPEM.hasPrefix(storedPEM) || storedPEM.hasSuffix(region.caPEM)
         else { return region }
         var region = region

@@ -8,16 +8,16 @@ import State
 
 // Decrypts, encrypts and encodes the copies of secrets that travel between regions with plaintext values.
 
-extension StateStore {
+extension ReplicaQueries {
     /// Decrypts the values of a pending delivery.
     package func decryptDelivery(_ delivery: PendingDelivery, withAuthors: Bool = false) throws -> SecretCopy<
         SecretBytes
     > {
-        let arn = scope.arn(account: delivery.copy.account, delivery.copy.secret)
+        let arn = store.scope.arn(account: delivery.copy.account, delivery.copy.secret)
         return try delivery.copy.mapValues(keepingAuthors: withAuthors) { version, value in
-            try valueCipher.plaintext(
+            try store.secrets.valueCipher.plaintext(
                 of: value, version: version.id, kind: version.kind, createdAt: version.createdAt, in: arn,
-                under: try material(of: value))
+                under: try store.kms.material(of: value))
         }
     }
 
@@ -25,7 +25,7 @@ extension StateStore {
     /// reports the reason.
     package func encryptedReplica(of copy: SecretCopy<SecretBytes>) throws -> SecretCopy<ReplicaValue> {
         do {
-            return encrypt(copy, under: try material(ofKeyNamed: try keyName(for: copy), for: copy.account))
+            return encrypt(copy, under: try store.kms.material(ofKeyNamed: try keyName(for: copy), for: copy.account))
         } catch is KeyFailure {
             return copy.mapValues { _, _ -> ReplicaValue? in nil }
         }
@@ -33,8 +33,10 @@ extension StateStore {
 
     private func keyName(for copy: SecretCopy<SecretBytes>) throws -> String? {
         if case .stored(let content) = copy.change, !content.keepsExistingKey { return content.kmsKeyID }
-        return try environment.read { txn -> String? in
-            guard let localRecord = try record(of: scope.arn(account: copy.account, copy.secret), in: txn),
+        return try store.environment.read { txn -> String? in
+            guard
+                let localRecord = try store.accountReplicas.record(
+                    of: store.scope.arn(account: copy.account, copy.secret), in: txn),
                 localRecord.hasOwnKey
             else { return nil }
             // A local secret that the replica replaces does not pass on its key.
@@ -43,9 +45,9 @@ extension StateStore {
     }
 
     func encrypt(_ copy: SecretCopy<SecretBytes>, under material: KeyMaterial?) -> SecretCopy<ReplicaValue> {
-        let arn = scope.arn(account: copy.account, copy.secret)
+        let arn = store.scope.arn(account: copy.account, copy.secret)
         return copy.mapValues { version, value in
-            let newVersion = valueCipher.newVersion(
+            let newVersion = store.secrets.valueCipher.newVersion(
                 version.id, (version.kind, value), of: arn, at: version.createdAt, under: material)
             return ReplicaValue(value: newVersion.value, fingerprint: newVersion.fingerprint, expiry: newVersion.expiry)
         }

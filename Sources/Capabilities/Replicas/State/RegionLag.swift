@@ -10,8 +10,8 @@ package struct RegionLag: Equatable, Sendable {
     package var seconds: Double
 
     package init(of region: String, in store: StateStore, at now: Timestamp) throws {
-        let secretBacklog = try store.backlog(of: region)
-        let accounts = try store.pendingAccounts(for: region)
+        let secretBacklog = try store.replicas.backlog(of: region)
+        let accounts = try store.sharedAccounts.pending(for: region)
         changeCount = secretBacklog.count + accounts.count
         accountCount = accounts.count
         let oldestChangeAt: Timestamp? = (accounts.map(\.pendingSince) + [secretBacklog.since].compactMap { $0 }).min()

@@ -33,15 +33,17 @@ extension RegionLevel {
     }
 }
 
-extension StateStore {
+extension ReplicaQueries {
     /// Returns nil if no greeting has been exchanged with the region since this cluster reached ``FeatureLevel/v0_9``.
     package func level(ofRegion name: String) throws -> FeatureLevel? {
-        try environment.read { txn in try level(ofRegion: name, in: txn) }
+        try store.environment.read { txn in try level(ofRegion: name, in: txn) }
     }
 
     package func level(ofRegion name: String, in txn: borrowing some Transaction & ~Copyable) throws -> FeatureLevel? {
-        guard let row = try open(tables.regions, key: RegionLevel.key(of: name).span.bytes, in: txn) else { return nil }
-        return try decode(tables.regions) { try RegionLevel(decoding: row.span.bytes) }.level
+        guard let row = try store.open(store.tables.regions, key: RegionLevel.key(of: name).span.bytes, in: txn) else {
+            return nil
+        }
+        return try store.decode(store.tables.regions) { try RegionLevel(decoding: row.span.bytes) }.level
     }
 }
 

@@ -63,10 +63,10 @@ package struct RejoinPlan: Sendable {
     }
 }
 
-extension StateStore {
+extension ReplicaQueries {
     package func rejoinPlan(_ region: String, keepingHistory: Bool) throws -> RejoinPlan {
-        try environment.read { txn in
-            let keepsHistory = try level(in: txn) >= .v0_9 && keepingHistory
+        try store.environment.read { txn in
+            let keepsHistory = try store.level(in: txn) >= .v0_9 && keepingHistory
             // Reserve space for the labelled versions that the new primary may send.
             let keptVersionsMax =
                 keepsHistory ? StateLimits.versionsPerSecretMax - StateLimits.totalLabelsPerSecretMax : 0
@@ -77,13 +77,15 @@ extension StateStore {
                 guard let successor = replication.successor, successor.region == region else { return .continue }
                 numbers.append(resource.number)
                 if case .parameter(let id, _) = resource.id {
-                    let undelivered = try retainedVersions(of: id, in: txn).filter {
+                    let undelivered = try store.parameters.retainedVersions(of: id, in: txn).filter {
                         $0 > successor.deliveredUpToValueNumber ?? 0
                     }
                     parameters.append(RejoinPlan.Parameter(id: id, undeliveredVersions: undelivered))
                 }
-                guard let key = resource.id.secret?.key, var record = try record(key, in: txn) else { return .continue }
-                try loadVersions(into: &record, in: txn)
+                guard let key = resource.id.secret?.key, var record = try store.secrets.record(key, in: txn) else {
+                    return .continue
+                }
+                try store.secrets.loadVersions(into: &record, in: txn)
                 let undelivered = record.versions.filter { $0.valueNumber > successor.deliveredUpToValueNumber ?? 0 }
                     .map(\.id)
                 secrets.append(
@@ -95,7 +97,7 @@ extension StateStore {
             }
             let deletions = try heldResources(of: region, in: txn).map(\.resource).map { resource in
                 var difference = Difference(
-                    type: "\(resource.kind)", name: resource.arn(in: scope), change: .deleted,
+                    type: "\(resource.kind)", name: resource.arn(in: store.scope), change: .deleted,
                     effects: [.deletionReverted])
                 difference.resource = resource
                 return difference
@@ -127,7 +129,9 @@ extension StateStore {
     private func rejoiningAccounts(_ region: String, in txn: borrowing some Transaction & ~Copyable) throws
         -> [AccountID]
     {
-        guard let home = try accountsHome(in: txn), home.region == region, home.isSuperseded else { return [] }
-        return try accountSyncStates(in: txn).filter { $0.syncState == .contested }.map(\.account)
+        guard let home = try store.sharedAccounts.home(in: txn), home.region == region, home.isSuperseded else {
+            return []
+        }
+        return try store.sharedAccounts.syncStates(in: txn).filter { $0.syncState == .contested }.map(\.account)
     }
 }

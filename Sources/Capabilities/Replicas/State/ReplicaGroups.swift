@@ -71,27 +71,27 @@ package enum DeliveryGroup: RowGroup {
             return try reader.regionName()
         }
         guard let since = row.changedSince else { return [:] }
-        guard region == AccountLink.queueName, try store.failedAssociation(of: row, in: txn) != nil else {
+        guard region == AccountLink.queueName, try store.replicas.failedAssociation(of: row, in: txn) != nil else {
             return [.pendingDelivery(for: region): since]
         }
         return [.pendingDelivery(for: region): since, .failedCopy(row.resource.account): since]
     }
 }
 
-extension StateStore {
+extension ReplicaQueries {
     /// Returns the cross-account association of a pending delivery if its last copy failed; otherwise nil.
     package func failedAssociation(of row: DeliveryRow, in txn: borrowing ReadTransaction) throws -> AccountLink
         .Association?
     {
-        guard let key = row.resource.secret?.key, let record = try record(key, in: txn),
-            case .primary(let association)? = try accountLink(of: record, in: txn)
+        guard let key = row.resource.secret?.key, let record = try store.secrets.record(key, in: txn),
+            case .primary(let association)? = try store.accountReplicas.accountLink(of: record, in: txn)
         else { return nil }
         return association.result == .done ? nil : association
     }
 
     /// The number of a rule's replicas in the region that have failed.
     package func failedStandbyReplicaCount(in region: String) throws -> Int {
-        try withIndex(ReplicationGroup.self) { index, _ in
+        try store.withIndex(ReplicationGroup.self) { index, _ in
             var count = 0
             for case (.failedRuleReplica(region, _), let entries) in index.entries { count += entries.count }
             return count
@@ -101,7 +101,7 @@ extension StateStore {
     /// The regions that have taken over from this one and that it has not rejoined yet, each with the number of resources
     /// taken over.
     package func takenOverCountByRegion() throws -> [String: [ReplicatedResource.Kind: Int]] {
-        var counts = try withIndex(ReplicationGroup.self) { index, _ in
+        var counts = try store.withIndex(ReplicationGroup.self) { index, _ in
             index.entries.reduce(into: [String: [ReplicatedResource.Kind: Int]]()) { counts, group in
                 if case .superseded(let region, let kind) = group.key {
                     counts[region, default: [:]][kind] = group.value.count
@@ -110,7 +110,9 @@ extension StateStore {
         }
         counts.merge(try heldResourceCounts()) { $0.merging($1, uniquingKeysWith: +) }
         // Lists a region that took over the accounts even if it took over no secrets.
-        if let home = try accountsHome(), home.isSuperseded { counts[home.region] = counts[home.region] ?? [:] }
+        if let home = try store.sharedAccounts.home(), home.isSuperseded {
+            counts[home.region] = counts[home.region] ?? [:]
+        }
         return counts
     }
 }

@@ -11,7 +11,7 @@ package enum ReplicaKey {
     case unusable(DeliveryResult)
 }
 
-extension StateStore {
+extension ReplicaQueries {
     package func replicaKey(of record: SecretRecord, in txn: borrowing some Transaction & ~Copyable) throws
         -> ReplicaKey
     {
@@ -22,19 +22,19 @@ extension StateStore {
         -> ReplicaKey
     {
         guard let text, !DefaultKey.isIdentified(by: text) else { return .usable(nil) }
-        guard let id = try keyID(named: text, for: account, in: txn), let key = try key(id, in: txn)
+        guard let id = try keyID(named: text, for: account, in: txn), let key = try store.kms.key(id, in: txn)
         else {
             return .unusable(.keyNotFound)
         }
-        return key.failure(in: scope).map { .unusable(DeliveryResult($0)) } ?? .usable(id)
+        return key.failure(in: store.scope).map { .unusable(DeliveryResult($0)) } ?? .usable(id)
     }
 
     package func keyID(named text: String, for account: AccountID, in txn: borrowing some Transaction & ~Copyable)
         throws
         -> KeyID?
     {
-        guard let name = try? KeyName(text, for: account, in: scope) else { return nil }
-        return try keyID(name, in: txn)
+        guard let name = try? KeyName(text, for: account, in: store.scope) else { return nil }
+        return try store.kms.keyID(name, in: txn)
     }
 
     /// Returns the stored version that matches `copiedVersion`, provided that it is encrypted under `key`.
@@ -45,7 +45,7 @@ extension StateStore {
         guard let version = record.version(copiedVersion.id), version.kind == copiedVersion.kind,
             version.createdAt == copiedVersion.createdAt
         else { return nil }
-        return try encryptedValue(of: version, in: txn)?.isEncryptedUnder(key) == true ? version : nil
+        return try store.secrets.encryptedValue(of: version, in: txn)?.isEncryptedUnder(key) == true ? version : nil
     }
 }
 

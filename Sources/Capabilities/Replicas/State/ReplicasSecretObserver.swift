@@ -11,12 +11,14 @@ package struct ReplicasSecretObserver: SecretObserver {
         to record: inout SecretRecord, in transition: inout Transition, _ txn: borrowing WriteTransaction
     ) throws {
         let store = transition.store
-        if let replication = try store.replication(
+        if let replication = try store.replicas.replication(
             of: record.number, in: txn, opening: &transition.buffers.decryptedRecord)
         {
             record.replication = replication
         }
-        if let link = try store.accountLink(of: record, in: txn) { record.annexes[AccountLink.self] = link }
+        if let link = try store.accountReplicas.accountLink(of: record, in: txn) {
+            record.annexes[AccountLink.self] = link
+        }
     }
 
     package func checkCreation(of record: SecretRecord, in transition: Transition, _ txn: borrowing WriteTransaction)
@@ -85,14 +87,14 @@ package struct ReplicasSecretObserver: SecretObserver {
     ) throws {
         record.replication =
             try isListed
-            ? store.replication(of: record.number, in: txn)
-            : store.replicationWithPendingTimes(of: record.number, in: txn)
+            ? store.replicas.replication(of: record.number, in: txn)
+            : store.replicas.replicationWithPendingTimes(of: record.number, in: txn)
     }
 
     package func primary(
         of record: SecretRecord, in store: StateStore, _ txn: borrowing some Transaction & ~Copyable
     ) throws -> RemotePrimary? {
-        guard let replication = try store.replication(of: record.number, in: txn) else { return nil }
+        guard let replication = try store.replicas.replication(of: record.number, in: txn) else { return nil }
         return replication.primaryRegion.map { RemotePrimary(region: $0, isRuleReplica: replication.isRuleReplica) }
     }
 
@@ -104,7 +106,7 @@ package struct ReplicasSecretObserver: SecretObserver {
     package func dueDeletions(
         after start: Timestamp?, by time: Timestamp, limit: Int, in store: StateStore, _ txn: borrowing ReadTransaction
     ) throws -> [SecretARN] {
-        try store.expiredReplacedSecrets(after: start, by: time, limit: limit, in: txn)
+        try store.replicas.expiredReplacedSecrets(after: start, by: time, limit: limit, in: txn)
     }
 }
 

@@ -18,7 +18,7 @@ package enum ReplicasState {
             tables: [.regions, .replication, .deliveries], observers: [PairedRegions()],
             salvage: { try $0.salvageReplicas() },
             listOverdueDeletions: { store, time, limit in
-                try store.expiredReplacedParameters(by: time, limit: limit).map {
+                try store.replicas.expiredReplacedParameters(by: time, limit: limit).map {
                     OverdueDeletion(.parameter, arn: $0.parameter.id.arn(in: store.scope))
                 }
             })

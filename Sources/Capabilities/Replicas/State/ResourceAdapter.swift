@@ -31,8 +31,8 @@ struct SecretAdapter: ResourceAdapter {
         throws -> [(key: [UInt8], resource: LocalResource)]
     {
         var resources: [(key: [UInt8], resource: LocalResource)] = []
-        for key in try transition.store.secretRowKeys(after: key, limit: limit, in: txn) {
-            if let record = try transition.store.record(row: key, in: txn) {
+        for key in try transition.store.replicas.secretRowKeys(after: key, limit: limit, in: txn) {
+            if let record = try transition.store.secrets.record(row: key, in: txn) {
                 resources.append((key, record.localResource))
             }
         }
@@ -55,14 +55,14 @@ struct SecretAdapter: ResourceAdapter {
     }
 }
 
-extension StateStore {
+extension ReplicaQueries {
     /// Returns up to `limit` keys of the table `secrets`, in order.
     package func secretRowKeys(after key: [UInt8]?, limit: Int, in txn: borrowing some Transaction & ~Copyable) throws
         -> [[UInt8]]
     {
         var keys: [[UInt8]] = []
         let start: Start<[UInt8]> = key.map { .after($0) } ?? .edge
-        try tables.secrets.raw.forEach(prefix: RawSpan(), from: start, in: txn) { key, _ in
+        try store.tables.secrets.raw.forEach(prefix: RawSpan(), from: start, in: txn) { key, _ in
             keys.append(key.withUnsafeBytes { [UInt8]($0) })
             return keys.count < limit ? .continue : .stop
         }

@@ -15,7 +15,7 @@ extension Salvage {
                     + "and repeat 'conclave region standby add' for each standby rule"
             )
         }
-        for var secret in try store.replacedSecrets() {
+        for var secret in try store.replicas.replacedSecrets() {
             try store.environment.write { txn in
                 if let indexKey = secret.indexKey {
                     try seal(secret.key.array, in: tables.regions, key: indexKey.array, &txn)

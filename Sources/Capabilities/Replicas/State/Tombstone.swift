@@ -26,11 +26,11 @@ struct Tombstone {
     }
 }
 
-extension StateStore {
+extension ReplicaQueries {
     func tombstone(of resource: ReplicatedResource, in txn: borrowing some Transaction & ~Copyable) throws -> Tombstone?
     {
         for key in try tombstoneKeys(of: resource, in: txn).reversed() {
-            let rows = try recoveryRows(key, in: txn) { reader throws(DecodingFailure) in
+            let rows = try store.sharedAccounts.recoveryRows(key, in: txn) { reader throws(DecodingFailure) in
                 Tombstone(
                     rank: PromotionRank(promotionEpoch: try reader.number(), region: try reader.regionName()),
                     resourceNumber: try reader.number())
@@ -48,7 +48,7 @@ extension StateStore {
         var keys: [ShortBytes] = []
         var start: Start<[UInt8]>? = .edge
         while let from = start.take() {
-            try tables.regions.raw.forEach(prefix: prefix.span.bytes, from: from, in: txn) { key, _ in
+            try store.tables.regions.raw.forEach(prefix: prefix.span.bytes, from: from, in: txn) { key, _ in
                 let period = Array(key.array.dropLast(Digest.byteCount))
                 keys.append(Tombstone.key(of: resource, after: ShortBytes { $0.write(raw: period) }))
                 start = .after(period + [UInt8](repeating: .max, count: Digest.byteCount))
@@ -69,7 +69,7 @@ extension Transition {
 
     /// Call this before the resource's replication row is deleted.
     mutating func saveTombstone(of resource: LocalResource, in txn: inout WriteTransaction) throws {
-        guard mutation.level >= .v0_11, let replication = try store.replication(of: resource.number, in: txn),
+        guard mutation.level >= .v0_11, let replication = try store.replicas.replication(of: resource.number, in: txn),
             !replication.isDetached, replication.primaryRegion == nil || replication.promotionEpoch > 0
         else { return }
         let region = replication.primaryRegion ?? store.scope.region
@@ -88,11 +88,11 @@ extension Transition {
     )
         throws -> Bool
     {
-        try store.tombstone(of: resource, in: txn).map { $0.rank.promotionEpoch >= epoch } ?? false
+        try store.replicas.tombstone(of: resource, in: txn).map { $0.rank.promotionEpoch >= epoch } ?? false
     }
 
     mutating func deleteTombstones(of resource: ReplicatedResource, in txn: inout WriteTransaction) throws {
-        for key in try store.tombstoneKeys(of: resource, in: txn) { try deleteRegionRows(key, in: &txn) }
+        for key in try store.replicas.tombstoneKeys(of: resource, in: txn) { try deleteRegionRows(key, in: &txn) }
     }
 
     /// Called before a delivery creates a replica.
@@ -101,14 +101,14 @@ extension Transition {
     package mutating func refuseIfDeleted(
         _ resource: ReplicatedResource, claim: PrimaryClaim, in txn: inout WriteTransaction
     ) throws -> DeliveryResult? {
-        guard mutation.level >= .v0_11, let tombstone = try store.tombstone(of: resource, in: txn),
+        guard mutation.level >= .v0_11, let tombstone = try store.replicas.tombstone(of: resource, in: txn),
             case let rank = tombstone.rank, rank.region != claim.origin.region,
             max(rank.promotionEpoch, claim.origin.promotionEpoch) > 0
         else { return nil }
         // A new request may come from an independent resource, unless its region has yet to learn of the takeover.
         if !claim.isEstablished {
             guard
-                case .primaryDeleted? = try store.deliveryRow(
+                case .primaryDeleted? = try store.replicas.deliveryRow(
                     to: claim.origin.region, tombstone.resourceNumber, in: txn)?.kind
             else { return nil }
         }

@@ -36,7 +36,8 @@ extension Transition {
         if held.timeline == source.position.timeline {
             source.hasDiverged = held.index != .max && held.index > source.position.index
         } else {
-            source.hasDiverged = try header == nil || store.timeline(ofRegion: region, in: txn)?.includes(held) != true
+            source.hasDiverged =
+                try header == nil || store.replicas.timeline(ofRegion: region, in: txn)?.includes(held) != true
         }
         return source
     }

@@ -41,7 +41,7 @@ extension Transition {
     {
         let key = SecretKey(account: copy.account, name: copy.secret.name)
         let localRecord = try find(key, in: txn)
-        var replication = try localRecord.flatMap { try store.replication(of: $0.number, in: txn) }
+        var replication = try localRecord.flatMap { try store.replicas.replication(of: $0.number, in: txn) }
         let isSameSecret = localRecord?.suffix == copy.secret.suffix
         let source = try copySource(in: region, header: copy.header, over: isSameSecret ? replication : nil, txn)
         if let localRecord, isSameSecret, copy.changesContent {
@@ -63,7 +63,8 @@ extension Transition {
             {
                 // Reject the overwrite if the local secret was replaced, or its tags or policy changed, after
                 // authorization. The primary's region must then authorize it again.
-                guard try store.accessAttributes(of: localRecord, in: txn).overwriteDigest == expectedDigest else {
+                guard try store.secrets.accessAttributes(of: localRecord, in: txn).overwriteDigest == expectedDigest
+                else {
                     return .incomplete
                 }
             }
@@ -80,7 +81,7 @@ extension Transition {
             // regions too would retry their name conflicts, which could answer each other forever.
             if mutation.level >= .v0_11, result != .done, wasListed, replication?.replica(in: region) == nil,
                 let resource = localRecord?.localResource,
-                try store.standbyRegions(covering: resource.id, in: txn).contains(region)
+                try store.standby.regions(covering: resource.id, in: txn).contains(region)
             {
                 try enroll(resource, for: region, in: &txn)
             }
@@ -159,20 +160,21 @@ extension Transition {
         if let localRecord, relation == .unrelated {
             // Never overwrite a secret that has or is a replica, in another region or another account.
             guard content.conflictPolicy == .replace, replication?.isReplicated != true,
-                try store.accountPair(of: localRecord, in: txn) == nil
+                try store.accountReplicas.accountPair(of: localRecord, in: txn) == nil
             else { return .nameTaken }
         }
         if !isSameSecret, let result = try refuseIfDeleted(.secret(key, suffix), claim: claim, in: &txn) {
             return result
         }
         let existingReplica = relation != .unrelated && isSameSecret ? localRecord : nil
-        if origin.isRuleReplica, existingReplica == nil, try !store.isAccount(key.account, sharedWith: region, in: txn)
+        if origin.isRuleReplica, existingReplica == nil,
+            try !store.standby.isAccount(key.account, sharedWith: region, in: txn)
         {
             return .noAccount
         }
         var record =
             existingReplica ?? SecretRecord(number: position.nextResourceNumber, key, suffix: suffix, at: mutation.at)
-        try store.loadVersions(into: &record, in: txn)
+        try store.secrets.loadVersions(into: &record, in: txn)
         let previousRecord = record
         let keyID: KeyID?
         switch try setReplicaKey(of: &record, by: content, in: txn) {
@@ -190,7 +192,7 @@ extension Transition {
             // The replica's values may be under a previous key, which may allow more callers.
             if origin.isRuleReplica, existingReplica != nil,
                 try previousRecord.kmsKeyID != content.kmsKeyID
-                    || !store.isEncryptedUnderOwnKey(previousRecord, in: txn)
+                    || !store.standby.isEncryptedUnderOwnKey(previousRecord, in: txn)
             {
                 try withholdValues(of: key, in: &txn)
             }
@@ -285,7 +287,7 @@ extension Transition {
         -> ReplicaKey
     {
         if content.keepsExistingKey || content.kmsKeyID == nil && mutation.level < .v0_6 {
-            return try store.replicaKey(of: record, in: txn)
+            return try store.replicas.replicaKey(of: record, in: txn)
         }
         // The caller is unknown in this region, so no policy can grant it another account's key.
         if let text = content.kmsKeyID, !DefaultKey.isIdentified(by: text),
@@ -295,7 +297,7 @@ extension Transition {
         }
         record.kmsKeyID = content.kmsKeyID
         try resolveKey(of: &record, in: txn)
-        return try store.replicaKey(named: content.kmsKeyID, for: record.account, in: txn)
+        return try store.replicas.replicaKey(named: content.kmsKeyID, for: record.account, in: txn)
     }
 
     /// - Returns: Whether anything changed.

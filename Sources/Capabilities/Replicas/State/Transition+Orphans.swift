@@ -11,8 +11,8 @@ extension Transition {
         throws
     {
         guard mutation.level >= .v0_11 else { return }
-        for region in regions where try store.region(region, in: txn) != nil {
-            switch try store.deliveryRow(to: region, resource.number, in: txn)?.kind {
+        for region in regions where try store.replicas.region(region, in: txn) != nil {
+            switch try store.replicas.deliveryRow(to: region, resource.number, in: txn)?.kind {
             case nil, .read?, .resendRequested?, DeliveryRow.Kind.roleChanged?:
                 try enqueueDelivery(region, .roleChanged, of: resource, in: &txn)
             // Each of these has the same effect, and must not be lost.
@@ -23,8 +23,9 @@ extension Transition {
 
     /// If the resource is a replica, asks whether its primary still knows it.
     package mutating func verifyPrimary(of resource: LocalResource, in txn: inout WriteTransaction) throws {
-        guard mutation.level >= .v0_11, let origin = try store.replication(of: resource.number, in: txn)?.origin,
-            try store.region(origin.region, in: txn) != nil
+        guard mutation.level >= .v0_11,
+            let origin = try store.replicas.replication(of: resource.number, in: txn)?.origin,
+            try store.replicas.region(origin.region, in: txn) != nil
         else { return }
         try enqueueDelivery(origin.region, .resendRequested, of: resource, in: &txn)
     }
@@ -56,7 +57,7 @@ extension Transition {
         // Skip an in-sync replica with no pending delivery. If its region lost it in a restore from backup, that
         // region's new history ID already triggers a comparison of all its replicas.
         if mutation.level >= .v0_6, replicas[replicaIndex].status == .inSync,
-            try store.deliveryRow(to: region, resource.number, in: txn) == nil
+            try store.replicas.deliveryRow(to: region, resource.number, in: txn) == nil
         {
             return .done
         }
@@ -79,7 +80,9 @@ extension Transition {
             return missingReplicaResult
         }
         // Each region follows the other. That is normal during a handover.
-        if replication.isDemoted(to: region), try store.activeSwitchOver(in: txn)?.target == region { return .done }
+        if replication.isDemoted(to: region), try store.standby.activeSwitchOver(in: txn)?.target == region {
+            return .done
+        }
         let isAhead =
             PromotionRank(promotionEpoch: replication.promotionEpoch, region: region)
             > PromotionRank(promotionEpoch: epoch, region: store.scope.region)

@@ -8,11 +8,14 @@ extension Transition {
     /// Queues a read notification for the primary's region, if the secret is a replica. This happens at most once a
     /// day.
     mutating func notifyPrimary(ofReadOf record: SecretRecord, on day: UTCDay, in txn: inout WriteTransaction) throws {
-        guard mutation.level >= .v0_7, case .replica(let origin)? = try store.replication(of: record.number, in: txn),
-            try store.region(origin.region, in: txn) != nil
+        guard mutation.level >= .v0_7,
+            case .replica(let origin)? = try store.replicas.replication(of: record.number, in: txn),
+            try store.replicas.region(origin.region, in: txn) != nil
         else { return }
         // A secret has one delivery row per region, and any other pending change takes priority.
-        guard try store.deliveryRow(to: origin.region, record.number, in: txn)?.changedSince == nil else { return }
+        guard try store.replicas.deliveryRow(to: origin.region, record.number, in: txn)?.changedSince == nil else {
+            return
+        }
         try enqueueDelivery(origin.region, .read(day), of: record.localResource, in: &txn)
     }
 

@@ -45,7 +45,7 @@ extension Transition {
     private mutating func createToken(_ key: Digest, expiresAt: Timestamp, in txn: inout WriteTransaction) throws
         -> Outcome
     {
-        let tokens = try store.regionTokens(in: txn)
+        let tokens = try store.replicas.regionTokens(in: txn)
         let expired = tokens.filter {
             $0.record.expiresAt.adding(milliseconds: StateLimits.joinTokenRetentionMilliseconds) <= mutation.at
         }
@@ -61,7 +61,7 @@ extension Transition {
         _ region: Region, token: Digest?, _ configuredEndpoints: ConfiguredEndpoints?, in txn: inout WriteTransaction
     ) throws -> Outcome {
         guard region.name != store.scope.region else { throw RegionFailure.ownRegion.asFailure }
-        let existingRecord = try store.region(region.name, in: txn)
+        let existingRecord = try store.replicas.region(region.name, in: txn)
         if let token {
             var tokenRecord = try requireToken(token, validFor: region, existingRecord, in: txn)
             // The token is used, so this is a retry after a lost response.
@@ -114,7 +114,9 @@ extension Transition {
             else {
                 throw RegionFailure.regionTaken(region.name).asFailure
             }
-        } else if let other = try store.regions(in: txn).first(where: { $0.region.clusterID == region.clusterID }) {
+        } else if let other = try store.replicas.regions(in: txn).first(where: {
+            $0.region.clusterID == region.clusterID
+        }) {
             throw RegionFailure.regionTaken(other.region.name).asFailure
         }
     }
@@ -122,7 +124,8 @@ extension Transition {
     private mutating func remove(region name: String, in txn: inout WriteTransaction) throws -> Outcome {
         _ = try requireRegion(name, in: txn)
         // Demoted resources would be left without a primary.
-        if let switchOver = try store.activeSwitchOver(in: txn), switchOver.target == name, switchOver.hasBegunHandover
+        if let switchOver = try store.standby.activeSwitchOver(in: txn), switchOver.target == name,
+            switchOver.hasBegunHandover
         {
             throw SwitchOverFailure.inProgress(target: name).asFailure
         }
@@ -192,7 +195,8 @@ extension Transition {
         if RegionFaultInjector.isPlanted(.newHistoryIgnored) { return .done }
         try enqueueAllReplicas(in: name, &txn)
         // A restore of this cluster forgets the history ID, so the timeline must show one of that region.
-        if mutation.level >= .v0_11, try wasRefounded || store.timeline(ofRegion: name, in: txn)?.parent != nil {
+        if mutation.level >= .v0_11, try wasRefounded || store.replicas.timeline(ofRegion: name, in: txn)?.parent != nil
+        {
             // A restore of that region may have lost a primary, or a takeover that has not reached this region.
             let numbers = try replicatedNumbers(in: txn) {
                 $0.isReplica(of: name)
@@ -227,13 +231,13 @@ extension Transition {
     /// - Parameter isRestored: Whether the cluster was restored from a snapshot. Its secrets are then stale, and the
     ///   original cluster may still be running, so all regions are paused until the operator resumes them.
     mutating func resetRegionHistories(isRestored: Bool, in txn: inout WriteTransaction) throws {
-        for var record in try store.regions(in: txn) {
+        for var record in try store.replicas.regions(in: txn) {
             record.session = 0
             record.localHistoryID = 0
             record.remoteHistoryID = 0
             if isRestored, !RegionFaultInjector.isPlanted(.restoreDoesNotPause) { record.isPaused = true }
             // The survivor of a lost quorum may lack changes that the region has. If not, the hold ends by itself.
-            let regionLevel = try store.level(ofRegion: record.region.name, in: txn) ?? .v0_1
+            let regionLevel = try store.replicas.level(ofRegion: record.region.name, in: txn) ?? .v0_1
             let needsComparison = !isRestored && !record.isPaused && min(mutation.level, regionLevel) >= .v0_11
             if needsComparison { record.isPaused = true }
             try save(record, in: &txn)
@@ -254,7 +258,9 @@ extension Transition {
     // MARK: Rows
 
     package func requireRegion(_ name: String, in txn: borrowing WriteTransaction) throws -> RegionRecord {
-        guard let record = try store.region(name, in: txn) else { throw RegionFailure.regionNotFound(name).asFailure }
+        guard let record = try store.replicas.region(name, in: txn) else {
+            throw RegionFailure.regionNotFound(name).asFailure
+        }
         return record
     }
 
@@ -304,7 +310,7 @@ extension Transition {
     func replicationRow(_ number: UInt64, in txn: borrowing WriteTransaction) throws -> (
         resource: LocalResource, replication: SecretReplication
     )? {
-        guard let row = try store.replicationRow(of: number, in: txn) else { return nil }
+        guard let row = try store.replicas.replicationRow(of: number, in: txn) else { return nil }
         return (LocalResource(number: number, id: row.resource), row.replication)
     }
 

@@ -14,7 +14,7 @@ extension Transition {
         in txn: borrowing WriteTransaction
     ) throws -> Bool {
         for version in versions where version.value?.value.isEncryptedUnder(key) != true {
-            guard try store.matchingVersion(of: record, sameAs: version, under: key, in: txn) != nil else {
+            guard try store.replicas.matchingVersion(of: record, sameAs: version, under: key, in: txn) != nil else {
                 return false
             }
         }
@@ -32,7 +32,9 @@ extension Transition {
         let originalRecord = record
         record.versions = []
         for version in versions {
-            if var existing = try store.matchingVersion(of: originalRecord, sameAs: version, under: key, in: txn) {
+            if var existing = try store.replicas.matchingVersion(
+                of: originalRecord, sameAs: version, under: key, in: txn)
+            {
                 existing.labels = version.labels
                 record.versions.append(existing)
             } else if let value = version.value {
@@ -76,9 +78,9 @@ extension Transition {
         keeping retainedUpToValueNumber: UInt64? = nil, in txn: inout WriteTransaction
     ) throws -> DeliveryResult {
         var record = originalRecord
-        try store.loadVersions(into: &record, in: txn)
+        try store.secrets.loadVersions(into: &record, in: txn)
         let key: KeyID?
-        switch try store.replicaKey(of: record, in: txn) {
+        switch try store.replicas.replicaKey(of: record, in: txn) {
         case .usable(let id): key = id
         case .unusable(let result): return result
         }
@@ -86,8 +88,8 @@ extension Transition {
             return .incomplete
         }
         var displaced: [SecretVersion] = []
-        for version in versions where try store.matchingVersion(of: record, sameAs: version, under: key, in: txn) == nil
-        {
+        for version in versions
+        where try store.replicas.matchingVersion(of: record, sameAs: version, under: key, in: txn) == nil {
             guard let value = version.value else { return .incomplete }
             // Replace a version with the same ID. It is either a different value, from history that one cluster has
             // lost, or the same value under another key.

@@ -16,7 +16,7 @@ extension Transition {
         let outcome = try createSecret(command, in: &txn)
         guard isNew, var record = try find(command.secret.name, in: txn) else { return outcome }
         // A standby rule may have added replicas already.
-        record.replication = try store.replication(of: record.number, in: txn)
+        record.replication = try store.replicas.replication(of: record.number, in: txn)
         try replicate(record, request, in: &txn)
         return outcome
     }
@@ -57,7 +57,8 @@ extension Transition {
                     region: target.region, conflictPolicy: .none, requestIndex: index, status: .inProgress)
             replica = try updatingDeliveredWatermark(replica, of: record.localResource, in: txn)
             // The request replaces a queued removal, and so must carry its claim.
-            if case .primaryDeleted(let claim)? = try store.deliveryRow(to: target.region, record.number, in: txn)?.kind,
+            if case .primaryDeleted(let claim)? = try store.replicas.deliveryRow(
+                to: target.region, record.number, in: txn)?.kind,
                 claim.isRemoval, claim.promotionEpoch == formerPrimary?.promotionEpoch
             {
                 replica.conflictPolicy = .takeOver
@@ -90,7 +91,7 @@ extension Transition {
             return .secret(arn(record))
         }
         // A replica that a rule covers stays, as that rule's.
-        let standbyRegions = try store.standbyRegions(covering: record.localResource.id, in: txn)
+        let standbyRegions = try store.standby.regions(covering: record.localResource.id, in: txn)
         for replicaIndex in replicas.indices {
             let region = replicas[replicaIndex].region
             guard regions.contains(region), standbyRegions.contains(region) else { continue }
@@ -104,7 +105,7 @@ extension Transition {
             // A third region that has yet to follow a takeover would ignore a plain removal.
             let needsClaim =
                 try replica.conflictPolicy == .takeOver && replica.region != formerPrimary?.region
-                && min(mutation.level, store.level(ofRegion: replica.region, in: txn) ?? .v0_1) >= .v0_11
+                && min(mutation.level, store.replicas.level(ofRegion: replica.region, in: txn) ?? .v0_1) >= .v0_11
             let claim = TakeoverClaim(requestIndex: 0, promotionEpoch: formerPrimary?.promotionEpoch ?? 0)
             try enqueueDelivery(
                 replica.region, needsClaim ? .primaryDeleted(claim) : .removed, of: record.localResource, in: &txn)
@@ -126,18 +127,19 @@ extension Transition {
     package mutating func promote(_ resource: LocalResource, takingOver: Bool, in txn: inout WriteTransaction) throws {
         var replicas: [SecretReplication.Replica] = []
         var formerPrimary: SecretReplication.Origin? = nil
-        switch try store.replication(of: resource.number, in: txn) {
+        switch try store.replicas.replication(of: resource.number, in: txn) {
         case nil: throw RegionFailure.notReplica.asFailure
         case .primary(let replicas, _)?:
             throw (replicas.allSatisfy(\.isRuleReplica) ? RegionFailure.notReplica : .isPrimary).asFailure
         case .superseded(let successor, _)?:
             if mutation.level >= .v0_11 { formerPrimary = .init(region: successor.region, requestIndex: 0) }
-            guard try store.region(successor.region, in: txn) != nil else { break }
+            guard try store.replicas.region(successor.region, in: txn) != nil else { break }
             try enqueueDelivery(
                 successor.region, .detached(requestIndex: 0), of: resource, in: &txn)
         case .replica(let origin)? where takingOver && (origin.requestIndex != 0 || mutation.level >= .v0_11):
             let epoch = max(
-                origin.rank.nextPromotionEpoch, try store.region(origin.region, in: txn)?.lastPromotion?.epoch ?? 0)
+                origin.rank.nextPromotionEpoch,
+                try store.replicas.region(origin.region, in: txn)?.lastPromotion?.epoch ?? 0)
             formerPrimary = SecretReplication.Origin(
                 region: origin.region, requestIndex: origin.requestIndex, promotionEpoch: epoch)
             if RegionFaultInjector.isPlanted(.promotionKeepsEpoch) {
@@ -146,7 +148,7 @@ extension Transition {
             for target in [ReplicaRequest.Target(region: origin.region, isRuleReplica: origin.isRuleReplica)]
                 + origin.otherReplicas
             {
-                guard try store.region(target.region, in: txn) != nil,
+                guard try store.replicas.region(target.region, in: txn) != nil,
                     !replicas.contains(where: { $0.region == target.region })
                 else { continue }
                 replicas.append(
@@ -161,9 +163,9 @@ extension Transition {
         case .replica(let origin)?:
             formerPrimary = SecretReplication.Origin(region: origin.region, requestIndex: origin.requestIndex)
             // A region that is no longer paired cannot be notified.
-            guard try store.region(origin.region, in: txn) != nil else { break }
+            guard try store.replicas.region(origin.region, in: txn) != nil else { break }
             // Otherwise a caller in this region could bypass a key that was disabled in the primary's.
-            if !takingOver, try store.hasWithheldValues(resource.id, in: txn) {
+            if !takingOver, try store.standby.hasWithheldValues(resource.id, in: txn) {
                 throw RegionFailure.valuesWithheld.asFailure
             }
             try enqueueDelivery(
@@ -197,7 +199,7 @@ extension Transition {
         _ resource: LocalResource, by successor: SecretReplication.Replica, promotionEpoch: UInt32,
         in txn: inout WriteTransaction
     ) throws {
-        for replica in try store.replication(of: resource.number, in: txn)?.replicas ?? [] {
+        for replica in try store.replicas.replication(of: resource.number, in: txn)?.replicas ?? [] {
             try delete(
                 tables.deliveries, key: StateKeys.delivery(to: replica.region, resource: resource.number).span.bytes,
                 in: &txn)
@@ -212,7 +214,7 @@ extension Transition {
     mutating func rejoin(_ region: String, as plan: Digest, keepingHistory: Bool, in txn: inout WriteTransaction) throws
         -> Outcome
     {
-        guard try store.rejoinDigest(region, keepsHistory: keepingHistory, in: txn) == plan else {
+        guard try store.replicas.rejoinDigest(region, keepsHistory: keepingHistory, in: txn) == plan else {
             throw StoreFailure.accessChanged
         }
         let limit = mutation.level >= .v0_10 ? StateLimits.deliveriesPerBatchMax : .max
@@ -226,7 +228,7 @@ extension Transition {
         _ = try self.requireRegion(region, in: txn)
         let numbers = try replicatedNumbers(limit: limit, in: txn, where: { $0.successor?.region == region })
         if mutation.level >= .v0_10, !numbers.isEmpty {
-            let adoptedRules = try store.standbyRecord(.incoming, of: region, in: txn).rules
+            let adoptedRules = try store.standby.record(.incoming, of: region, in: txn).rules
             try handOverStandbyRules(to: region, where: adoptedRules.contains, in: &txn)
         }
         try rejoin(region, resourceNumbers: numbers, keepingHistory: keepingHistory, in: &txn)
@@ -272,7 +274,7 @@ extension Transition {
         _ replica: SecretReplication.Replica, of resource: LocalResource,
         in txn: inout WriteTransaction
     ) throws {
-        let pendingRow = try store.deliveryRow(to: replica.region, resource.number, in: txn)
+        let pendingRow = try store.replicas.deliveryRow(to: replica.region, resource.number, in: txn)
         let kind =
             deliveredWatermark(of: replica, resource.id.kind, pending: pendingRow).map {
                 DeliveryRow.Kind.behind(deliveredUpToValueNumber: $0)
@@ -294,7 +296,7 @@ extension Transition {
         updatedReplica.deliveredUpToValueNumber =
             deliveredWatermark(
                 of: replica, resource.id.kind,
-                pending: try store.deliveryRow(to: replica.region, resource.number, in: txn))
+                pending: try store.replicas.deliveryRow(to: replica.region, resource.number, in: txn))
             ?? replica.deliveredUpToValueNumber
         return updatedReplica
     }
@@ -314,7 +316,7 @@ extension Transition {
         _ region: String, _ kind: DeliveryRow.Kind, of resource: LocalResource,
         in txn: inout WriteTransaction
     ) throws {
-        let pendingRow = try store.deliveryRow(to: region, resource.number, in: txn)
+        let pendingRow = try store.replicas.deliveryRow(to: region, resource.number, in: txn)
         let row = DeliveryRow(
             logIndex: index, pendingSince: pendingRow?.changedSince ?? mutation.at, resource: resource.id, kind: kind,
             attribution: attribution(after: pendingRow?.attribution))
@@ -335,7 +337,7 @@ extension Transition {
     ) throws {
         // A secret that only rules have replicated must then look as if it had never been replicated.
         if replication == .primary([], former: nil), resource.id.kind == .secret,
-            let replicas = try store.replication(of: resource.number, in: txn)?.replicas, !replicas.isEmpty,
+            let replicas = try store.replicas.replication(of: resource.number, in: txn)?.replicas, !replicas.isEmpty,
             replicas.allSatisfy(\.isRuleReplica)
         {
             return try delete(tables.replication, key: StateKeys.number(resource.number).span.bytes, in: &txn)

@@ -66,7 +66,7 @@ extension Transition {
     package mutating func detachReplica(
         of resource: LocalResource, in region: String, requestIndex: UInt64, in txn: inout WriteTransaction
     ) throws {
-        var replication = try store.replication(of: resource.number, in: txn)
+        var replication = try store.replicas.replication(of: resource.number, in: txn)
         guard let replica = replication?.replica(in: region) else { return try verifyPrimary(of: resource, in: &txn) }
         guard replica.requestIndex == requestIndex || (requestIndex == 0 && replica.conflictPolicy == .takeOver) else {
             // The replica's status may no longer be true, and a delivery renews it.
@@ -88,7 +88,7 @@ extension Transition {
     )
         throws -> Bool
     {
-        var replication = try store.replication(of: resource.number, in: txn)
+        var replication = try store.replicas.replication(of: resource.number, in: txn)
         if let result = try resolvePrimaryConflict(claim, resource, &replication, in: &txn) {
             guard result == .superseded else { return false }
             // Queues a removal, in case a delivery from this region has recreated the resource there.
@@ -238,7 +238,8 @@ extension Transition {
         // Only a primary that sends headers can take back its epoch.
         let hasLostEpoch = origin.promotionEpoch > claimed.promotionEpoch && claimed.position.index != .max
         // Copies and answers travel in different sessions, so either may be the older one.
-        let isAsking = try store.deliveryRow(to: origin.region, resource.number, in: txn)?.kind == .resendRequested
+        let isAsking =
+            try store.replicas.deliveryRow(to: origin.region, resource.number, in: txn)?.kind == .resendRequested
         if hasLostEpoch || isAsking || former.isOrphaned { try verifyPrimary(of: resource, in: &txn) }
     }
 

@@ -32,7 +32,9 @@ extension Transition {
     }
 
     private mutating func settle(_ settlement: Settlement, region: String, in txn: inout WriteTransaction) throws {
-        guard let originalRow = try store.deliveryRow(to: region, settlement.resourceNumber, in: txn) else { return }
+        guard let originalRow = try store.replicas.deliveryRow(to: region, settlement.resourceNumber, in: txn) else {
+            return
+        }
         let isFinal =
             settlement.result == .done
             ? settlement.isFinalPart : settlement.result != .incomplete && !settlement.result.isRetryable
@@ -85,7 +87,7 @@ extension Transition {
         throws -> Bool
     {
         guard settlement.result != .done else { return false }
-        return try store.replication(of: settlement.resourceNumber, in: txn)?.replicas.contains {
+        return try store.replicas.replication(of: settlement.resourceNumber, in: txn)?.replicas.contains {
             $0.region == region && $0.isRuleReplica && $0.status == .failed(settlement.result)
         } ?? false
     }
@@ -95,7 +97,7 @@ extension Transition {
         _ settlement: Settlement, region: String, _ row: DeliveryRow, in txn: inout WriteTransaction
     ) throws {
         guard
-            case .primary(var replicas, let formerPrimary)? = try store.replication(
+            case .primary(var replicas, let formerPrimary)? = try store.replicas.replication(
                 of: settlement.resourceNumber, in: txn),
             let replicaIndex = replicas.firstIndex(where: {
                 $0.region == region && $0.requestIndex == settlement.requestIndex
@@ -144,7 +146,9 @@ extension Transition {
     ) throws {
         let others = replicas.filter { [region = replica.region] in $0.region != region }
         if replica.status != .failed(.nameTaken) { try enqueueDeliveries(others, of: resource, in: &txn) }
-        for other in others where try store.deliveryRow(to: other.region, resource.number, in: txn) != nil { return }
+        for other in others where try store.replicas.deliveryRow(to: other.region, resource.number, in: txn) != nil {
+            return
+        }
         replica.deliveredUpToValueNumber = nil
         try enqueueDelivery(replica.region, .changed, of: resource, in: &txn)
     }

@@ -19,7 +19,7 @@ package struct AccountReplicator: LeaderTask {
     package func run(with state: StateHandle) async {
         var backoff = DeliveryBackoff()
         await PeriodicTask("copy secrets to their replicas in other accounts", state, services.state.logger).run {
-            guard try store.hasAccountReplicas() else { return Self.idlePollInterval }
+            guard try store.accountReplicas.hasAccountReplicas() else { return Self.idlePollInterval }
             try await runRound(with: state, &backoff)
             return Self.pollInterval
         }
@@ -28,7 +28,7 @@ package struct AccountReplicator: LeaderTask {
     /// Copies each pending secret once, so that a constantly changing secret cannot starve the others.
     private func runRound(with state: StateHandle, _ backoff: inout DeliveryBackoff) async throws {
         await state.waitUntilVisibleOrStalled()
-        var copies = try store.pendingCopies(after: 0, skipping: backoff, limit: Self.batchSize)
+        var copies = try store.accountReplicas.pendingCopies(after: 0, skipping: backoff, limit: Self.batchSize)
         while let last = copies.last, !Task.isCancelled {
             let commands = try copies.compactMap { copy in
                 try command(for: copy, &backoff).map {
@@ -37,7 +37,7 @@ package struct AccountReplicator: LeaderTask {
             }
             // A refused copy stays pending, and must not delay the other secrets.
             _ = try await state.propose(all: commands)
-            copies = try store.pendingCopies(
+            copies = try store.accountReplicas.pendingCopies(
                 after: last.delivery.secretNumber, skipping: backoff, limit: Self.batchSize)
         }
     }
@@ -45,7 +45,7 @@ package struct AccountReplicator: LeaderTask {
     private func command(for copy: PendingCopy, _ backoff: inout DeliveryBackoff) throws -> AccountReplicaCommand? {
         do {
             guard try isAllowed(copy) else { throw DeliveryResult.keyDenied }
-            let command = try store.copyCommand(for: copy)
+            let command = try store.accountReplicas.copyCommand(for: copy)
             backoff.remove(copy.delivery)
             return command
         } catch let result as DeliveryResult {
@@ -56,7 +56,9 @@ package struct AccountReplicator: LeaderTask {
 
     private func isAllowed(_ copy: PendingCopy) throws(APIError) -> Bool {
         guard let arn = copy.role else { return true }
-        guard let role = try ReplicationRole(arn, for: store.arn(of: copy.primary), services) else { return false }
+        guard let role = try ReplicationRole(arn, for: store.secrets.arn(of: copy.primary), services) else {
+            return false
+        }
         return try role.isAllowed(
             ReplicationKeyPermission.decrypting(copy.primary, services)
                 + ReplicationKeyPermission.encrypting(copy.primary.versions.map(\.id), for: copy.replica, services))

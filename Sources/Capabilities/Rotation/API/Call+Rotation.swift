@@ -66,7 +66,7 @@ extension Call {
                 "Invalid rotation Lambda ARN. Ensure the ARN matches format arn:aws:lambda:\(region):<account>:function:<functionName>."
             )
         }
-        return try read { try $0.function(name) }.map { function throws(APIError) in
+        return try read { try $0.functions.function(name) }.map { function throws(APIError) in
             try services.authorizer.check(.function(name), self, condition: condition).require(Action(Invoke.iamAction))
             // AWS's RotateSecret does not distinguish a missing function from a forbidden one, but TestRotation does.
             if function == nil, endpoint.operation is TestRotation.Type {
@@ -82,12 +82,13 @@ extension Call {
     /// never sees the value, and it keeps its key.
     func copyOfCurrentValue(of secret: SecretRecord) throws(APIError) -> Reply<NewVersion?> {
         let address = SecretAddress(key: secret.key, suffix: secret.suffix)
-        return try read { try $0.value(at: address, VersionSelector()) }.map {
+        return try read { try $0.secrets.value(at: address, VersionSelector()) }.map {
             lookupResult throws(APIError) -> NewVersion? in
             guard case .success(let stored) = lookupResult else { return nil }
             do {
-                return try store.valueCipher.copy(
-                    of: stored, as: .random(), at: now, under: try store.material(of: stored.value), by: principal.arn)
+                return try store.secrets.valueCipher.copy(
+                    of: stored, as: .random(), at: now, under: try store.kms.material(of: stored.value),
+                    by: principal.arn)
             } catch {
                 if let failure = error as? KeyFailure { throw decryptionError(APIError(key: failure)) }
                 store.suspectDamage()
@@ -102,7 +103,7 @@ extension Call {
     {
         let id = InvocationID(rotationToken.withUnsafeBytes { String(decoding: $0, as: UTF8.self) })
         return try requireLive(secret).flatMap { record throws(APIError) in
-            try read { try $0.invocation(id, of: record.account) }.map { invocation throws(APIError) in
+            try read { try $0.functions.invocation(id, of: record.account) }.map { invocation throws(APIError) in
                 guard case .rotationStep(_, record.reference, version, _)? = invocation?.purpose else {
                     throw APIError(
                         .invalidRequest,

@@ -25,7 +25,9 @@ enum CompleteInvocation: Operation {
 
     static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<NoOutput> {
         try call.read { store -> [FunctionCommand] in
-            guard let id = input.id, let invocation = try store.invocation(id, of: call.account) else { return [] }
+            guard let id = input.id, let invocation = try store.functions.invocation(id, of: call.account) else {
+                return []
+            }
             let result = try storedResult(of: input.result, invocation, store, call)
             return [.completeInvocation(invocation.key, nonce: id.nonce, secret: invocation.secret?.name, result)]
         }.flatMap { commands throws(APIError) in
@@ -68,7 +70,7 @@ enum CompleteInvocation: Operation {
             key: SecretKey(account: invocation.key.account, name: secret.name), suffix: secret.suffix)
         // Masking reveals whether a guess was right, so keep the message only if the function is allowed to read the
         // value.
-        let function = try store.function(of: invocation)
+        let function = try store.functions.function(of: invocation)
         do throws(APIError) {
             guard let function else { throw .functionNotFound(invocation.key.function) }
             let values = try FunctionRole(of: function, call).values(of: address, call)
@@ -101,10 +103,10 @@ enum GetFunctionCode: Operation {
 
     static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<ClosureOutput> {
         try call.read { store -> ClosureOutput? in
-            let function = try store.function(
+            let function = try store.functions.function(
                 FunctionARN(FunctionKey(account: call.account, name: input.function), in: store.scope))
             guard function?.content.codeHash == input.codeHash, let id = function?.code,
-                let part = try store.code(id, part: input.partIndex)
+                let part = try store.functions.code(id, part: input.partIndex)
             else {
                 return nil
             }

@@ -27,7 +27,7 @@ enum DescribeRotationSchedule: SecretOperation {
         try call.require(secret).flatMap { record throws(APIError) in
             let requestedRules = try input.rules?.rules(allowsShortSchedules: call.services.allowsShortSchedules)
             return try call.read { store in
-                var rotation = try store.rotationReport(of: record).rotation
+                var rotation = try store.rotations.report(of: record).rotation
                 let previousSettings = rotation.settings
                 rotation.settings = RotationSettings(
                     function: "", rules: requestedRules ?? previousSettings?.rules, isEnabled: true)

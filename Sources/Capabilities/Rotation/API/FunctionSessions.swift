@@ -13,7 +13,7 @@ package final class FunctionSessions: RunnerSessionIssuer {
     package func requireActiveClaim(_ claim: Session.RunnerClaim, _ call: Call) throws(APIError) -> Reply<Call> {
         guard let owner = AccountID(claim.account) else { throw .unrecognizedClient }
         return try call.whenCurrent().flatMap { call throws(APIError) in
-            try call.read { try $0.claimedInvocation(of: owner, number: claim.number) }.map {
+            try call.read { try $0.functions.claimedInvocation(of: owner, number: claim.number) }.map {
                 invocation throws(APIError) -> Call in
                 guard let invocation, invocation.claim?.nonce == claim.nonce, let deadline = invocation.deadline,
                     deadline > call.now

@@ -29,7 +29,7 @@ struct InvocationID: CustomStringConvertible, Sendable {
     var description: String { VersionID(high: nonce, low: invocationNumber).rawValue }
 }
 
-extension StateStore {
+extension FunctionQueries {
     /// Returns the invocation with that ID, as long as the claim in the ID is still current.
     func invocation(_ id: InvocationID?, of account: AccountID) throws -> Invocation? {
         guard let id, let invocation = try claimedInvocation(of: account, number: id.invocationNumber) else {

@@ -35,7 +35,7 @@ enum ListRunners: Operation {
 
     /// Counts the claimed, unfinished invocations by runner name.
     private static func runningCounts(of account: AccountID, in store: StateStore) throws -> [String: Int64] {
-        try store.claimedInvocations(of: account).reduce(into: [:]) { counts, invocation in
+        try store.functions.claimedInvocations(of: account).reduce(into: [:]) { counts, invocation in
             if case .pendingResult = invocation.purpose { return }
             if let name = invocation.claim?.runnerName { counts[name, default: 0] += 1 }
         }

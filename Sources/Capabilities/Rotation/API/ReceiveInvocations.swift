@@ -72,7 +72,7 @@ enum ReceiveInvocations: Operation {
                 // then. Scheduled work also ends the poll, because it becomes an invocation only through a log entry
                 // from the leader's ``RotationScheduler``.
                 return try call.wait(until: .now() + .seconds(min(input.waitSeconds, waitSecondsMax))) {
-                    try $0.waitingInvocations(
+                    try $0.functions.waitingInvocations(
                         of: call.account, functions: input.functions, limit: 1, hold: try call.rotationHold()
                     ).first
                 }.map { _ in Output() }
@@ -81,14 +81,15 @@ enum ReceiveInvocations: Operation {
     }
 
     private static func claimCommands(for input: Input, _ call: Call, _ store: StateStore) throws -> [FunctionCommand] {
-        let waiting = try store.waitingInvocations(
+        let waiting = try store.functions.waitingInvocations(
             of: call.account, functions: input.functions, limit: input.maxResults, hold: try call.rotationHold())
         // Events of direct invocations may be large, so a response contains at most one.
         let count = waiting.prefix { $0.secret != nil }.count + 1
         return try waiting.prefix(count).map { invocation in
             let claim = InvocationClaim(
                 nonce: SecureRandom.identifier().low, receiptID: input.receiptID, runnerName: input.runnerName)
-            let seconds = try store.function(of: invocation)?.claimDurationSeconds ?? LambdaFunction.claimMarginSeconds
+            let seconds =
+                try store.functions.function(of: invocation)?.claimDurationSeconds ?? LambdaFunction.claimMarginSeconds
             return .claimInvocation(
                 invocation.key, claim, until: call.services.now().adding(milliseconds: seconds * 1_000))
         }
@@ -98,11 +99,11 @@ enum ReceiveInvocations: Operation {
         Invocation, LambdaFunction?
     )] {
         let hold = try call.rotationHold()
-        return try store.claimedInvocations(of: call.account).filter { invocation in
+        return try store.functions.claimedInvocations(of: call.account).filter { invocation in
             guard invocation.claim?.receiptID == input.receiptID else { return false }
             guard let secret = invocation.secret else { return true }
             return try hold?.awaitedRegion(for: SecretKey(account: call.account, name: secret.name), in: store) == nil
-        }.map { ($0, try store.function(of: $0)) }
+        }.map { ($0, try store.functions.function(of: $0)) }
     }
 
     /// Builds the response. An invocation that cannot run is completed here as a failure, with the reason.
@@ -190,9 +191,9 @@ extension LambdaFunction {
     var claimDurationSeconds: Int64 { content.timeoutSeconds + Self.claimMarginSeconds }
 }
 
-extension StateStore {
+extension FunctionQueries {
     func function(of invocation: Invocation) throws -> LambdaFunction? {
         try function(
-            FunctionARN(FunctionKey(account: invocation.key.account, name: invocation.key.function), in: scope))
+            FunctionARN(FunctionKey(account: invocation.key.account, name: invocation.key.function), in: store.scope))
     }
 }

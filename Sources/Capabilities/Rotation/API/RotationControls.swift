@@ -69,7 +69,7 @@ package enum TestRotation: SecretOperation {
                     FunctionRole.requiredOperations, on: SecretAddress(key: record.key, suffix: record.suffix), call)
                 try role.requireKey(of: record, call)
                 let state = try call.read {
-                    (rotation: try $0.rotationReport(of: record).rotation, level: try $0.level())
+                    (rotation: try $0.rotations.report(of: record).rotation, level: try $0.level())
                 }
                 return try state.flatMap { currentState throws(APIError) in
                     guard input.supportsCheck, currentState.level >= .v0_9, let run = currentState.rotation.stalledRun

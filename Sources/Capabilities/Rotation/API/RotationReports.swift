@@ -70,11 +70,13 @@ enum ListRotations: Operation {
     ) throws
         -> ClosureOutput
     {
-        let (arns, hasMore) = try store.secretsWithRotationProblems(
+        let (arns, hasMore) = try store.rotations.secretsWithProblems(
             of: account, at: now, limit: StateLimits.secretsPerPageMax)
         let statuses = try arns.compactMap { arn in
-            try store.record(at: SecretAddress(key: SecretKey(account: account, name: arn.name), suffix: arn.suffix))
-                .map { try RotationStatus(of: $0, hasDetails: false, gate: gate, in: store) }
+            try store.secrets.record(
+                at: SecretAddress(key: SecretKey(account: account, name: arn.name), suffix: arn.suffix)
+            )
+            .map { try RotationStatus(of: $0, hasDetails: false, gate: gate, in: store) }
         }
         return ClosureOutput { json in
             json.member("Rotations", objects: statuses)
@@ -92,8 +94,8 @@ struct RotationStatus: OutputStructure {
     private var isSwitchingOver = false
 
     init(of record: SecretRecord, hasDetails: Bool, gate: (any RotationGate)?, in store: StateStore) throws {
-        report = try store.rotationReport(of: record)
-        arn = store.arn(of: record)
+        report = try store.rotations.report(of: record)
+        arn = store.secrets.arn(of: record)
         self.hasDetails = hasDetails
         guard let gate, report.state != .off, report.state != .paused else { return }
         awaitedStandby = try gate.currentHold()?.awaitedRegion(for: record.key, in: store)

@@ -77,9 +77,10 @@ enum RotationRequest: AdminRequest {
             return try await resume(
                 on: node, gate: gate, withoutStandby: withoutStandby == true, useOwnFunctions: useOwnFunctions == true)
         case .loginCheckProgress:
-            return AdminHandler.Response(json: try await runBlocking { try store.loginCheckProgress() })
+            return AdminHandler.Response(json: try await runBlocking { try store.rotations.loginCheckProgress() })
         case .loginProblems:
-            return AdminHandler.Response(json: try await runBlocking { try store.unverifiedLogins().map(\.problem) })
+            return AdminHandler.Response(
+                json: try await runBlocking { try store.rotations.unverifiedLogins().map(\.problem) })
         }
     }
 
@@ -90,7 +91,8 @@ enum RotationRequest: AdminRequest {
         let store = node.store
         guard try store.level() >= .v0_10 else { return nil }
         let secrets = try await runBlocking {
-            try store.areRotationsPaused() ? store.secretsWithRotatedLogins() : store.unverifiedLogins().map(\.arn)
+            try store.areRotationsPaused()
+                ? store.rotations.secretsWithRotatedLogins() : store.rotations.unverifiedLogins().map(\.arn)
         }
         guard await LoginChecks.request(for: secrets, with: node.member.stateHandle) else {
             throw CommandFailure(

@@ -76,7 +76,7 @@ extension Call {
     /// Reads the function that the call targets, and throws if it does not exist.
     func function() throws(APIError) -> Reply<LambdaFunction> {
         let arn = functionARN
-        return try read { try $0.function(arn) }.map { function throws(APIError) in
+        return try read { try $0.functions.function(arn) }.map { function throws(APIError) in
             guard let function else { throw .functionNotFound(arn.qualified) }
             return function
         }

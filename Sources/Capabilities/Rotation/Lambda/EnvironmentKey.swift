@@ -88,8 +88,8 @@ struct EnvironmentKey: Codable, Sendable {
     func variables(of function: FunctionARN, in store: StateStore) throws -> [String: String]? {
         guard let ciphertext else { return [:] }
         let blob = [UInt8](ciphertext)
-        guard let generation = keyGeneration, let key = try store.key(.key(generation.key))?.record,
-            key.failure(in: store.scope) == nil, let material = try store.material(generation)
+        guard let generation = keyGeneration, let key = try store.kms.key(.key(generation.key))?.record,
+            key.failure(in: store.scope) == nil, let material = try store.kms.material(generation)
         else { return nil }
         let plaintext = try material.decrypt(blob, context: Self.context(of: function).flattenedPairs)
         return try JSONDecoder().decode([String: String].self, from: plaintext.withUnsafeBytes { Data($0) })

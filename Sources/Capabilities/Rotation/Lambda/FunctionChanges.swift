@@ -62,7 +62,7 @@ enum CreateFunction: FunctionOperation {
         >
     {
         let arn = call.functionARN
-        return try call.read { try $0.function(arn) }.flatMap { existing throws(APIError) in
+        return try call.read { try $0.functions.function(arn) }.flatMap { existing throws(APIError) in
             guard existing == nil else { throw APIError(.lambda(.conflict), "Function already exist: \(arn.key.name)") }
             var function = LambdaFunction(arn)
             try input.settings.apply(to: &function, hasCode: input.code.zip != nil, call)

@@ -81,7 +81,7 @@ struct FunctionCode: InputStructure {
         let hash = code.hash
         let partByteCount = StateLimits.functionPayloadBytesMax
         return try call.readOffloaded {
-            try $0.hasRoom(
+            try $0.functions.hasRoom(
                 for: key, codeByteCount: zip.count, functionsMax: Self.functionsMax,
                 codeByteCountMax: Self.accountByteCountMax)
         }.flatMap { hasRoom throws(APIError) in

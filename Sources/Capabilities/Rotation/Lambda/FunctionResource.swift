@@ -24,7 +24,7 @@ final class FunctionResource: CapabilityResource {
         throws(APIError)
         -> ResourceDescription
     {
-        let function = try call.store.runQuery { try $0.function(arn) }
+        let function = try call.store.runQuery { try $0.functions.function(arn) }
         return ResourceDescription(
             name: ResourceName(arn: arn.description), displayName: arn.description, policy: function?.policy,
             conditions: { key in inputConditions(key) ?? function?.condition(key) })

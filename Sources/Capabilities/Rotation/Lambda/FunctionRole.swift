@@ -53,7 +53,7 @@ struct FunctionRole {
     {
         let functionCall = try impersonating(call)
         let identities = call.services.identities
-        guard let attributes = try? call.services.state.store.accessAttributes(of: secret),
+        guard let attributes = try? call.services.state.store.secrets.accessAttributes(of: secret),
             let account = try identities.currentAccount(function.account),
             let permissions = CallerPermissions(functionCall.principal, in: account)
         else { throw .secretNotFound }
@@ -107,11 +107,11 @@ struct FunctionRole {
             }
             guard
                 case .success(let stored) = try call.store.runQuery({
-                    try $0.value(at: secret, VersionSelector(label: label))
+                    try $0.secrets.value(at: secret, VersionSelector(label: label))
                 })
             else { continue }
             let material = try functionCall.material(of: stored.version)
-            values.append(try call.store.runQuery { try $0.valueCipher.plaintext(of: stored, under: material) })
+            values.append(try call.store.runQuery { try $0.secrets.valueCipher.plaintext(of: stored, under: material) })
         }
         return values
     }

@@ -47,7 +47,7 @@ enum Invoke: FunctionOperation {
 
     static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<Output> {
         let arn = call.functionARN
-        return try call.read { try $0.function(arn) }.flatMap { function throws(APIError) in
+        return try call.read { try $0.functions.function(arn) }.flatMap { function throws(APIError) in
             guard let function else { throw .functionNotFound("\(arn):\(arn.qualifier ?? FunctionARN.latest)") }
             if input.type == "DryRun" { return .now(Output(status: 204)) }
             try rejectDirectRotationStep(input.payload, of: function)
@@ -82,25 +82,29 @@ enum Invoke: FunctionOperation {
     {
         // The function runs even if the client disconnects. Ending the wait on disconnect would remove the invocation
         // too early.
-        try call.wait(until: .now() + claimTimeout, cancelsOnDisconnect: false) { try $0.invocation(key)?.claim }
-            .flatMap {
-                claim throws(APIError) in
-                let deadline = NIODeadline.now() + .seconds(claim == nil ? 0 : function.claimDurationSeconds)
-                return try call.wait(until: deadline, cancelsOnDisconnect: false) { store -> InvocationResult? in
-                    guard case .pendingResult(let result)? = try store.invocation(key)?.purpose else { return nil }
-                    return result
-                }.map { result throws(APIError) in
-                    // If this proposal is lost, the invocation still expires at its deadline.
-                    call.proposeCleanup(.removeInvocation(key))
-                    if let claim {
-                        return result
-                            ?? .failure("Runtime.Unknown", "The runner '\(claim.runnerName)' has not reported in time.")
-                    }
-                    throw APIError(
-                        .lambda(.conflict),
-                        "No runner has fetched the event. Start 'conclave function runner' with a key of this account.")
+        try call.wait(until: .now() + claimTimeout, cancelsOnDisconnect: false) {
+            try $0.functions.invocation(key)?.claim
+        }
+        .flatMap {
+            claim throws(APIError) in
+            let deadline = NIODeadline.now() + .seconds(claim == nil ? 0 : function.claimDurationSeconds)
+            return try call.wait(until: deadline, cancelsOnDisconnect: false) { store -> InvocationResult? in
+                guard case .pendingResult(let result)? = try store.functions.invocation(key)?.purpose else {
+                    return nil
                 }
+                return result
+            }.map { result throws(APIError) in
+                // If this proposal is lost, the invocation still expires at its deadline.
+                call.proposeCleanup(.removeInvocation(key))
+                if let claim {
+                    return result
+                        ?? .failure("Runtime.Unknown", "The runner '\(claim.runnerName)' has not reported in time.")
+                }
+                throw APIError(
+                    .lambda(.conflict),
+                    "No runner has fetched the event. Start 'conclave function runner' with a key of this account.")
             }
+        }
     }
 
     // MARK: Members carried in headers or as the whole body

@@ -105,12 +105,12 @@ extension LambdaFunction: OutputStructure {
     }
 }
 
-extension StateStore {
+extension FunctionQueries {
     /// Returns a function's ARN and its resource policy, from a decrypted row of ``TableDescription/functions``.
     ///
     /// - Returns: Nil if it has no policy. The policy's bytes are only for comparing.
-    package func functionPolicy(inRow row: [UInt8], of account: AccountID) throws -> (arn: String, policy: [UInt8])? {
-        let function = try LambdaFunction(try decodeFunction(in: row), of: account, in: scope)
+    package func policy(inRow row: [UInt8], of account: AccountID) throws -> (arn: String, policy: [UInt8])? {
+        let function = try LambdaFunction(try decodeFunction(in: row), of: account, in: store.scope)
         guard !function.content.permissions.isEmpty else { return nil }
         let encoder = JSONEncoder()
         encoder.outputFormatting = .sortedKeys
@@ -119,6 +119,6 @@ extension StateStore {
 
     package func function(_ arn: FunctionARN) throws -> LambdaFunction? {
         guard arn.qualifier ?? FunctionARN.latest == FunctionARN.latest else { return nil }
-        return try function(arn.key).map { try LambdaFunction($0, of: arn.key.account, in: scope) }
+        return try function(arn.key).map { try LambdaFunction($0, of: arn.key.account, in: store.scope) }
     }
 }

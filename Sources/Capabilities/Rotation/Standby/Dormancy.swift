@@ -42,7 +42,7 @@ extension Transition {
     package mutating func markRotationDormant(
         of record: SecretRecord, as role: Dormancy.Role, in txn: inout WriteTransaction
     ) throws {
-        let originalRotation = try store.rotation(of: record, in: txn)
+        let originalRotation = try store.rotations.rotation(of: record, in: txn)
         var rotation = originalRotation
         rotation.dormancy = Dormancy(of: record, role: role, since: mutation.at)
         try save(rotation, of: record, replacing: originalRotation, in: &txn)
@@ -51,7 +51,7 @@ extension Transition {
     /// Resumes the rotation of a secret that a switch-over has just moved here. Its login needs no check, since no
     /// rotation was under way or held.
     package mutating func resumeSwitchedRotation(of record: SecretRecord, in txn: inout WriteTransaction) throws {
-        let originalRotation = try store.rotation(of: record, in: txn)
+        let originalRotation = try store.rotations.rotation(of: record, in: txn)
         var rotation = originalRotation
         var record = record
         rotation.dormancy = Dormancy(of: record, role: .primary, since: mutation.at)
@@ -86,18 +86,19 @@ extension Transition {
     }
 }
 
-extension StateStore {
+extension RotationQueries {
     /// Returns the rotations of a kind of ``RotationGroup``, except those of secrets that are scheduled for deletion.
-    func dormantRotations(_ kind: RotationGroup.Kind = .dormant) throws -> [(arn: SecretARN, rotation: SecretRotation)]
-    {
+    func dormant(_ kind: RotationGroup.Kind = .dormant) throws -> [(arn: SecretARN, rotation: SecretRotation)] {
         // Copies the entries, so that the scan does not hold the lock of the table's indexes.
-        let groups = try withIndex(RotationGroup.self) { index, _ in index.entries.filter { $0.key.kind == kind } }
-        return try environment.read { txn in
+        let groups = try store.withIndex(RotationGroup.self) { index, _ in index.entries.filter { $0.key.kind == kind }
+        }
+        return try store.environment.read { txn in
             var rotations: [(arn: SecretARN, rotation: SecretRotation)] = []
             for (group, entries) in groups {
                 for entry in entries {
                     guard let (rotation, arn) = try rotationWithARN(row: entry.key, of: group.account, in: txn),
-                        try record(SecretKey(account: arn.account, name: arn.reference.name), in: txn)?.deletion == nil
+                        try store.secrets.record(SecretKey(account: arn.account, name: arn.reference.name), in: txn)?
+                            .deletion == nil
                     else { continue }
                     rotations.append((arn, rotation))
                 }
@@ -134,10 +135,11 @@ extension StateHandle {
     /// - Returns: Nil if no rotation was dormant.
     func resumeDormantRotations(prefersOwnFunctions: Bool) async throws -> DormancyReport? {
         let (rotations, reasons) = try await runBlocking { [store] in
-            let rotations = try store.dormantRotations()
+            let rotations = try store.rotations.dormant()
             var reasons: [RegionalFunctionKey?: String] = [nil: "Its function's ARN is not valid."]
             for source in Set(rotations.compactMap(\.rotation.functionSource)) {
-                reasons[source] = try store.reasonCannotResume(with: source, prefersOwnFunction: prefersOwnFunctions)
+                reasons[source] = try store.rotations.reasonCannotResume(
+                    with: source, prefersOwnFunction: prefersOwnFunctions)
             }
             return (rotations, reasons)
         }
@@ -151,7 +153,7 @@ extension StateHandle {
         await waitUntilVisible()
         return try await runBlocking { [store] in
             var report = DormancyReport()
-            report.problems = try store.dormantRotations().map {
+            report.problems = try store.rotations.dormant().map {
                 let reason = reasons[$0.rotation.functionSource] ?? "The secret or its function has just changed."
                 return .init(arn: "\($0.arn)", detail: reason)
             }.sorted { $0.arn < $1.arn }
@@ -159,7 +161,7 @@ extension StateHandle {
             let resumed = resumable.filter { !remaining.contains("\($0.arn)") }
             report.resumedCount = resumed.count
             for key in Set(resumed.compactMap(\.rotation.functionSource?.key)).sorted() {
-                guard let function = try store.function(FunctionARN(key, in: store.scope)) else { continue }
+                guard let function = try store.functions.function(FunctionARN(key, in: store.scope)) else { continue }
                 report.functions.append(
                     .init(
                         arn: function.arn.description, role: function.content.role, handler: function.content.handler,

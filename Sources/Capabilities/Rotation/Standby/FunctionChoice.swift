@@ -41,15 +41,17 @@ extension LambdaFunction {
     }
 }
 
-extension StateStore {
+extension RotationQueries {
     /// - Parameter prefersOwnFunction: Whether the operator has accepted this region's function of that name.
     func functionChoice(
         for source: RegionalFunctionKey, prefersOwnFunction: Bool, in txn: borrowing some Transaction & ~Copyable
     ) throws -> FunctionChoice {
         let name = source.key.name
-        let own = try function(source.key, in: txn).map { try LambdaFunction($0, of: source.key.account, in: scope) }
-        if let own, source.region == scope.region { return .own(own, equalTo: nil) }
-        guard let copy = try functionCopy(source, in: txn) else {
+        let own = try store.functions.function(source.key, in: txn).map {
+            try LambdaFunction($0, of: source.key.account, in: store.scope)
+        }
+        if let own, source.region == store.scope.region { return .own(own, equalTo: nil) }
+        guard let copy = try store.functions.functionCopy(source, in: txn) else {
             guard let own else {
                 return .refused(
                     reason:
@@ -70,7 +72,7 @@ extension StateStore {
             return .refused(reason: FunctionChoice.missingKeyReason(name, keyName: keyName) + "Create the function.")
         }
         guard
-            try hasRoom(
+            try store.functions.hasRoom(
                 at: source.key.rowKey, among: StateKeys.account(source.key.account),
                 codeByteCount: Int(copy.code?.partCount ?? 0) * StateLimits.functionPayloadBytesMax, in: txn)
         else { return .refused(reason: "The account has no room for the function '\(name)'. Delete unused functions.") }
@@ -82,15 +84,15 @@ extension StateStore {
     /// - Returns: Nil if the function's dormant rotations can be resumed.
     func reasonCannotResume(with source: RegionalFunctionKey, prefersOwnFunction: Bool) throws -> String? {
         let name = source.key.name
-        switch try environment.read({ txn in
+        switch try store.environment.read({ txn in
             try functionChoice(for: source, prefersOwnFunction: prefersOwnFunction, in: txn)
         }) {
         case .refused(let reason): return reason
         case .own(_, equalTo: nil): return nil
         case .own(let own, let copy?):
-            return try hasSameCodeAndSettings(own, copy) ? nil : FunctionChoice.conflictReason(name)
+            return try store.functions.hasSameCodeAndSettings(own, copy) ? nil : FunctionChoice.conflictReason(name)
         case .copy(let copy):
-            return try unusableKeyName(of: copy).map {
+            return try store.functions.unusableKeyName(of: copy).map {
                 FunctionChoice.missingKeyReason(name, keyName: $0) + "Enable the key, or create the function."
             }
         }

@@ -8,21 +8,21 @@ package import Secrets
 package import State
 
 /// Queries for the copies that a standby holds of another region's functions.
-extension StateStore {
+extension FunctionQueries {
     func functionCopy(_ source: RegionalFunctionKey, in txn: borrowing some Transaction & ~Copyable) throws
         -> LambdaFunction?
     {
-        try open(tables.functions, key: source.copyRowKey.span.bytes, in: txn).map {
-            try LambdaFunction(try decodeFunction(in: $0), of: source.key.account, in: scope)
+        try store.open(store.tables.functions, key: source.copyRowKey.span.bytes, in: txn).map {
+            try LambdaFunction(try decodeFunction(in: $0), of: source.key.account, in: store.scope)
         }
     }
 
-    package func functionCopyKeys(from region: String, in txn: borrowing some Transaction & ~Copyable) throws
+    package func copyKeys(from region: String, in txn: borrowing some Transaction & ~Copyable) throws
         -> [FunctionKey]
     {
         var keys: [FunctionKey] = []
         let prefix = RegionalFunctionKey.copyPrefix(of: region)
-        try tables.functions.raw.forEach(prefix: prefix.span.bytes, in: txn) { row, _ in
+        try store.tables.functions.raw.forEach(prefix: prefix.span.bytes, in: txn) { row, _ in
             keys.append(
                 try ByteReader.decode(row.extracting(droppingFirst: prefix.count)) { reader throws(DecodingFailure) in
                     try reader.functionKey()
@@ -34,7 +34,8 @@ extension StateStore {
 
     /// Whether the copy has this version, and its variables are under the key that their alias names now.
     package func isFunctionCopyCurrent(_ source: RegionalFunctionKey, version: VersionID) throws -> Bool {
-        guard let copy = try environment.read({ txn in try functionCopy(source, in: txn) }), copy.revision == version
+        guard let copy = try store.environment.read({ txn in try functionCopy(source, in: txn) }),
+            copy.revision == version
         else { return false }
         if let alias = try unusableKeyName(of: copy) {
             // Keeps variables whose key is disabled, since it may be enabled again after the primary is lost.
@@ -48,7 +49,7 @@ extension StateStore {
     /// Returns the alias of the KMS key for lack of which the copy's variables cannot be read.
     func unusableKeyName(of copy: LambdaFunction) throws -> String? {
         guard let key = copy.content.environmentKey else { return copy.content.missingKeyName }
-        return try key.variables(of: copy.arn, in: self) == nil ? key.resourceName : nil
+        return try key.variables(of: copy.arn, in: store) == nil ? key.resourceName : nil
     }
 
     /// Whether the copies from one region stay within the limits of an account's functions.
@@ -66,7 +67,7 @@ extension StateStore {
 
     /// The functions that dormant rotations name. Their region can neither replace nor delete their copies.
     package func functionsOfDormantRotations() throws -> Set<RegionalFunctionKey> {
-        try withIndex(RotationFunctionGroup.self) { index, _ in
+        try store.withIndex(RotationFunctionGroup.self) { index, _ in
             Set(index.entries.keys.filter(\.isDormant).map(\.source))
         }
     }
@@ -75,15 +76,15 @@ extension StateStore {
     /// `apply` must not use an index.
     ///
     /// - Parameter isSelected: Receives a secret's number.
-    package func unusedFunctions(
+    package func unused(
         among keys: Set<FunctionKey>, of region: String, in txn: borrowing some Transaction & ~Copyable,
         bySecretsWhere isSelected: (UInt64) throws -> Bool
     ) throws -> Set<FunctionKey> {
         var unused = keys
         guard !unused.isEmpty else { return [] }
-        try tables.rotations.raw.forEach(in: txn) { key, sealed in
-            let rotation = try decodeRotation(
-                in: try keyring.openRecord(sealed, table: tables.rotations.name, key: key))
+        try store.tables.rotations.raw.forEach(in: txn) { key, sealed in
+            let rotation = try store.rotations.decodeRotation(
+                in: try store.keyring.openRecord(sealed, table: store.tables.rotations.name, key: key))
             if let source = rotation.functionSource, source.region == region, unused.contains(source.key),
                 let number = StateKeys.number(decoding: key), try isSelected(number)
             {
@@ -95,14 +96,14 @@ extension StateStore {
     }
 
     /// Reports the copies from `region` that a promotion could not use.
-    package func functionCopyFindings(from region: String) throws -> [Finding] {
-        let keys = try environment.read { txn in try functionCopyKeys(from: region, in: txn) }
+    package func copyFindings(from region: String) throws -> [Finding] {
+        let keys = try store.environment.read { txn in try copyKeys(from: region, in: txn) }
         return try keys.compactMap { try functionCopyFinding(for: RegionalFunctionKey(region: region, key: $0)) }
     }
 
     func functionCopyFinding(for source: RegionalFunctionKey) throws -> Finding? {
         let (region, key) = (source.region, source.key)
-        guard let copy = try environment.read({ txn in try functionCopy(source, in: txn) }) else { return nil }
+        guard let copy = try store.environment.read({ txn in try functionCopy(source, in: txn) }) else { return nil }
         let subject = "\(copy.arn) from \(region)"
         if let ownFunction = try function(copy.arn), !ownFunction.isUnchangedCopy(from: region) {
             guard try !hasSameCodeAndSettings(ownFunction, copy) else { return nil }
@@ -126,7 +127,7 @@ extension StateStore {
     func hasSameCodeAndSettings(_ a: LambdaFunction, _ b: LambdaFunction) throws -> Bool {
         func variables(of function: LambdaFunction) throws -> [String: String]? {
             guard let key = function.content.environmentKey else { return function.content.environment }
-            return try key.variables(of: function.arn, in: self)
+            return try key.variables(of: function.arn, in: store)
         }
         guard a.hasSameCode(as: b) else { return false }
         return try b.content.missingKeyName != nil || variables(of: a) == variables(of: b)
@@ -157,7 +158,8 @@ extension Transition {
                 throw StoreFailure.rotation(.codeIncomplete)
             }
         }
-        guard try copy == nil || store.hasRoom(forCopy: source, partCount: copy?.code?.partCount ?? 0, in: txn),
+        guard
+            try copy == nil || store.functions.hasRoom(forCopy: source, partCount: copy?.code?.partCount ?? 0, in: txn),
             let audited = copy ?? existingCopy
         else { return }
         let function = try LambdaFunction(audited, of: source.key.account, in: store.scope)
@@ -172,7 +174,7 @@ extension Transition {
     {
         var isFound = false
         try tables.rotations.raw.forEach(in: txn) { key, sealed in
-            let rotation = try store.decodeRotation(
+            let rotation = try store.rotations.decodeRotation(
                 in: try store.keyring.openRecord(sealed, table: tables.rotations.name, key: key))
             isFound = rotation.dormancy?.role == .primary && rotation.functionSource == source
             return isFound ? .stop : .continue
@@ -182,10 +184,10 @@ extension Transition {
 
     /// Deletes the copies from a region that is no longer paired, except those that a promotion may still need.
     package mutating func removeUnusedFunctionCopies(from region: String, in txn: inout WriteTransaction) throws {
-        var unused = Set(try store.functionCopyKeys(from: region, in: txn))
+        var unused = Set(try store.functions.copyKeys(from: region, in: txn))
         guard !unused.isEmpty else { return }
         try tables.rotations.raw.forEach(in: txn) { key, sealed in
-            let rotation = try store.decodeRotation(
+            let rotation = try store.rotations.decodeRotation(
                 in: try store.keyring.openRecord(sealed, table: tables.rotations.name, key: key))
             if rotation.isEnabledOrDormant, let source = rotation.functionSource, source.region == region {
                 unused.remove(source.key)
@@ -205,13 +207,13 @@ extension Transition {
     )
         throws -> Bool
     {
-        switch try store.functionChoice(for: source, prefersOwnFunction: prefersOwnFunction, in: txn) {
+        switch try store.rotations.functionChoice(for: source, prefersOwnFunction: prefersOwnFunction, in: txn) {
         case .own: return true
         case .refused: return false
         case .copy(let function):
             guard var copy = try storedCopy(source, in: txn) else { return false }
             copy.revision = VersionID(LambdaFunction.activatedRevisionPrefix + "\(index)")
-            try replace(try store.function(source.key, in: txn), with: nil, at: source.key.rowKey, in: &txn)
+            try replace(try store.functions.function(source.key, in: txn), with: nil, at: source.key.rowKey, in: &txn)
             try delete(tables.functions, key: source.copyRowKey.span.bytes, in: &txn)
             try seal(tables.functions, key: source.key.rowKey.span.bytes, in: &txn) { [copy] in $0.write(copy) }
             audit(.functionCopyActivated, function, from: source.region)
@@ -229,6 +231,7 @@ extension Transition {
 
     private func storedCopy(_ source: RegionalFunctionKey, in txn: borrowing WriteTransaction) throws -> StoredFunction?
     {
-        try store.open(tables.functions, key: source.copyRowKey.span.bytes, in: txn).map(store.decodeFunction(in:))
+        try store.open(tables.functions, key: source.copyRowKey.span.bytes, in: txn).map(
+            store.functions.decodeFunction(in:))
     }
 }

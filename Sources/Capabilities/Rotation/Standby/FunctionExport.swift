@@ -5,7 +5,7 @@ package import KMS
 internal import Keyring
 package import LMDB
 package import Secrets
-package import State
+internal import State
 
 /// A function's settings on their way to a standby region. Its variables are plaintext.
 package struct FunctionExport: Equatable, Sendable {
@@ -18,18 +18,18 @@ package struct FunctionExport: Equatable, Sendable {
     let content: [UInt8]
 }
 
-extension StateStore {
+extension FunctionQueries {
     /// Returns this region's functions that a selected secret names, in order.
     ///
     /// - Parameter isSelected: Receives a secret's number.
-    package func functions(
+    package func list(
         ofSecretsWhere isSelected: (UInt64, borrowing ReadTransaction) throws -> Bool
     ) throws -> [FunctionKey] {
         // Copies the entries, so that the scan does not hold the lock of the table's indexes.
-        let entries = try withIndex(RotationFunctionGroup.self) { index, _ in index.entries }
-        return try environment.read { txn in
+        let entries = try store.withIndex(RotationFunctionGroup.self) { index, _ in index.entries }
+        return try store.environment.read { txn in
             var keys: Set<FunctionKey> = []
-            for (group, rows) in entries where group.source.region == scope.region {
+            for (group, rows) in entries where group.source.region == store.scope.region {
                 for row in rows {
                     guard let number = StateKeys.number(decoding: row.key.span.bytes), try isSelected(number, txn)
                     else {
@@ -46,15 +46,15 @@ extension StateStore {
     /// Returns a function with the ID of its code; nil if it does not exist.
     ///
     /// - Parameter standbyKeyName: Returns the standby's name for a KMS key, given the function's name for it.
-    package func exportFunction(_ key: FunctionKey, standbyKeyName: (KeyID, String) throws -> String) throws -> (
+    package func export(_ key: FunctionKey, standbyKeyName: (KeyID, String) throws -> String) throws -> (
         export: FunctionExport, code: CodeID?
     )? {
-        guard let function = try function(FunctionARN(key, in: scope)) else { return nil }
+        guard let function = try function(FunctionARN(key, in: store.scope)) else { return nil }
         var exported = function
         var keyName: String?
         if let environmentKey = function.content.environmentKey, let generation = environmentKey.keyGeneration {
             keyName = try standbyKeyName(generation.key, environmentKey.arn)
-            let variables = try environmentKey.variables(of: function.arn, in: self)
+            let variables = try environmentKey.variables(of: function.arn, in: store)
             exported.content.environment = variables ?? [:]
             if variables == nil { exported.content.missingKeyName = keyName }
         }
@@ -78,14 +78,14 @@ extension StateStore {
         copy: StoredFunction, missingPartCount: UInt16
     ) {
         let stored = StoredFunction(revision: export.version, code: nil, content: export.content)
-        var function = try LambdaFunction(stored, of: export.key.account, in: scope)
+        var function = try LambdaFunction(stored, of: export.key.account, in: store.scope)
         let byteCount = function.content.codeByteCount
         guard function.arn.key == export.key, (0..<Int64(FunctionCode.byteCountMax)).contains(byteCount) else {
             throw DecodingFailure.unknownValue
         }
         func withLocalRegion(_ text: String) -> String {
-            let prefix = "arn:\(scope.partition):secretsmanager:"
-            return text.replacing("\(prefix)\(region):", with: "\(prefix)\(scope.region):")
+            let prefix = "arn:\(store.scope.partition):secretsmanager:"
+            return text.replacing("\(prefix)\(region):", with: "\(prefix)\(store.scope.region):")
         }
         function.content.environment = function.content.environment.mapValues(withLocalRegion)
         for (index, permission) in function.content.permissions.enumerated() {
@@ -93,7 +93,7 @@ extension StateStore {
         }
         function.content.sourceRegion = region
         if let keyName = export.keyName { try encryptVariables(of: &function, underKeyNamed: keyName) }
-        let existingCopy = try environment.read { txn in
+        let existingCopy = try store.environment.read { txn in
             try functionCopy(RegionalFunctionKey(region: region, key: export.key), in: txn)
         }
         if existingCopy?.content.codeHash == function.content.codeHash { function.code = existingCopy?.code }
@@ -112,13 +112,13 @@ extension StateStore {
             return
         }
         function.content.environmentKey = try EnvironmentKey(
-            scope.kmsARN(account: account, keyName), encrypting: variables, of: function.arn, under: material)
+            store.scope.kmsARN(account: account, keyName), encrypting: variables, of: function.arn, under: material)
     }
 
     /// Returns nil unless `name` is the alias of an enabled key.
     func usableMaterial(ofAlias name: String, in account: AccountID) throws -> KeyMaterial? {
         guard name.hasPrefix("alias/") else { return nil }
-        do { return try material(ofKeyNamed: name, for: account) } catch is KeyFailure { return nil }
+        do { return try store.kms.material(ofKeyNamed: name, for: account) } catch is KeyFailure { return nil }
     }
 }
 

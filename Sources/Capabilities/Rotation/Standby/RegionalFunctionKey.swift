@@ -62,7 +62,7 @@ struct RotationFunctionGroup: RowGroup {
     static func groups(ofRow key: [UInt8], value: RawSpan, in store: StateStore, _ txn: borrowing ReadTransaction)
         throws -> [Self: Timestamp]
     {
-        let rotation = try store.decodeRotation(
+        let rotation = try store.rotations.decodeRotation(
             in: try store.keyring.openRecord(value, table: table.name, key: key.span.bytes))
         guard let source = rotation.functionSource else { return [:] }
         return [

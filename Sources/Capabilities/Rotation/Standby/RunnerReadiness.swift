@@ -1,9 +1,9 @@
 package import State
 
-extension StateStore {
+extension RotationQueries {
     /// The accounts that have a secret with an enabled rotation, and so need a runner.
     package func rotatingAccounts() throws -> Set<AccountID> {
-        try withIndex(RotationGroup.self) { index, _ in
+        try store.withIndex(RotationGroup.self) { index, _ in
             Set(index.entries.keys.filter { $0.kind == .scheduled || $0.kind == .unscheduled }.map(\.account))
         }
     }

@@ -20,9 +20,12 @@ package struct StandbyFunctionCheck: Sendable {
             let source = RegionalFunctionKey(region: region, key: key)
             let numbers = try secretsWithEnabledRotation(by: source)
             guard !numbers.isEmpty else { continue }
-            if let reason = try store.reasonCannotResume(with: source, prefersOwnFunction: false) {
+            if let reason = try store.rotations.reasonCannotResume(with: source, prefersOwnFunction: false) {
                 // Prefers the finding, since the reason's advice is for `rotation resume`.
-                return (key, try store.functionCopyFinding(for: source).map { "\($0.text) \($0.advice)" } ?? reason)
+                return (
+                    key,
+                    try store.functions.functionCopyFinding(for: source).map { "\($0.text) \($0.advice)" } ?? reason
+                )
             }
             for number in numbers {
                 guard let finding = try evaluator.finding(for: source, secretNumber: number) else { continue }
@@ -37,7 +40,7 @@ package struct StandbyFunctionCheck: Sendable {
         let rows = try store.withIndex(RotationFunctionGroup.self) { index, _ in index.entries[group] ?? [] }
         return try store.environment.read { txn in
             try rows.compactMap { StateKeys.number(decoding: $0.key.span.bytes) }.filter {
-                try store.rotation(of: $0, in: txn)?.settings?.isEnabled == true
+                try store.rotations.rotation(of: $0, in: txn)?.settings?.isEnabled == true
             }
         }
     }

@@ -85,7 +85,7 @@ struct StandbyRoleEvaluator {
     /// Returns the function with which `rotation resume` would continue; nil if there is none.
     private func load(_ source: RegionalFunctionKey) throws -> Function? {
         let choice = try store.environment.read { txn in
-            try store.functionChoice(for: source, prefersOwnFunction: false, in: txn)
+            try store.rotations.functionChoice(for: source, prefersOwnFunction: false, in: txn)
         }
         var function: Function
         switch choice {
@@ -113,11 +113,11 @@ struct StandbyRoleEvaluator {
         -> (SecretRecord, SecretAccessAttributes)?
     {
         try store.environment.read { txn in
-            guard let rotation = try store.rotation(of: number, in: txn), rotation.isEnabledOrDormant,
+            guard let rotation = try store.rotations.rotation(of: number, in: txn), rotation.isEnabledOrDormant,
                 rotation.functionSource == source, let key = try gate?.replicatedSecret(withNumber: number, in: txn),
-                let record = try store.record(key, in: txn), record.deletion == nil
+                let record = try store.secrets.record(key, in: txn), record.deletion == nil
             else { return nil }
-            var attributes = try store.accessAttributes(of: record, in: txn)
+            var attributes = try store.secrets.accessAttributes(of: record, in: txn)
             attributes.primaryRegion = store.scope.region
             attributes.isRuleReplica = false
             attributes.rotationFunction = function.arn
@@ -147,7 +147,7 @@ struct StandbyRoleEvaluator {
         guard record.hasOwnKey, let name = try? KeyName(record.kmsKeyID ?? "", for: record.account, in: store.scope),
             let key = try services.keys.key(name)
         else { return nil }
-        let use = KeyUse(secret: store.arn(of: record), version: .random(), alias: name.aliasName)
+        let use = KeyUse(secret: store.secrets.arn(of: record), version: .random(), alias: name.aliasName)
         let check = KeyCheck(session, permissions, key, use)
         return try [Action.generateDataKey, .decrypt].first {
             try !check.conditionalAccess(of: $0, isUnknown: Self.unknownKeys.contains).prospect.isPossible

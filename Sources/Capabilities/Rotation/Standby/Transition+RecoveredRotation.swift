@@ -9,7 +9,7 @@ extension Transition {
         _ replicated: ReplicatedRotation?, of record: inout SecretRecord, in txn: inout WriteTransaction
     ) throws {
         guard let replicated else { return }
-        let originalRotation = try store.rotation(of: record, in: txn)
+        let originalRotation = try store.rotations.rotation(of: record, in: txn)
         var rotation = originalRotation
         if rotation.run?.token != record.unfinishedVersion {
             rotation.abandon("A replica had a later state of the secret.", at: mutation.at)

@@ -18,7 +18,7 @@ extension SecretRotation {
     fileprivate var isActive: Bool { invocation != nil || run.map { $0.phase != .paused } ?? false }
 }
 
-extension StateStore {
+extension RotationQueries {
     package func hasActiveRotation(ofSecret number: UInt64, in txn: borrowing some Transaction & ~Copyable) throws
         -> Bool
     {
@@ -26,14 +26,14 @@ extension StateStore {
     }
 
     /// Returns the rotations that are active, or held by a restore or an unverified login.
-    package func activeOrHeldRotations(in txn: borrowing some Transaction & ~Copyable) throws
+    package func activeOrHeld(in txn: borrowing some Transaction & ~Copyable) throws
         -> [(secretNumber: UInt64, activity: RotationActivity)]
     {
-        let isPaused = try areRotationsPaused(in: txn)
+        let isPaused = try store.areRotationsPaused(in: txn)
         var rotations: [(secretNumber: UInt64, activity: RotationActivity)] = []
-        try tables.rotations.raw.forEach(in: txn) { key, sealed in
+        try store.tables.rotations.raw.forEach(in: txn) { key, sealed in
             let rotation = try decodeRotation(
-                in: try keyring.openRecord(sealed, table: tables.rotations.name, key: key))
+                in: try store.keyring.openRecord(sealed, table: store.tables.rotations.name, key: key))
             let isHeld = rotation.login?.holdsRotation == true || isPaused && rotation.settings?.isEnabled == true
             if isHeld || rotation.isActive, let number = StateKeys.number(decoding: key) {
                 let isFailing = rotation.run.map { $0.failureCount > 0 && $0.phase != .paused } ?? false
@@ -49,7 +49,8 @@ extension Transition {
     /// Whether the mutation may start a rotation or test of the secret, instead of continuing or ending an active one.
     package func startsRotation(ofSecret number: UInt64, in txn: borrowing WriteTransaction) throws -> Bool {
         switch (mutation.command.value as? SecretRotationCommand)?.command {
-        case .rotate, .test, .startIfDue, .resumeDormant: try !store.hasActiveRotation(ofSecret: number, in: txn)
+        case .rotate, .test, .startIfDue, .resumeDormant:
+            try !store.rotations.hasActiveRotation(ofSecret: number, in: txn)
         default: false
         }
     }

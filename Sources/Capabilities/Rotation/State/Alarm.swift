@@ -71,13 +71,13 @@ extension Transition {
     }
 }
 
-extension StateStore {
+extension RotationQueries {
     /// Returns the secret with that number, if its rotation has an alarm at `time`.
     func secretOfAlarm(_ secretNumber: UInt64, at time: Timestamp, in txn: borrowing ReadTransaction) throws
         -> SecretReference?
     {
         let key = Alarm.rotation(number: secretNumber).key(at: time)
-        guard let encodedTarget = try tables.alarms.raw.get(key.span.bytes, in: txn) else { return nil }
+        guard let encodedTarget = try store.tables.alarms.raw.get(key.span.bytes, in: txn) else { return nil }
         return try ByteReader.decode(encodedTarget) { reader throws(DecodingFailure) in
             _ = try reader.account()
             return try reader.reference()
@@ -90,10 +90,10 @@ extension StateStore {
         account: AccountID, command: Command
     )] {
         let hold = try gate?.currentHold()
-        return try environment.read { txn in
+        return try store.environment.read { txn in
             var commands: [(account: AccountID, command: Command)] = []
-            let isPaused = try areRotationsPaused(in: txn)
-            try tables.alarms.raw.forEach(in: txn) { key, encodedTarget in
+            let isPaused = try store.areRotationsPaused(in: txn)
+            try store.tables.alarms.raw.forEach(in: txn) { key, encodedTarget in
                 let (time, kind): (Timestamp, Alarm.Kind) = try ByteReader.decode(key) {
                     reader throws(DecodingFailure) in
                     defer { reader.skipRest() }

@@ -76,14 +76,14 @@ enum LoginCheckSupport {
     case unsupported
 }
 
-extension StateStore {
+extension RotationQueries {
     /// Part of `apply`, so the result must not depend on which built-in functions this release has.
     func loginCheckSupport(
         of function: String, in account: AccountID, _ txn: borrowing some Transaction & ~Copyable
     ) throws -> LoginCheckSupport {
         let key = FunctionKey(account: account, name: FunctionKey.name(in: function))
-        guard let stored = try self.function(key, in: txn) else { return .unsupported }
-        let handler = try LambdaFunction(stored, of: account, in: scope).content.handler
+        guard let stored = try store.functions.function(key, in: txn) else { return .unsupported }
+        let handler = try LambdaFunction(stored, of: account, in: store.scope).content.handler
         if handler == BuiltInFunction.generated.handler { return .noLogin }
         return handler.hasPrefix(BuiltInFunction.prefix) && handler != BuiltInFunction.url.handler
             ? .supported : .unsupported

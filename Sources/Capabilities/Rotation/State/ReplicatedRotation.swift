@@ -20,7 +20,7 @@ extension Transition {
     package mutating func setRotation(
         _ replicated: ReplicatedRotation?, ofReplica record: SecretRecord, in txn: inout WriteTransaction
     ) throws {
-        let originalRotation = try store.rotation(of: record, in: txn)
+        let originalRotation = try store.rotations.rotation(of: record, in: txn)
         var updatedRotation = originalRotation
         updatedRotation.settings = replicated?.settings
         updatedRotation.lastRotatedAt = replicated?.lastRotatedAt
@@ -33,7 +33,7 @@ extension Transition {
     /// Disables rotation because another region has become the secret's primary. Functions are per region, and two
     /// regions must not change the same password.
     package mutating func stopRotation(of record: SecretRecord, in txn: inout WriteTransaction) throws {
-        guard let originalRotation = try store.rotation(of: record.number, in: txn) else { return }
+        guard let originalRotation = try store.rotations.rotation(of: record.number, in: txn) else { return }
         var updatedRotation = originalRotation
         updatedRotation.abandon("Another region has taken the secret over.", at: mutation.at)
         updatedRotation.disable(at: mutation.at)

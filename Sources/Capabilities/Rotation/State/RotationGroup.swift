@@ -36,7 +36,7 @@ struct RotationGroup: RowGroup {
     static func groups(ofRow key: [UInt8], value: RawSpan, in store: StateStore, _ txn: borrowing ReadTransaction)
         throws -> [Self: Timestamp]
     {
-        let rotation = try store.decodeRotation(
+        let rotation = try store.rotations.decodeRotation(
             in: try store.keyring.openRecord(value, table: table.name, key: key.span.bytes))
         if let dormancy = rotation.dormancy {
             guard rotation.isDormant else { return [:] }
@@ -75,7 +75,7 @@ extension SecretRotation {
     }
 }
 
-extension StateStore {
+extension RotationQueries {
     /// Returns the rotation for a row of a ``RotationGroup``, with its secret's ARN. The row has only the secret's
     /// number, so the name comes from the rotation's login status, dormancy, alarm or invocation.
     ///
@@ -91,8 +91,8 @@ extension StateStore {
             secret = try secretOfAlarm(secretNumber, at: dueTime, in: txn)
         }
         if secret == nil, let key = rotation.invocation ?? rotation.check?.invocation {
-            secret = try invocation(key, in: txn)?.secret
+            secret = try store.functions.invocation(key, in: txn)?.secret
         }
-        return secret.map { (rotation, scope.arn(account: account, $0)) }
+        return secret.map { (rotation, store.scope.arn(account: account, $0)) }
     }
 }

@@ -44,7 +44,7 @@ package struct RotationSecretObserver: SecretObserver {
     package func attachVisibleState(
         _ record: inout SecretRecord, isListed: Bool, in store: StateStore, _ txn: borrowing ReadTransaction
     ) throws {
-        record.rotation = try store.rotation(of: record.number, in: txn).map(RotationSummary.init)
+        record.rotation = try store.rotations.rotation(of: record.number, in: txn).map(RotationSummary.init)
     }
 
     package func primary(
@@ -55,7 +55,7 @@ package struct RotationSecretObserver: SecretObserver {
         _ attributes: inout SecretAccessAttributes, of record: SecretRecord, in store: StateStore,
         _ txn: borrowing some Transaction & ~Copyable
     ) throws {
-        attributes.rotationFunction = try store.rotation(of: record.number, in: txn)?.settings?.function
+        attributes.rotationFunction = try store.rotations.rotation(of: record.number, in: txn)?.settings?.function
     }
 
     package func dueDeletions(

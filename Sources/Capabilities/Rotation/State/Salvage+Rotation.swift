@@ -14,15 +14,15 @@ extension Salvage {
         try clear(tables.alarms)
         try forEachKey(tables.invocations) { key, txn in
             guard let row = try store.open(tables.invocations, key: key.span.bytes, in: txn) else { return }
-            let invocation = try store.decodeInvocation(in: row)
+            let invocation = try store.functions.decodeInvocation(in: row)
             if let deadline = invocation.deadline {
                 try Alarm.invocation(invocation.key).store(at: deadline, in: tables, &txn)
             }
         }
         try updateSecrets { record, txn in
-            guard let rotation = try store.rotation(of: record.number, in: txn) else {
+            guard let rotation = try store.rotations.rotation(of: record.number, in: txn) else {
                 guard missingRows(tables.rotations).keys.contains(StateKeys.number(record.number).array) else { return }
-                return reportLoss(store.arn(of: record).description, "its rotation settings are lost")
+                return reportLoss(store.secrets.arn(of: record).description, "its rotation settings are lost")
             }
             if let dueTime = rotation.dueAt(secret: record.number) {
                 try Alarm.rotation(record).store(at: dueTime, in: tables, &txn)

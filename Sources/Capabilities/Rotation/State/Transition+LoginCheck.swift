@@ -9,7 +9,7 @@ extension Transition {
         _ rotation: inout SecretRotation, of record: SecretRecord, in txn: borrowing WriteTransaction
     ) throws {
         guard rotation.settings?.isEnabled == true, rotation.currentVersion != nil,
-            try store.primaryRegion(of: record, in: txn) == nil
+            try store.secrets.primaryRegion(of: record, in: txn) == nil
         else { return }
         if rotation.login == nil { rotation.login = LoginStatus(secret: record.reference, since: mutation.at) }
         rotation.login?.requestCheck()
@@ -35,7 +35,7 @@ extension Transition {
             try cancelLoginCheck(&rotation, in: &txn)
         }
         guard rotation.check == nil, rotation.invocation == nil else { return }
-        switch try store.loginCheckSupport(of: function, in: record.account, txn) {
+        switch try store.rotations.loginCheckSupport(of: function, in: record.account, txn) {
         case .noLogin: rotation.login = nil
         case .unsupported:
             rotation.login?.isCheckPending = false

@@ -18,7 +18,7 @@ extension Transition {
         -> Outcome
     {
         let record = try requireLiveSecret(secret, in: txn)
-        let oldRotation = try store.rotation(of: record, in: txn)
+        let oldRotation = try store.rotations.rotation(of: record, in: txn)
         var update = RotationUpdate(record: record, rotation: oldRotation)
         var responseVersion = oldRotation.run.flatMap { $0.isTest ? nil : $0.token }
         switch command {
@@ -94,7 +94,7 @@ extension Transition {
         switch start {
         case .now(let token):
             var loadedRecord = update.record
-            try store.load(token, into: &loadedRecord, in: txn)
+            try store.secrets.load(token, into: &loadedRecord, in: txn)
             // If the version exists, this is a repeated request whose rotation has already finished.
             if loadedRecord.version(token) == nil {
                 update.rotation.beginRotation(token, by: function, of: &update.record, at: mutation.at)
@@ -125,7 +125,7 @@ extension Transition {
     ) throws {
         guard var record = try find(secret, in: txn) else { return }
         try attachAnnexes(to: &record, in: txn)
-        let oldRotation = try store.rotation(of: record, in: txn)
+        let oldRotation = try store.rotations.rotation(of: record, in: txn)
         var update = RotationUpdate(record: record, rotation: oldRotation)
         if let check = oldRotation.check, check.invocation == key {
             update.rotation.endCheck(with: result, at: mutation.at)
@@ -146,8 +146,8 @@ extension Transition {
 
     /// Updates a secret's rotation. Called for every change to a secret.
     mutating func updateRotationAfterChange(_ record: SecretRecord, in txn: inout WriteTransaction) throws {
-        guard let oldRotation = try store.rotation(of: record.number, in: txn) else { return }
-        guard try store.primaryRegion(of: record, in: txn) == nil else { return }
+        guard let oldRotation = try store.rotations.rotation(of: record.number, in: txn) else { return }
+        guard try store.secrets.primaryRegion(of: record, in: txn) == nil else { return }
         var newRotation = oldRotation
         newRotation.handleSecretChange(record, at: mutation.at)
         try save(newRotation, of: record, replacing: oldRotation, in: &txn)
@@ -159,13 +159,13 @@ extension Transition {
         -> Bool
     {
         guard command.stage == .pending, command.moveTo == nil, let record = try find(command.secret, in: txn),
-            let run = try store.rotation(of: record.number, in: txn)?.run
+            let run = try store.rotations.rotation(of: record.number, in: txn)?.run
         else { return false }
         return !run.hasValue && run.token == command.removeFrom
     }
 
     mutating func removeRotation(of record: SecretRecord, in txn: inout WriteTransaction) throws {
-        guard let oldRotation = try store.rotation(of: record.number, in: txn) else { return }
+        guard let oldRotation = try store.rotations.rotation(of: record.number, in: txn) else { return }
         if let key = oldRotation.invocation ?? oldRotation.check?.invocation { try cancelIfUnclaimed(key, in: &txn) }
         try moveAlarm(.rotation(record), from: oldRotation.dueAt(secret: record.number), to: nil, in: &txn)
         try delete(tables.rotations, key: StateKeys.number(record.number).span.bytes, in: &txn)

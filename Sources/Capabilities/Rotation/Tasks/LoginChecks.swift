@@ -45,21 +45,23 @@ extension StateHandle {
     }
 }
 
-extension StateStore {
+extension RotationQueries {
     /// Returns the secrets of all accounts that this cluster rotates, except those that have no login.
     func secretsWithRotatedLogins() throws -> [SecretARN] {
-        let accounts = try withIndex(RotationGroup.self) { index, _ in Set(index.entries.keys.map(\.account)) }
+        let accounts = try store.withIndex(RotationGroup.self) { index, _ in Set(index.entries.keys.map(\.account)) }
         var secrets: [SecretARN] = []
         for account in accounts {
             var query = ListQuery(account: account)
             repeat {
-                let page = try list(query) { $0.rotation?.settings?.isEnabled == true && $0.primaryRegion == nil }
-                try environment.read { txn in
+                let page = try store.secrets.list(query) {
+                    $0.rotation?.settings?.isEnabled == true && $0.primaryRegion == nil
+                }
+                try store.environment.read { txn in
                     for record in page.records {
                         guard let function = record.rotation?.settings?.function,
                             try loginCheckSupport(of: function, in: account, txn) != .noLogin
                         else { continue }
-                        secrets.append(arn(of: record))
+                        secrets.append(store.secrets.arn(of: record))
                     }
                 }
                 query.cursor = page.next
@@ -69,13 +71,13 @@ extension StateStore {
     }
 
     func loginCheckProgress() throws -> LoginChecks.Progress {
-        let pendingCounts = try withIndex(RotationGroup.self) { index, _ in
+        let pendingCounts = try store.withIndex(RotationGroup.self) { index, _ in
             index.entries.filter { $0.key.kind == .loginCheckPending }.map { ($0.key.account, $0.value.count) }
         }
         var progress = LoginChecks.Progress()
         for (account, count) in pendingCounts {
             progress.pendingCount += count
-            for invocation in try claimedInvocations(of: account) {
+            for invocation in try store.functions.claimedInvocations(of: account) {
                 if case .rotationStep(_, _, _, isTest: true) = invocation.purpose { progress.isRunning = true }
             }
         }
@@ -84,7 +86,7 @@ extension StateStore {
 
     /// Returns the secrets whose login is refused or unchecked.
     func unverifiedLogins() throws -> [(arn: SecretARN, problem: LoginChecks.Problem)] {
-        try withIndex(RotationGroup.self) { index, txn in
+        try store.withIndex(RotationGroup.self) { index, txn in
             var logins: [(arn: SecretARN, problem: LoginChecks.Problem)] = []
             for (group, entries) in index.entries where [.loginRefused, .loginUnchecked].contains(group.kind) {
                 for entry in entries {

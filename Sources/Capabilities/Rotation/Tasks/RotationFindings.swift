@@ -89,7 +89,7 @@ final class RotationFindings: Sendable {
 
     private func dormancyFindings() throws -> [Finding] {
         try [RotationGroup.Kind.dormant, .dormantAtPrimary].flatMap { kind in
-            Dictionary(grouping: try store.dormantRotations(kind), by: \.arn.account).map { account, entries in
+            Dictionary(grouping: try store.rotations.dormant(kind), by: \.arn.account).map { account, entries in
                 let (code, text, advice) =
                     kind == .dormant
                     ? (
@@ -135,7 +135,8 @@ final class RotationFindings: Sendable {
     ) throws -> [Finding] {
         var findings: [Finding] = []
         for entry in entries.prefix(limit) {
-            guard let (rotation, arn) = try store.rotationWithARN(row: entry.key, of: group.account, in: txn) else {
+            guard let (rotation, arn) = try store.rotations.rotationWithARN(row: entry.key, of: group.account, in: txn)
+            else {
                 continue
             }
             let (text, advice) =
@@ -171,7 +172,7 @@ final class RotationFindings: Sendable {
             )
         }
         let event = rotation.events.last { $0.kind == .stepFailed }
-        let cause = try store.loggableError(of: event, by: run.function, in: txn)
+        let cause = try store.rotations.loggableError(of: event, by: run.function, in: txn)
         return (
             "The rotation fails at \(event?.step ?? run.step): \(cause) Fix the cause, then retry.",
             "conclave rotation retry \(arn)"
@@ -184,10 +185,10 @@ final class RotationFindings: Sendable {
     ) throws -> [Finding] {
         var findings: [Finding] = []
         for entry in entries.prefix(limit) {
-            guard let (rotation, arn) = try store.rotationWithARN(row: entry.key, of: group.account, in: txn),
+            guard let (rotation, arn) = try store.rotations.rotationWithARN(row: entry.key, of: group.account, in: txn),
                 let login = rotation.login
             else { continue }
-            let cause = try store.loginProblemCause(of: rotation, in: txn)
+            let cause = try store.rotations.loginProblemCause(of: rotation, in: txn)
             let (text, advice) = describe(login, of: arn, cause: cause)
             findings.append(
                 Finding(
@@ -236,7 +237,7 @@ final class RotationFindings: Sendable {
         var currentHeads: [AccountID: QueueHead] = [:]
         for account in accounts {
             guard
-                let step = try store.waitingInvocations(
+                let step = try store.functions.waitingInvocations(
                     of: account, functions: nil, limit: Self.queueScanLimit, hold: hold
                 ).first(
                     where: { $0.deadline == nil })
@@ -246,7 +247,8 @@ final class RotationFindings: Sendable {
                 ?? QueueHead(invocation: step, firstSeenAt: instant)
             if !head.isReported, instant - head.firstSeenAt >= Self.idleTimeout {
                 head.isReported =
-                    try instant - head.firstSeenAt >= Self.busyTimeout || store.claimedInvocations(of: account).isEmpty
+                    try instant - head.firstSeenAt >= Self.busyTimeout
+                    || store.functions.claimedInvocations(of: account).isEmpty
             }
             currentHeads[account] = head
         }
@@ -262,17 +264,17 @@ final class RotationFindings: Sendable {
     }
 }
 
-extension StateStore {
+extension RotationQueries {
     /// Returns an event's error as a sentence, if a built-in function wrote it. Other functions could quote any secret
     /// that they can read, and findings are logged.
     func loggableError(of event: RotationEvent?, by function: String, in txn: borrowing ReadTransaction) throws
         -> String
     {
         let fallback = "'conclave rotation show' has the function's error."
-        guard let event, let key = FunctionARN(function, in: scope)?.key,
-            let storedFunction = try self.function(key, in: txn)
+        guard let event, let key = FunctionARN(function, in: store.scope)?.key,
+            let storedFunction = try store.functions.function(key, in: txn)
         else { return fallback }
-        let content = try LambdaFunction(storedFunction, of: key.account, in: scope).content
+        let content = try LambdaFunction(storedFunction, of: key.account, in: store.scope).content
         guard content.changedAt <= event.at.millisecondsSince1970,
             BuiltInFunction.allCases.contains(where: { $0 != .url && $0.handler == content.handler })
         else { return fallback }

@@ -38,7 +38,7 @@ package struct RotationScheduler: LeaderTask {
 
     private func proposeDueCommands(with state: StateHandle) async throws -> Int {
         let now = state.now
-        let dueCommands = try state.store.dueCommands(by: now, limit: Self.proposalsMax, gate: gate)
+        let dueCommands = try state.store.rotations.dueCommands(by: now, limit: Self.proposalsMax, gate: gate)
         try await state.propose(all: dueCommands, at: now).throwIfAllRefused()
         return dueCommands.count
     }

@@ -102,7 +102,7 @@ struct SealHandler: Sendable {
         case .kms(let key): source = try await KMSSeal(key: key, clusterID: keyring.clusterID).encrypt(.random())
         case .tpm: source = try await TPMSeal.make()
         }
-        if case .kms(let key, _) = source, (try? task.store.material(ofKeyNamed: key.keyID, for: .nobody)) != nil {
+        if case .kms(let key, _) = source, (try? task.store.kms.material(ofKeyNamed: key.keyID, for: .nobody)) != nil {
             throw CommandFailure(
                 "that key is in this cluster, and cannot open it when all nodes are down; use another KMS")
         }

@@ -19,7 +19,7 @@ extension AccountView {
     /// Returns the secret at `address`, even if it is scheduled for deletion. `withDeprecated` also loads its
     /// unlabelled versions.
     func find(_ address: SecretAddress, withDeprecated: Bool = false) throws(StateFailure) -> Reply<SecretRecord?> {
-        try read(address.key) { store in try store.record(at: address, withDeprecated: withDeprecated) }
+        try read(address.key) { store in try store.secrets.record(at: address, withDeprecated: withDeprecated) }
     }
 
     /// The secret at `address`, which must exist.
@@ -32,7 +32,7 @@ extension AccountView {
 
     /// The resource policy of the secret at `address`, which must exist and not be scheduled for deletion.
     func policy(_ address: SecretAddress) throws(StateFailure) -> Reply<StoredPolicy> {
-        try read(address.key) { store in try store.policy(at: address) }.map { policy throws(StateFailure) in
+        try read(address.key) { store in try store.secrets.policy(at: address) }.map { policy throws(StateFailure) in
             guard let policy else { throw .refused(.secretNotFound) }
             guard !policy.isScheduledForDeletion else { throw .refused(.secretMarkedForDeletion) }
             return policy
@@ -46,7 +46,9 @@ extension AccountView {
     {
         let cluster = replicatedState
         let eventLoop = eventLoop
-        let search: @Sendable (StateStore) throws -> ListPage = { store in try store.list(query, where: isIncluded) }
+        let search: @Sendable (StateStore) throws -> ListPage = { store in
+            try store.secrets.list(query, where: isIncluded)
+        }
         return try read(nil) { _ in () }.flatMap { (_: Void) throws(StateFailure) -> Reply<ListPage> in
             .later(eventLoop.makeFutureWithTask { try cluster.query(search) })
         }
@@ -72,7 +74,9 @@ extension AccountView {
         _ address: SecretAddress, knownReference: SecretReference? = nil,
         _ command: @escaping @Sendable (SecretReference) -> Command
     ) throws(StateFailure) -> Reply<Outcome> {
-        if let reference = try replicatedState.query({ store in try knownReference ?? store.reference(at: address) }) {
+        if let reference = try replicatedState.query({ store in
+            try knownReference ?? store.secrets.reference(at: address)
+        }) {
             return try change(reference, at: address, attemptsLeft: Self.attemptsMax, command)
         }
         return try require(address).flatMap { record throws(StateFailure) in

@@ -32,7 +32,7 @@ extension Call {
         return identifier.address(for: account).map { .local($0) } ?? .otherRegion
     }
 
-    package func arn(of secret: SecretRecord) -> SecretARN { services.state.store.arn(of: secret) }
+    package func arn(of secret: SecretRecord) -> SecretARN { services.state.store.secrets.arn(of: secret) }
 
     /// Returns the secret, even if it is scheduled for deletion. `withDeprecated` also loads its unlabelled versions.
     package func find(_ target: SecretTarget, withDeprecated: Bool = false) throws(APIError) -> Reply<SecretRecord?> {

@@ -40,7 +40,7 @@ package enum GetSecretValue: ReadOperation, SecretIDOperation {
                 capacity: answerByteCountHint(name: name, valueByteCount: value.plaintextByteCountMax))
             json.beginObject()
             json.beginValue(arn: context.arn, name: name, versionID: context.versionID, stored.kind)
-            try call.store.valueCipher.write(value, for: context, under: material, to: &json)
+            try call.store.secrets.valueCipher.write(value, for: context, under: material, to: &json)
             json.endValue(labels: stored.labels, createdAt: stored.createdAt)
             json.endObject()
             return json.finish()

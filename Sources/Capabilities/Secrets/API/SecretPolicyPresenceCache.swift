@@ -20,7 +20,7 @@ final class SecretPolicyPresenceCache: Component {
         let index = applier.policyChangeIndex
         if let cachedResult = cached.withLocal({ $0 }), cachedResult.policyIndex == index { return cachedResult.exist }
         // A policy that is applied but not yet committed is invisible here, so assume that one exists.
-        guard let lookup = try? store.hasResourcePolicies(), lookup.appliedIndex >= index else { return true }
+        guard let lookup = try? store.secrets.hasResourcePolicies(), lookup.appliedIndex >= index else { return true }
         cached.withLocal { $0 = (lookup.exist, index) }
         return lookup.exist
     }

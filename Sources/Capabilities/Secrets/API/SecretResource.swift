@@ -94,9 +94,10 @@ final class SecretResource: CapabilityResource {
         }
         return try call.withAPIErrors { [call] () throws(StateFailure) -> Reply<SecretAccessAttributes?> in
             if requirement.isOptimistic {
-                return .now(try call.state.replicatedState.query { store in try store.accessAttributes(of: address) })
+                return .now(
+                    try call.state.replicatedState.query { store in try store.secrets.accessAttributes(of: address) })
             }
-            return try call.state.read(address.key) { store in try store.accessAttributes(of: address) }
+            return try call.state.read(address.key) { store in try store.secrets.accessAttributes(of: address) }
         }.map { [call, id] storedAttributes throws(APIError) in
             var call = call
             if !requirement.isReadOnly { call.state.permit?.resourceFingerprint = storedAttributes?.fingerprint }
@@ -144,7 +145,7 @@ final class SecretResource: CapabilityResource {
     /// secret that was requested by name.
     func addToAuditRecord(in fields: inout AuditFields, scope: ARNScope, resolvingIn store: StateStore?) {
         guard !fields.has(.secret), let address = target.address else { return }
-        if let reference = try? store?.reference(at: address) {
+        if let reference = try? store?.secrets.reference(at: address) {
             return fields.add(secret: scope.arn(account: address.key.account, reference))
         }
         fields.add(requested: address, in: scope)

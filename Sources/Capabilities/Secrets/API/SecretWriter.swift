@@ -38,7 +38,7 @@ package struct SecretWriter: Sendable {
                 let arn = store.scope.arn(account: address.key.account, secret)
                 return command(
                     secret,
-                    store.valueCipher.newVersion(
+                    store.secrets.valueCipher.newVersion(
                         version, value, of: arn, at: now, under: encryption?.material, by: author))
             }
         }
@@ -50,7 +50,7 @@ extension Call {
     /// Only if that fails does it wait for the latest state and try again.
     package func writer(of target: SecretTarget, version: VersionID) throws(APIError) -> Reply<SecretWriter> {
         let address = try address(target)
-        if address.key.account == account, let head = try? store.head(at: address),
+        if address.key.account == account, let head = try? store.secrets.head(at: address),
             let writer = try? SecretWriter(of: head, at: address, version: version, self)
         {
             return .now(writer)

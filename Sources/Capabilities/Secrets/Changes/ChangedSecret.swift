@@ -31,12 +31,12 @@ package struct ChangedSecret: ChangedResource {
     package var resource: ResourceKey { SecretKey(account: arn.account, name: arn.name).resource }
 }
 
-extension StateStore {
+extension SecretQueries {
     func changedSecret(_ record: SecretRecord, in txn: borrowing some Transaction & ~Copyable) throws -> ChangedSecret {
         var versions: [ChangedSecret.Version] = []
         for version in record.versions where version.isLabelled {
             // A damaged value must not keep its secret from being removed.
-            guard let row = try tables.values.raw.get(StateKeys.number(version.valueNumber).span.bytes, in: txn),
+            guard let row = try store.tables.values.raw.get(StateKeys.number(version.valueNumber).span.bytes, in: txn),
                 let reference = try? ValueRow.keyReference(decoding: row)
             else { continue }
             versions.append(ChangedSecret.Version(id: version.id, labels: version.labels, keyReference: reference))

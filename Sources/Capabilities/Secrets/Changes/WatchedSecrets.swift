@@ -54,8 +54,8 @@ package struct WatchedSecrets: WatchableResources {
     package static func change(at key: [UInt8], in store: StateStore, _ txn: borrowing ReadTransaction) throws
         -> ChangedSecret?
     {
-        guard let record = try store.record(row: key, in: txn) else { return nil }
-        return try store.changedSecret(record, in: txn)
+        guard let record = try store.secrets.record(row: key, in: txn) else { return nil }
+        return try store.secrets.changedSecret(record, in: txn)
     }
 
     package func includes(_ removed: ChangedSecret) -> Bool { includes(removed.arn.reference, of: removed.arn.account) }
@@ -71,10 +71,10 @@ package struct WatchedSecrets: WatchableResources {
     }
 }
 
-extension StateStore {
+extension SecretQueries {
     /// Returns each account's oldest removed secret, if its retention period has ended.
     func expiredTombstones(by time: Timestamp, limit: Int) throws -> [SecretARN] {
-        try expiredTombstones(of: ChangedSecret.self, by: time, limit: limit).map(\.arn)
+        try store.expiredTombstones(of: ChangedSecret.self, by: time, limit: limit).map(\.arn)
     }
 }
 
@@ -87,7 +87,7 @@ extension Transition {
     /// Keeps a tombstone for watchers. Call it before the secret's rows are removed.
     mutating func writeTombstone(of record: SecretRecord, in txn: inout WriteTransaction) throws {
         guard try tracksChanges(in: txn) else { return }
-        var tombstone = try store.changedSecret(record, in: txn)
+        var tombstone = try store.secrets.changedSecret(record, in: txn)
         tombstone.index = index
         tombstone.changedAt = mutation.at
         try recordRemoval(removed: tombstone, resourceNumber: record.number, in: &txn)

@@ -40,9 +40,11 @@ struct ExpiryFindings {
                         with: problem, of: account, in: index, limit: min(remainingCount, scope.listedMax))
                     remainingCount -= keys.count
                     for key in keys {
-                        guard let record = try store.record(row: key, in: txn) else { continue }
+                        guard let record = try store.secrets.record(row: key, in: txn) else { continue }
                         findings.append(
-                            finding(problem, of: record, primaryRegion: try store.primaryRegion(of: record, in: txn)))
+                            finding(
+                                problem, of: record, primaryRegion: try store.secrets.primaryRegion(of: record, in: txn)
+                            ))
                     }
                     guard count > keys.count else { continue }
                     findings.append(
@@ -84,7 +86,7 @@ struct ExpiryFindings {
 
     /// - Parameter primaryRegion: The secret's primary region, if the secret is a replica.
     private func finding(_ problem: Problem, of record: SecretRecord, primaryRegion: String?) -> Finding {
-        let arn = store.arn(of: record).description
+        let arn = store.secrets.arn(of: record).description
         let owner = Finding.Owner.secret(record.account, arn: arn)
         let tag = ExpiryTag.key.rawValue
         let setTagCommand = AWSCommand.text(

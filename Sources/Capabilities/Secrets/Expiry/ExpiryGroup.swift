@@ -20,7 +20,7 @@ struct ExpiryGroup: RowGroup {
     static func groups(ofRow key: [UInt8], value: RawSpan, in store: StateStore, _ txn: borrowing ReadTransaction)
         throws -> [Self: Timestamp]
     {
-        guard let record = try store.record(row: key, in: txn) else {
+        guard let record = try store.secrets.record(row: key, in: txn) else {
             throw StoreError.corrupted(table: store.tables.dated.name)
         }
         let expiry = record.expiry

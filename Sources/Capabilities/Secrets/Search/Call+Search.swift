@@ -27,7 +27,7 @@ extension SecretNameIndex {
     package static func resource(of record: SecretRecord, _ call: Call, _ txn: borrowing ReadTransaction) throws -> (
         resource: Resource, arn: String
     ) {
-        let secret = try call.store.accessAttributes(of: record, in: txn)
+        let secret = try call.store.secrets.accessAttributes(of: record, in: txn)
         let attributes = call.services.identities.attributes(of: secret)
         let address = SecretAddress(
             key: SecretKey(account: secret.arn.account, name: secret.arn.name), suffix: secret.arn.suffix)

@@ -30,7 +30,7 @@ package struct SecretNameIndex: NameIndex {
     {
         let grantedPrefixes = allowedPrefixes.compactMap(namePrefix(ofNamesIn:))
         return grantedPrefixes.contains(where: query.prefix.starts(with:))
-            ? [[]] : grantedPrefixes + (try store.namesWithPolicies(matching: query))
+            ? [[]] : grantedPrefixes + (try store.secrets.namesWithPolicies(matching: query))
     }
 
     package func record(at _: RawSpan, value: RawSpan, in store: StateStore, _ txn: borrowing ReadTransaction) throws
@@ -40,7 +40,7 @@ package struct SecretNameIndex: NameIndex {
             throw StoreError.corrupted(table: store.tables.listing.name)
         }
         guard includesScheduled || !entry.isScheduled else { return nil }
-        guard let record = try store.record(row: entry.secret, in: txn) else {
+        guard let record = try store.secrets.record(row: entry.secret, in: txn) else {
             throw StoreError.corrupted(table: store.tables.listing.name)
         }
         return record
@@ -49,7 +49,7 @@ package struct SecretNameIndex: NameIndex {
     package static func complete(_ record: inout SecretRecord, in store: StateStore, _ txn: borrowing ReadTransaction)
         throws
     {
-        for observer in store.secretObservers {
+        for observer in store.secrets.observers {
             try observer.attachVisibleState(&record, isListed: true, in: store, txn)
         }
     }
@@ -74,23 +74,23 @@ package struct SecretNameIndex: NameIndex {
     }
 }
 
-extension StateStore {
+extension SecretQueries {
     /// Returns the matching names of secrets that have a resource policy. Decrypts no record: policies are keyed by
     /// secret number, and the creation-order index has both the number and the name.
     fileprivate func namesWithPolicies(matching query: NameQuery) throws -> [[UInt8]] {
         func secretNumber(endingKey key: RawSpan) -> UInt64 {
             key.unsafeLoadUnaligned(fromByteOffset: key.byteCount - MemoryLayout<UInt64>.size, as: UInt64.self)
         }
-        return try environment.read { txn in
+        return try store.environment.read { txn in
             var secretNumbers: Set<UInt64> = []
             var names: [[UInt8]] = []
-            try tables.policies.raw.forEach(in: txn) { key, _ in
+            try store.tables.policies.raw.forEach(in: txn) { key, _ in
                 secretNumbers.insert(secretNumber(endingKey: key))
                 return .continue
             }
             guard !secretNumbers.isEmpty else { return [] }
             let prefix = ListKey.prefix(account: query.account, order: .created)
-            try tables.listing.raw.forEach(prefix: prefix.span.bytes, in: txn) { key, value in
+            try store.tables.listing.raw.forEach(prefix: prefix.span.bytes, in: txn) { key, value in
                 guard secretNumbers.contains(secretNumber(endingKey: key)) else { return .continue }
                 ListKey.name(inValue: value).withUnsafeBytes { name in
                     if SecretNameIndex.mayMatch(name, query) {

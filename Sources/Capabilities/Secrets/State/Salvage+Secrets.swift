@@ -13,7 +13,7 @@ extension Salvage {
         try clear(tables.listing, tables.deletions, tables.dated)
         if !missingRows(tables.removals).isEmpty { try clear(tables.removals) }
         try forEachKey(tables.secrets) { key, txn in
-            guard var record = try store.record(row: key, in: txn) else { return }
+            guard var record = try store.secrets.record(row: key, in: txn) else { return }
             if try keepReadableVersions(of: &record, in: txn) {
                 var row: [UInt8] = []
                 record.encode(to: &row)
@@ -32,7 +32,7 @@ extension Salvage {
     /// Visits the surviving secrets. Used by the salvage steps of capabilities that keep rows about secrets.
     package func updateSecrets(_ body: (SecretRecord, inout WriteTransaction) throws -> Void) throws {
         try forEachKey(store.tables.secrets) { key, txn in
-            if let record = try store.record(row: key, in: txn) { try body(record, &txn) }
+            if let record = try store.secrets.record(row: key, in: txn) { try body(record, &txn) }
         }
     }
 
@@ -100,8 +100,8 @@ extension Salvage {
         var probe = record
         probe.versions = []
         probe.others = unlabelled
-        guard (try? store.loadVersions(into: &probe, in: txn)) != nil, let version = probe.versions.first else {
-            reportLoss(store.arn(of: record).description, "a version without a label is lost")
+        guard (try? store.secrets.loadVersions(into: &probe, in: txn)) != nil, let version = probe.versions.first else {
+            reportLoss(store.secrets.arn(of: record).description, "a version without a label is lost")
             return false
         }
         return keepIfReadable(version, of: record, in: txn)
@@ -111,14 +111,16 @@ extension Salvage {
     private func keepIfReadable(_ version: SecretVersion, of record: SecretRecord, in txn: borrowing WriteTransaction)
         -> Bool
     {
-        guard let hasKey = try? store.checkValue(of: version, in: record, txn) else {
+        guard let hasKey = try? store.secrets.checkValue(of: version, in: record, txn) else {
             let labels = version.labels.isEmpty ? "" : " (\(version.labels.map(\.rawValue).joined(separator: ", ")))"
             reportLoss(
-                store.arn(of: record).description, "the value of version \(version.id.rawValue)\(labels) is lost")
+                store.secrets.arn(of: record).description,
+                "the value of version \(version.id.rawValue)\(labels) is lost")
             return false
         }
         if !hasKey, mayHaveLostKeys {
-            reportLoss(store.arn(of: record).description, "a version is under a KMS key that is lost or deleted")
+            reportLoss(
+                store.secrets.arn(of: record).description, "a version is under a KMS key that is lost or deleted")
         }
         valueNumbers.formUnion([version.valueNumber, version.rowNumber].compactMap { $0 })
         return true
@@ -154,7 +156,7 @@ extension Salvage {
         let lossDescription =
             missingRows(table).keys.contains(key) ? "its policy is lost" : "it may have had a policy that is lost"
         reportLoss(
-            store.arn(of: record).description,
+            store.secrets.arn(of: record).description,
             "\(lossDescription), so only the account's root can use it until the root replaces or deletes the policy")
     }
 }

@@ -90,6 +90,6 @@ final class SecretObserverList: Sendable {
     init(_ observers: [any SecretObserver]) { self.observers = observers }
 }
 
-extension StateStore {
-    var secretObservers: [any SecretObserver] { schema.context(SecretObserverList.self).observers }
+extension SecretQueries {
+    var observers: [any SecretObserver] { store.schema.context(SecretObserverList.self).observers }
 }

@@ -27,19 +27,12 @@ extension KeyMaterial {
     package var keyID: KeyID? { KeyGeneration(reference: reference)?.key }
 }
 
-extension StateStore {
-    /// Returns the material for new values under the key.
-    ///
-    /// - Throws: `KeyFailure` if the key is disabled, pending deletion or deleted.
-    package func material(of key: KeyID) throws -> KeyMaterial? {
-        try material(ofKeyNamed: key.arn(in: scope), for: key.account)
-    }
-
+extension SecretQueries {
     /// Returns the protection that a secret had when it was last deleted; nil if its tombstone has expired.
     package func protectionAtDeletion(of secret: WholeSecret) throws -> SecretProtection? {
         var protection: SecretProtection?
-        try environment.read { txn in
-            try forEachRemoved(ChangedSecret.self, of: secret.arn.account, in: txn) { _, removed in
+        try store.environment.read { txn in
+            try store.forEachRemoved(ChangedSecret.self, of: secret.arn.account, in: txn) { _, removed in
                 let current = removed.versions.first { $0.labels.contains(.current) }
                 // A restore that was rolled back before its first value may not have set the policy.
                 guard removed.arn == secret.arn, current != nil || secret.record.versions.isEmpty else {
@@ -50,7 +43,7 @@ extension StateStore {
                 let isSameKey = current == nil || key == secret.currentKey
                 protection = SecretProtection(
                     policy: removed.accessAttributes.policy, tags: removed.accessAttributes.tags,
-                    kmsKeyID: isSameKey ? secret.protection.kmsKeyID : key?.arn(in: scope))
+                    kmsKeyID: isSameKey ? secret.protection.kmsKeyID : key?.arn(in: store.scope))
                 return .continue
             }
         }

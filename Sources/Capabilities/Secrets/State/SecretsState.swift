@@ -10,7 +10,7 @@ package enum SecretsState {
             migrations: [versionRowsMigration],
             context: SecretObserverList(observers), salvage: { try $0.salvageSecrets() },
             listOverdueDeletions: {
-                try $0.dueDeletions(by: $1, limit: $2).map { OverdueDeletion(.secret, arn: "\($0)") }
+                try $0.secrets.dueDeletions(by: $1, limit: $2).map { OverdueDeletion(.secret, arn: "\($0)") }
             })
     }
 
@@ -35,7 +35,7 @@ extension StateTables {
 extension TableDescription {
     /// Account and name -> sealed ``SecretRecord``.
     package static let secrets = TableDescription(
-        "secrets", snapshotOrder: 0, sweep: .secretsWithDataKeys, verify: { try $0.verifyAllValues() })
+        "secrets", snapshotOrder: 0, sweep: .secretsWithDataKeys, verify: { try $0.secrets.verifyAllValues() })
     /// Value number -> wrapped data key and ciphertext. Rows are appended, and the ciphertext never changes. Verified
     /// together with its secret.
     static let values = TableDescription(
@@ -45,7 +45,7 @@ extension TableDescription {
     package static let policies = TableDescription("policies", snapshotOrder: 2, sweep: .sealed(.policies), verify: nil)
     /// Account, sort order, sort key -> secret: the index that `ListSecrets` scans. See ``ListKey``.
     static let listing = TableDescription(
-        "listing", snapshotOrder: 3, sweep: nil, verify: { try $0.checkListing() }, hasRowChecksums: false)
+        "listing", snapshotOrder: 3, sweep: nil, verify: { try $0.secrets.checkListing() }, hasRowChecksums: false)
     /// Deletion date, secret number -> secret: the index of scheduled deletions.
     static let deletions = TableDescription("deletions", snapshotOrder: 4, sweep: nil, verify: nil)
     /// Row number -> sealed ``SecretVersion``, for unlabelled versions. See ``VersionRow``.

@@ -28,7 +28,8 @@ package struct DeletionSweeper: LeaderTask {
     func sweep(with state: StateHandle) async throws -> Int {
         let now = state.now
         let heldThrough = try state.store.postRestoreDeletionHold(at: now)?.holdsDeletionsDueBy
-        let dueSecrets = try state.store.dueDeletions(after: heldThrough, by: now, limit: Self.secretsPerSweepMax)
+        let dueSecrets = try state.store.secrets.dueDeletions(
+            after: heldThrough, by: now, limit: Self.secretsPerSweepMax)
         try await state.propose(all: dueSecrets.map { ($0.account, .purgeDeletedSecret($0.reference)) }, at: now)
             .throwIfAllRefused()
         return dueSecrets.count
@@ -38,7 +39,7 @@ package struct DeletionSweeper: LeaderTask {
     /// ``RemovalsHeader`` of its account.
     func pruneTombstones(with state: StateHandle) async throws {
         let now = state.now
-        let tombstones = try state.store.expiredTombstones(by: now, limit: Self.secretsPerSweepMax)
+        let tombstones = try state.store.secrets.expiredTombstones(by: now, limit: Self.secretsPerSweepMax)
         try await state.propose(all: tombstones.map { ($0.account, .purgeDeletedSecret($0.reference)) }, at: now)
             .throwIfAllRefused()
     }

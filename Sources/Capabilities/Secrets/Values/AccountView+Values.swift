@@ -11,7 +11,7 @@ extension AccountView {
         under material: KeyMaterial? = nil,
         by author: String? = nil
     ) -> NewVersion {
-        replicatedState.store.valueCipher.newVersion(
+        replicatedState.store.secrets.valueCipher.newVersion(
             id, value, of: arn(of: secret), at: now, under: material, by: author)
     }
 }

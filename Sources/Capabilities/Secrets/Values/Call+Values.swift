@@ -31,7 +31,8 @@ extension Call {
     {
         try readValue(try target(id), id: id, selector, permissions) { stored, value, material in
             DecryptedValue(
-                stored: stored, bytes: try store.valueCipher.plaintext(of: value, for: stored.context, under: material))
+                stored: stored,
+                bytes: try store.secrets.valueCipher.plaintext(of: value, for: stored.context, under: material))
         }
     }
 
@@ -64,7 +65,8 @@ extension Call {
         }
         let lookup = try withAPIErrors { () throws(StateFailure) in
             try services.state.query { store in
-                try store.withValue(at: address, selector, isForOwner: isOwner, authorize: denial) { stored, value in
+                try store.secrets.withValue(at: address, selector, isForOwner: isOwner, authorize: denial) {
+                    stored, value in
                     Result { () throws(APIError) in try decryptAndRecord(stored) { try decrypt(stored, value, $0) } }
                 }
             }

@@ -7,7 +7,7 @@ package import State
 extension SweepRule {
     /// Reseals a secret's row, and rewraps the data keys of its values in the same step.
     static let secretsWithDataKeys = SweepRule(.secrets, allowsConcurrentReads: true) { key, store, txn in
-        (try? store.record(row: key, in: txn)).map { "a value of \(store.arn(of: $0))" }
+        (try? store.secrets.record(row: key, in: txn)).map { "a value of \(store.secrets.arn(of: $0))" }
     } rewrap: { row, transition, txn in
         let (plaintext, cost) = try transition.reseal(row, in: &txn)
         return cost + (try transition.rewrapDataKeys(of: try SecretRecord(decoding: plaintext.span.bytes), in: &txn))
@@ -32,15 +32,16 @@ extension Transition {
     /// - Returns: The cost of the work, in the units of ``SweepCost``.
     package mutating func rewrapDataKeys(of secret: SecretRecord, in txn: inout WriteTransaction) throws -> Int {
         var record = secret
-        try store.loadVersions(into: &record, in: txn)
+        try store.secrets.loadVersions(into: &record, in: txn)
         let arn = arn(record).description
         var cost = record.versions.count * SweepCost.visitRow
         for version in record.versions {
-            guard let oldValue = try store.encryptedValue(of: version, in: txn),
+            guard let oldValue = try store.secrets.encryptedValue(of: version, in: txn),
                 isWrappedUnderOldTerm(oldValue.wrappedDataKey.span.bytes)
             else { continue }
             try replaceValue(
-                of: version, by: try store.valueCipher.rewrapped(oldValue, of: version, arn: arn, term: keyTerm),
+                of: version,
+                by: try store.secrets.valueCipher.rewrapped(oldValue, of: version, arn: arn, term: keyTerm),
                 in: &txn)
             cost += SweepCost.rewrapKey - SweepCost.visitRow + oldValue.ciphertext.count / SweepCost.bytesPerUnit
         }

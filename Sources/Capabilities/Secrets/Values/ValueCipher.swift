@@ -115,8 +115,8 @@ package struct ValueCipher: Sendable {
     }
 }
 
-extension StateStore {
-    package var valueCipher: ValueCipher { ValueCipher(keyring) { (try? self.level()) ?? .v0_1 } }
+extension SecretQueries {
+    package var valueCipher: ValueCipher { ValueCipher(store.keyring) { (try? store.level()) ?? .v0_1 } }
 }
 
 extension StoredVersion {

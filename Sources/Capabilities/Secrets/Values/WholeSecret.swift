@@ -60,7 +60,7 @@ extension WholeSecret {
     package init(from reader: inout ByteReader, keysIn store: StateStore) throws {
         let headBytes = try reader.field(length: .uint32, max: .max)
         record = try SecretRecord(decoding: headBytes.span.bytes)
-        arn = store.arn(of: record)
+        arn = store.secrets.arn(of: record)
         policy = try reader.optionalText(max: StateLimits.policyBytesMax)
         for _ in 0..<(try reader.count(max: .max)) {
             let version = try reader.secretVersion()
@@ -68,20 +68,20 @@ extension WholeSecret {
             guard try reader.flag() else { continue }
             let value = try reader.encryptedValue()
             let generation = KeyGeneration(reference: value.keyReference)
-            let material = try generation.flatMap { try store.material($0) }
+            let material = try generation.flatMap { try store.kms.material($0) }
             if generation == nil || material != nil { values.append((version, value, material)) }
         }
     }
 }
 
-extension StateStore {
+extension SecretQueries {
     /// Returns the secrets with that name in all accounts, including those scheduled for deletion.
     package func wholeSecrets(named name: SecretName) throws -> [WholeSecret] {
-        try accounts().compactMap { account in try wholeSecret(SecretKey(account: account, name: name)) }
+        try store.accounts().compactMap { account in try wholeSecret(SecretKey(account: account, name: name)) }
     }
 
     package func wholeSecret(_ key: SecretKey) throws -> WholeSecret? {
-        try environment.read { txn in
+        try store.environment.read { txn in
             guard let record = try record(key, in: txn) else { return nil }
             return try loadWholeSecret(record, in: txn)
         }
@@ -89,8 +89,8 @@ extension StateStore {
 
     /// Visits the record of every secret, without its unlabelled versions.
     package func forEachSecret(_ visit: (SecretRecord) throws -> Void) throws {
-        try environment.read { txn in
-            try tables.secrets.raw.forEach(in: txn) { key, _ in
+        try store.environment.read { txn in
+            try store.tables.secrets.raw.forEach(in: txn) { key, _ in
                 if let record = try record(row: key.array, in: txn) { try visit(record) }
                 return .continue
             }
@@ -102,15 +102,15 @@ extension StateStore {
         var secretCount = 0
         var valueCount = 0
         var lostValueCount = 0
-        try environment.read { txn in
-            try tables.secrets.raw.forEach(in: txn) { key, _ in
+        try store.environment.read { txn in
+            try store.tables.secrets.raw.forEach(in: txn) { key, _ in
                 guard let record = try record(row: key.array, in: txn) else {
-                    throw StoreError.corrupted(table: tables.secrets.name)
+                    throw StoreError.corrupted(table: store.tables.secrets.name)
                 }
                 secretCount += 1
                 do {
                     let secret = try loadWholeSecret(record, in: txn)
-                    try secret.forEachPlaintext(with: keyring) { _, _ in valueCount += 1 }
+                    try secret.forEachPlaintext(with: store.keyring) { _, _ in valueCount += 1 }
                     lostValueCount += secret.undecryptableCount
                 } catch  where StateDamage(error) != nil {
                     throw StateDamage(cause: "a version of \(arn(of: record)) is missing or does not decrypt")
@@ -128,13 +128,13 @@ extension StateStore {
         -> Bool
     {
         guard let value = try encryptedValue(of: version, in: txn) else {
-            throw StoreError.corrupted(table: tables.values.name)
+            throw StoreError.corrupted(table: store.tables.values.name)
         }
         let generation = KeyGeneration(reference: value.keyReference)
-        if let generation, try key(generation.key, in: txn) == nil { return false }
+        if let generation, try store.kms.key(generation.key, in: txn) == nil { return false }
         _ = try valueCipher.plaintext(
             of: value, version: version.id, kind: version.kind, createdAt: version.createdAt, in: arn(of: record),
-            under: try generation.flatMap { try material($0, in: txn) })
+            under: try generation.flatMap { try store.kms.material($0, in: txn) })
         return true
     }
 
@@ -143,19 +143,19 @@ extension StateStore {
     {
         var record = storedRecord
         try loadVersions(into: &record, in: txn)
-        let policy = try open(tables.policies, key: StateKeys.number(record.number).span.bytes, in: txn)
+        let policy = try store.open(store.tables.policies, key: StateKeys.number(record.number).span.bytes, in: txn)
         var wholeSecret = WholeSecret(
             record: record, arn: arn(of: record), policy: policy.map { String(decoding: $0, as: UTF8.self) })
         for version in record.versions {
             guard let value = try encryptedValue(of: version, in: txn) else {
-                throw StoreError.corrupted(table: tables.values.name)
+                throw StoreError.corrupted(table: store.tables.values.name)
             }
             guard let generation = KeyGeneration(reference: value.keyReference) else {
                 wholeSecret.values.append((version, value, nil))
                 continue
             }
-            if try key(generation.key, in: txn) != nil {
-                wholeSecret.values.append((version, value, try material(generation, in: txn)))
+            if try store.kms.key(generation.key, in: txn) != nil {
+                wholeSecret.values.append((version, value, try store.kms.material(generation, in: txn)))
             }
         }
         return wholeSecret

@@ -138,7 +138,8 @@ enum CreateSecretOperation: Operation {
         if case .version(let arn, _, _)? = outcome.secretAnswer, arn.suffix == secret.suffix { return .now(outcome) }
         if case .failed(.accessChanged) = outcome { return .now(outcome) }
         let address = SecretAddress(key: SecretKey(account: call.account, name: secret.name))
-        return try call.read { try $0.accessAttributes(of: address) }.map { attributes throws(APIError) -> Outcome in
+        return try call.read { try $0.secrets.accessAttributes(of: address) }.map {
+            attributes throws(APIError) -> Outcome in
             guard let attributes else { return outcome }
             let existingSecret = Resource.secret(
                 .local(address), id: input.name, attributes: call.services.identities.attributes(of: attributes))

@@ -79,7 +79,7 @@ enum ListSecretVersionIds: SecretOperation {
         let listed = remaining.filter { input.includesDeprecated || $0.isLabelled }
         var page = listed.prefix(Int(input.maxResults))
         for (place, version) in zip(page.indices, page) {
-            if let key = try call.store.runQuery({ try $0.keyID(of: version) }) { page[place].kmsKeyID = key.arn(in: call.services.scope) }
+            if let key = try call.store.runQuery({ try $0.secrets.keyID(of: version) }) { page[place].kmsKeyID = key.arn(in: call.services.scope) }
         }
         var nextToken: String?
         if page.count < listed.count, let last = page.last {

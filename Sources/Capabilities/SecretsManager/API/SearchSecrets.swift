@@ -116,7 +116,7 @@ package enum SearchSecrets: Operation {
             var description = SecretDescription(record, call, versionsMember: "SecretVersionsToStages")
             description.expiry = record.expiry
             let report = try call.store.runQuery {
-                record.rotation?.settings == nil ? nil : try $0.rotationReport(of: record)
+                record.rotation?.settings == nil ? nil : try $0.rotations.report(of: record)
             }
             return ClosureOutput { [description] json in
                 description.write(to: &json)

@@ -78,7 +78,8 @@ enum UpdateSecretOperation: SecretOperation {
             named: kmsKeyID, for: arn, legacyKeyID: record.hasOwnKey ? nil : record.kmsKeyID)
         let material = try key?.material()
         let version = try input.value.value().map {
-            call.store.valueCipher.newVersion(token, $0, of: arn, at: call.now, under: material, by: call.principal.arn)
+            call.store.secrets.valueCipher.newVersion(
+                token, $0, of: arn, at: call.now, under: material, by: call.principal.arn)
         }
         let alias = try? call.keyName(kmsKeyID).aliasName
         var rewrappedKeys: [ChangeSecretKey.RewrappedKey] = []
@@ -106,7 +107,7 @@ enum UpdateSecretOperation: SecretOperation {
         let address = SecretAddress(key: record.key, suffix: record.suffix)
         guard
             case .success(let storedValue) = try call.store.runQuery({
-                try $0.value(at: address, VersionSelector(id: id))
+                try $0.secrets.value(at: address, VersionSelector(id: id))
             })
         else { throw .accessChanged }
         do throws(APIError) {
@@ -120,7 +121,7 @@ enum UpdateSecretOperation: SecretOperation {
             return ChangeSecretKey.RewrappedKey(
                 id,
                 to: try call.store.runQuery {
-                    try $0.valueCipher.rewrapped(storedValue, from: oldMaterial, to: newMaterial)
+                    try $0.secrets.valueCipher.rewrapped(storedValue, from: oldMaterial, to: newMaterial)
                 })
         } catch {
             guard error.code.jsonForm.status < 500 else { throw error }

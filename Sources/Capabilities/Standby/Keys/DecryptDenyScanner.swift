@@ -25,7 +25,7 @@ struct DecryptDenyScanner: Sendable {
     mutating func regionalDenies(in store: StateStore, standby: String, keys: MatchedKeys) throws -> [String] {
         guard !keys.primaryAliases.isEmpty else { return [] }
         var names: [String] = []
-        for account in try store.sharedAccounts(with: standby) {
+        for account in try store.standbyKeys.sharedAccounts(with: standby) {
             for (name, policy) in try refresh(account, from: store).policiesByRow.values.joined() {
                 let isRegional = policy.deniesDecrypt(in: store.scope.region, butNotIn: standby) { region, keyID in
                     (region == standby ? keys.standbyAliases : keys.primaryAliases)[keyID] ?? []

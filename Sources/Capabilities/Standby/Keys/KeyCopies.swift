@@ -97,7 +97,7 @@ struct KeyCopies {
             for key in try rowKeys(withPrefix: rowKey(.aliasLoss, account), in: txn) {
                 let uuid = String(decoding: key.suffix(Self.uuidByteCount), as: UTF8.self)
                 let aliases = try decodeRow(at: partKey(account, uuid, 0), in: txn, KeyCopy.init(from:))?.aliases ?? []
-                let localKeys = try aliases.compactMap { try store.keyID(.alias(account, $0), in: txn)?.uuidValue }
+                let localKeys = try aliases.compactMap { try store.kms.keyID(.alias(account, $0), in: txn)?.uuidValue }
                 rows.append((key, AliasLoss.redelivered(localKeys: localKeys).row))
             }
         case .suspend(let account): rows = [(rowKey(.complete, account), nil)]

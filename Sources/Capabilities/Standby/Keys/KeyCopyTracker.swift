@@ -21,7 +21,7 @@ struct KeyCopyTracker: Sendable {
         let aliasesByKey: [KeyID: [String]]
     }
 
-    /// The ``StateStore/keyRevision(for:)`` up to which updates were produced.
+    /// The ``StandbyKeyQueries/keyRevision(for:)`` up to which updates were produced.
     private(set) var revision: UInt64?
     var redelivery = Redelivery.done
     private var sentAccounts: [AccountID: SentAccount] = [:]
@@ -30,8 +30,10 @@ struct KeyCopyTracker: Sendable {
     mutating func updates(from store: StateStore, for region: String) throws -> [KeyCopyUpdate] {
         // The nested reads share this snapshot.
         try store.environment.read { txn in
-            revision = try store.keyRevision(for: region)
-            return try store.sharedAccounts(with: region).flatMap { try updates(of: $0, from: store, in: txn) }
+            revision = try store.standbyKeys.keyRevision(for: region)
+            return try store.standbyKeys.sharedAccounts(with: region).flatMap {
+                try updates(of: $0, from: store, in: txn)
+            }
         }
     }
 
@@ -43,15 +45,17 @@ struct KeyCopyTracker: Sendable {
             return []
         }
         // Nil if any key may have changed.
-        let changes = try sent.flatMap { try store.keyChanges(of: account, after: $0.revision)?.changes }
+        let changes = try sent.flatMap { try store.kms.keyChanges(of: account, after: $0.revision)?.changes }
         if let sent, changes?.isEmpty == true {
             sentAccounts[account] = SentAccount(revision: revision, aliasesByKey: sent.aliasesByKey)
             return []
         }
         let changedKeys = changes.map { Set($0.compactMap(\.changedKey)) }
-        let keys = try store.keyUUIDs(of: account).compactMap { try store.keyID(named: $0, for: account, in: txn) }
-            .filter { !$0.isDefault && !$0.isParameterDefault }
-        let aliasesByKey = try store.aliasesByKey(of: account)
+        let keys = try store.kms.keyUUIDs(of: account).compactMap {
+            try store.replicas.keyID(named: $0, for: account, in: txn)
+        }
+        .filter { !$0.isDefault && !$0.isParameterDefault }
+        let aliasesByKey = try store.standbyKeys.aliasesByKey(of: account)
         var current: [KeyID: [String]] = [:]
         var updates: [KeyCopyUpdate] = []
         for key in keys {
@@ -59,10 +63,11 @@ struct KeyCopyTracker: Sendable {
             current[key] = aliases
             let hasNewAliases = aliases != sent?.aliasesByKey[key]
             if hasNewAliases { redelivery = .awaitingPass }
-            guard hasNewAliases || changedKeys?.contains(key) != false, let record = try store.key(key, in: txn) else {
+            guard hasNewAliases || changedKeys?.contains(key) != false, let record = try store.kms.key(key, in: txn)
+            else {
                 continue
             }
-            let parts = KeyCopy(record: record, aliases: aliases, grants: try store.grants(on: key))
+            let parts = KeyCopy(record: record, aliases: aliases, grants: try store.kms.grants(on: key))
                 .parts(byteCountMax: StateLimits.deliveryBytesMax)
             updates += parts.enumerated().map { .put($1, part: UInt16($0), count: UInt16(parts.count)) }
         }
@@ -76,10 +81,10 @@ struct KeyCopyTracker: Sendable {
     /// Returns the updates that report a finished redelivery, once.
     mutating func finishRedelivery(from store: StateStore, to region: String) throws -> [KeyCopyUpdate] {
         guard case .awaitingDeliveries(let time) = redelivery,
-            try !store.hasPendingChanges(for: region, queuedBy: time)
+            try !store.standbyKeys.hasPendingChanges(for: region, queuedBy: time)
         else { return [] }
         redelivery = .done
-        return try store.sharedAccounts(with: region).map { .redelivered($0) }
+        return try store.standbyKeys.sharedAccounts(with: region).map { .redelivered($0) }
     }
 }
 
@@ -102,16 +107,16 @@ extension SecretReplication.Replica {
     }
 }
 
-extension StateStore {
+extension StandbyKeyQueries {
     /// Ignores replicas that wait for a usable key, which may take indefinitely. Requeuing clears that status, so such
     /// a replica has failed since, and the failed delivery has withheld the values under a former key.
     fileprivate func hasPendingChanges(for region: String, queuedBy time: Timestamp) throws -> Bool {
-        try environment.read { txn in
+        try store.environment.read { txn in
             var isPending = false
             for kind in [ReplicatedResource.Kind.secret, .parameter] where !isPending {
-                try forEachDelivery(to: region, of: kind, in: txn) { number, row in
+                try store.replicas.forEachDelivery(to: region, of: kind, in: txn) { number, row in
                     guard let since = row.changedSince, since <= time else { return .continue }
-                    let replicas = try replicationRow(of: number, in: txn)?.replication.replicas
+                    let replicas = try store.replicas.replicationRow(of: number, in: txn)?.replication.replicas
                     if replicas?.first(where: { $0.region == region })?.isWaitingForUsableKey == true {
                         return .continue
                     }

@@ -92,18 +92,19 @@ extension KeyComparisonRequest {
     }
 }
 
-extension StateStore {
+extension StandbyKeyQueries {
     func summary(of key: KeyRecord, alias: String, aliases: [String], for otherRegion: String) throws -> KeySummary {
         func digest(_ text: String) -> Digest { SHA256.hash(text.utf8.span.bytes) }
         func swapRegions(in text: String) -> String {
             // Splits at the longer name, since it may contain the shorter one.
-            let names = [scope.region, otherRegion].sorted { $0.count > $1.count }
+            let names = [store.scope.region, otherRegion].sorted { $0.count > $1.count }
             return text.split(separator: names[0], omittingEmptySubsequences: false)
                 .map { $0.replacing(names[1], with: names[0]) }.joined(separator: names[1])
         }
-        let grants = try grants(on: key.id).map { grant in
+        let grants = try store.kms.grants(on: key.id).map { grant in
             let constraint = grant.scope.constraint.map { "\($0.isExact) \($0.context.flattenedPairs)" } ?? ""
-            return "\(grant.grantee) \(grant.scope.operations.sorted()) \(constraint.replacing(scope.region, with: ""))"
+            return
+                "\(grant.grantee) \(grant.scope.operations.sorted()) \(constraint.replacing(store.scope.region, with: ""))"
         }
         var tags: [UInt8] = []
         tags.write(list: key.tags.sorted { $0.key.rawValue < $1.key.rawValue }) { $0.write($1) }
@@ -118,7 +119,7 @@ extension StateStore {
 
     /// Returns the sorted aliases of each of the account's keys.
     func aliasesByKey(of account: AccountID) throws -> [KeyID: [String]] {
-        let aliases = try environment.read { txn in try self.aliases(of: account, in: txn) }
+        let aliases = try store.environment.read { txn in try store.kms.aliases(of: account, in: txn) }
         return Dictionary(grouping: aliases, by: \.key).mapValues { $0.map(\.name).sorted() }
     }
 
@@ -130,8 +131,10 @@ extension StateStore {
     }
 
     private func match(_ remote: KeySummary, of region: String, localAliases: [KeyID: [String]]) throws -> KeyMatch {
-        guard try environment.read({ txn in try isAccount(remote.account, sharedWith: region, in: txn) }),
-            let key = try key(.alias(remote.account, remote.alias))?.record
+        guard
+            try store.environment.read({ txn in try store.standby.isAccount(remote.account, sharedWith: region, in: txn)
+            }),
+            let key = try store.kms.key(.alias(remote.account, remote.alias))?.record
         else { return KeyMatch(keyID: nil, comparison: .unusable) }
         let comparison = try compare(key, aliases: localAliases[key.id] ?? [], with: remote, of: region)
         return KeyMatch(keyID: key.id.uuid, comparison: comparison)
@@ -145,7 +148,7 @@ extension StateStore {
         let local = try summary(of: key, alias: remote.alias, aliases: aliases, for: region)
         if local.policyDigest != remote.swappedPolicyDigest {
             guard local.policyDigest == remote.policyDigest else { return .policyDiffers }
-            if (try? Policy(stored: key.policy, for: .key))?.distinguishes(region, from: scope.region) ?? true {
+            if (try? Policy(stored: key.policy, for: .key))?.distinguishes(region, from: store.scope.region) ?? true {
                 return .policyNamesRegion
             }
         }
@@ -155,22 +158,22 @@ extension StateStore {
     }
 
     func supportsKeyCopies(with region: String) throws -> Bool {
-        try min(level(), level(ofRegion: region) ?? .v0_10) >= .v0_11
+        try min(store.level(), store.replicas.level(ofRegion: region) ?? .v0_10) >= .v0_11
     }
 
     func sharedAccounts(with region: String) throws -> [AccountID] {
-        try accounts().filter { account in
-            try environment.read { txn in try isAccount(account, sharedWith: region, in: txn) }
+        try store.accounts().filter { account in
+            try store.environment.read { txn in try store.standby.isAccount(account, sharedWith: region, in: txn) }
         }
     }
 
     /// A number that changes whenever a key, an alias, a grant, the sharing of an account or the cluster's level does.
     func keyRevision(for region: String) throws -> UInt64 {
-        let accounts = try accounts()
-        return try environment.read { txn in
-            var sum = UInt64(try level(in: txn).rawValue)
-            for account in accounts where try isAccount(account, sharedWith: region, in: txn) {
-                sum &+= try accountRevision(of: account, in: txn) ?? 0
+        let accounts = try store.accounts()
+        return try store.environment.read { txn in
+            var sum = UInt64(try store.level(in: txn).rawValue)
+            for account in accounts where try store.standby.isAccount(account, sharedWith: region, in: txn) {
+                sum &+= try store.accountRevision(of: account, in: txn) ?? 0
             }
             return sum
         }

@@ -8,7 +8,7 @@ internal import Secrets
 internal import State
 
 /// Findings about the keys of a rule's replicas.
-extension StateStore {
+extension StandbyKeyQueries {
     /// Bounds the cost of a status check. Further keys appear once the first ones are fixed.
     private static let examinedReplicasMax = 256
     private static let listedKeysMax = 20
@@ -16,14 +16,14 @@ extension StateStore {
     /// Names the keys and secrets behind the replicas that have failed with `result`.
     ///
     /// - Parameter rows: The keys of their rows in the table `replication`.
-    package func standbyKeyFindings(
+    package func findings(
         for result: DeliveryResult, in region: String, rows: some Sequence<[UInt8]>, _ txn: borrowing ReadTransaction
     ) throws -> [Finding] {
         guard [.keyNotFound, .keyWithoutAlias, .mixedKeys].contains(result) else { return [] }
-        var resolver = StandbyKeyResolver(store: self)
+        var resolver = StandbyKeyResolver(store: store)
         var findings: [String: Finding] = [:]
         for rowKey in rows.prefix(Self.examinedReplicasMax) where findings.count < Self.listedKeysMax {
-            guard let row = try replicationRow(at: rowKey, in: txn) else { continue }
+            guard let row = try store.replicas.replicationRow(at: rowKey, in: txn) else { continue }
             for key in try resolver.keys(of: row, in: region, txn) {
                 guard let finding = finding(about: key, of: row.resource, in: region) else { continue }
                 findings[finding.subject] = finding
@@ -35,7 +35,7 @@ extension StateStore {
     private func finding(about key: StandbyKey, of resource: ReplicatedResource, in region: String) -> Finding? {
         guard let name = key.name else { return nil }
         let account = resource.account
-        let arn = resource.arn(in: scope)
+        let arn = resource.arn(in: store.scope)
         switch key.refusal {
         case nil:
             let createKey = standbyCommand(in: region, "create-key", "--policy", "file://key-policy.json")
@@ -70,14 +70,14 @@ extension StateStore {
 
     /// Reports the standbys' keys that may allow other callers than this region's keys of the same alias.
     package func keyDifferenceFindings() throws -> [Finding] {
-        try standbyRecords(.outgoing).flatMap { record -> [Finding] in
-            guard let report = try keyReport(.outgoing, of: record.region) else { return [] }
+        try store.standby.records(.outgoing).flatMap { record -> [Finding] in
+            guard let report = try store.standby.keyReport(.outgoing, of: record.region) else { return [] }
             let findings = report.differences.map { difference in
                 Finding(
                     StandbyFindingCode.standbyKeyPolicyDiffers,
                     subject: subject(difference.alias, of: difference.account, in: record.region),
                     owner: .account(difference.account),
-                    text: difference.text(primary: scope.region, standby: record.region)
+                    text: difference.text(primary: store.scope.region, standby: record.region)
                         + " After a promotion or a switch-over, callers whom only this region's key refuses can read."
                         + " In the commands, replace STANDBY_URL with the endpoint of \(record.region).",
                     advice: advice(for: difference, in: record.region), gracePeriod: .seconds(8))
@@ -86,7 +86,7 @@ extension StateStore {
                 Finding(
                     StandbyFindingCode.standbyDenyDiffers, subject: "\(name) in \(record.region)",
                     text:
-                        "The policy denies kms:Decrypt for a key in \(scope.region), but not for the key with the same alias in \(record.region). The Deny holds there only until a promotion.",
+                        "The policy denies kms:Decrypt for a key in \(store.scope.region), but not for the key with the same alias in \(record.region). The Deny holds there only until a promotion.",
                     advice:
                         "Name the keys of both regions in the Deny, or use the condition key kms:ResourceAliases. Write * for the region in its other ARNs and conditions.",
                     gracePeriod: .seconds(8))
@@ -98,10 +98,11 @@ extension StateStore {
 
     /// Reports the regions with which a standby does not evaluate the policies of the primary's keys yet.
     package func keyEnforcementFindings() throws -> [Finding] {
-        try regions().map(\.region.name).filter(hasUnenforcedKeys).map { region in
+        try store.replicas.regions().map(\.region.name).filter(hasUnenforcedKeys).map { region in
             Finding(
                 StandbyFindingCode.standbyKeyPolicyUnenforced, subject: region,
-                text: "Between \(scope.region) and \(region), the standby does not evaluate the policies, grants and "
+                text:
+                    "Between \(store.scope.region) and \(region), the standby does not evaluate the policies, grants and "
                     + "tags of the primary's KMS keys. A caller whom only these refuse can read the replicas.",
                 advice: "Finish the upgrade in both regions, and let them connect. Until then, make each change to a "
                     + "key in both regions.",
@@ -110,14 +111,16 @@ extension StateStore {
     }
 
     private func hasUnenforcedKeys(with region: String) throws -> Bool {
-        let isStandby = try keyReport(.incoming, of: region) != nil
+        let isStandby = try store.standby.keyReport(.incoming, of: region) != nil
         let isSupported = try supportsKeyCopies(with: region)
-        guard try isStandby || !isSupported && keyReport(.outgoing, of: region) != nil else { return false }
-        let copies = KeyCopies(store: self, region: region)
+        guard try isStandby || !isSupported && store.standby.keyReport(.outgoing, of: region) != nil else {
+            return false
+        }
+        let copies = KeyCopies(store: store, region: region)
         return try sharedAccounts(with: region).contains { account in
-            try environment.read { txn in
+            try store.environment.read { txn in
                 if isSupported, try copies.areComplete(for: account, in: txn) { return false }
-                return try !aliases(of: account, in: txn).isEmpty
+                return try !store.kms.aliases(of: account, in: txn).isEmpty
             }
         }
     }
@@ -131,7 +134,7 @@ extension StateStore {
         }
         return switch difference.comparison {
         case .enabledOnlyInStandby:
-            "To use the key again, run 'aws kms enable-key' in \(scope.region). Otherwise disable its counterpart too. "
+            "To use the key again, run 'aws kms enable-key' in \(store.scope.region). Otherwise disable its counterpart too. "
                 + "With a key of account \(difference.account): \(run("disable-key"))"
         case .grantsDiffer:
             "Give both keys the same grants. With a key of account \(difference.account): \(run("list-grants"))"
@@ -146,17 +149,17 @@ extension StateStore {
     }
 
     private func subject(_ alias: String, of account: AccountID, in region: String) -> String {
-        ARNScope(partition: scope.partition, region: region).kmsARN(account: account, alias)
+        ARNScope(partition: store.scope.partition, region: region).kmsARN(account: account, alias)
     }
 
     /// The command that saves the policy of this region's key, with the two regions' names exchanged.
     private func savePolicyCommand(of alias: String, _ account: AccountID, for region: String) -> String {
-        let keyID = (try? key(.alias(account, alias)))?.record.id.uuid ?? alias
+        let keyID = (try? store.kms.key(.alias(account, alias)))?.record.id.uuid ?? alias
         let getPolicy = [
             "kms", "get-key-policy", "--key-id", keyID, "--policy-name", "default", "--query", "Policy", "--output",
             "text",
         ]
-        let names = [scope.region, region].sorted { $0.count > $1.count }
+        let names = [store.scope.region, region].sorted { $0.count > $1.count }
         let swap = "s/\(names[0])/@REGION@/g; s/\(names[1])/\(names[0])/g; s/@REGION@/\(names[1])/g"
         return "\(AWSCommand.text(in: account, getPolicy)) | sed \(swap.asShellWord) > key-policy.json"
     }
@@ -174,12 +177,12 @@ extension StandbyKeyResolver {
     {
         switch row.resource {
         case .secret(let secretKey, _):
-            guard let record = try store.record(secretKey, in: txn) else { return [] }
+            guard let record = try store.secrets.record(secretKey, in: txn) else { return [] }
             return [try key(of: record, in: txn)]
         case .parameter(let id, _):
             let delivered = row.replication.replicas.first { $0.region == region }?.deliveredUpToValueNumber
             var keys: [StandbyKey] = []
-            for (keyID, name) in try store.missingKeys(byReplicaOf: id, deliveredUpTo: delivered, in: txn) {
+            for (keyID, name) in try store.parameters.missingKeys(byReplicaOf: id, deliveredUpTo: delivered, in: txn) {
                 keys.append(try key(matching: keyID, named: name, for: id.account, in: txn))
             }
             return keys

@@ -11,7 +11,7 @@ internal import State
 
 /// Compares this region's keys with the standby's by alias, and requeues the replicas whose keys have changed.
 ///
-/// An empty request polls the standby's ``StateStore/keyRevision(for:)``. When either region's revision or the rules
+/// An empty request polls the standby's ``StandbyKeyQueries/keyRevision(for:)``. When either region's revision or the rules
 /// have changed, a pass sends the shared accounts' aliases and requeues. Both regions store the other's ``RemoteKey``s
 /// and the ``KeyReport``. The response is `revision | one KeyMatch per key`.
 ///
@@ -96,9 +96,9 @@ struct StandbyKeysChannel: DeliveryChannel {
     }
 
     private mutating func queueCopyRequests() async throws {
-        guard try store.supportsKeyCopies(with: region),
-            try isEnabled(rules: rules()) || store.keyReport(.incoming, of: region) != nil,
-            try store.keyRevision(for: region) != copies.revision
+        guard try store.standbyKeys.supportsKeyCopies(with: region),
+            try isEnabled(rules: rules()) || store.standby.keyReport(.incoming, of: region) != nil,
+            try store.standbyKeys.keyRevision(for: region) != copies.revision
         else { return }
         let requests: [KeyComparisonRequest]
         (copies, requests) = try await localCluster.runtime.runBlocking { [copies, store, region] in
@@ -111,7 +111,7 @@ struct StandbyKeysChannel: DeliveryChannel {
 
     private mutating func changedAliasRequests() async throws -> [KeyComparisonRequest] {
         guard try isEnabled(rules: rules()) else { return [] }
-        try aliases.refresh(from: store, for: region, revision: try store.keyRevision(for: region))
+        try aliases.refresh(from: store, for: region, revision: try store.standbyKeys.keyRevision(for: region))
         guard !aliases.unsent.isEmpty else { return [] }
         // The pass that requeues the aliases' replicas should follow without a delay.
         nextPollAt = localCluster.runtime.now
@@ -130,12 +130,12 @@ struct StandbyKeysChannel: DeliveryChannel {
     }
 
     private func rules() throws -> [StandbyRule] {
-        try store.standbyRecords(.outgoing).first { $0.region == region }?.rules ?? []
+        try store.standby.records(.outgoing).first { $0.region == region }?.rules ?? []
     }
 
     /// Replicas keep following after their rule is removed, so keys are still compared with a region that had a rule.
     private func isEnabled(rules: [StandbyRule]) throws -> Bool {
-        try !rules.isEmpty || store.keyReport(.outgoing, of: region) != nil
+        try !rules.isEmpty || store.standby.keyReport(.outgoing, of: region) != nil
     }
 
     /// Alternates between polling the standby, and starting a pass if anything has changed.
@@ -146,7 +146,8 @@ struct StandbyKeysChannel: DeliveryChannel {
             nextPollAt = localCluster.runtime.now + Self.pollInterval
             return try isEnabled(rules: rules) ? KeyComparisonRequest() : nil
         }
-        let inputs = Inputs(rules: rules, localRevision: try store.keyRevision(for: region), remoteRevision: revision)
+        let inputs = Inputs(
+            rules: rules, localRevision: try store.standbyKeys.keyRevision(for: region), remoteRevision: revision)
         guard inputs != lastPass?.inputs || copies.redelivery == .awaitingPass else { return nil }
         if copies.redelivery == .awaitingPass { copies.redelivery = .requeuing }
         try aliases.refresh(from: store, for: region, revision: inputs.localRevision)
@@ -176,9 +177,10 @@ struct StandbyKeysChannel: DeliveryChannel {
             aliasStatesDigest: SHA256.hash(statesText.utf8.span.bytes), differences: Array(listed),
             omittedCount: UInt64(pass.differences.count - listed.count),
             regionalDenies: Array((pass.regionalDenies ?? []).prefix(KeyReport.differencesMax)))
-        let storedReport = try store.keyReport(.outgoing, of: region)
+        let storedReport = try store.standby.keyReport(.outgoing, of: region)
         if report.aliasStatesDigest != storedReport?.aliasStatesDigest {
-            let (numbers, cursor) = try store.replicasWithChangedKeys(in: region, after: pass.requeueCursor) { key in
+            let (numbers, cursor) = try store.standbyKeys.replicasWithChangedKeys(in: region, after: pass.requeueCursor)
+            { key in
                 guard let key, let lastPass else { return true }
                 return lastPass.aliasStates[key] != pass.aliasStates[key]
             }
@@ -254,15 +256,15 @@ struct StandbyKeysChannel: DeliveryChannel {
         if !request.keys.isEmpty || request.copyUpdates != nil { try await localCluster.handle.catchUp() }
         if let updates = request.copyUpdates {
             try await localCluster.updateCopies(updates, of: region, session: session)
-        } else if request.report != nil, try !store.supportsKeyCopies(with: region) {
+        } else if request.report != nil, try !store.standbyKeys.supportsKeyCopies(with: region) {
             try await localCluster.updateCopies(store.accounts().map { .suspend($0) }, of: region, session: session)
         }
-        if let report = request.report, try report != store.keyReport(.incoming, of: region) {
+        if let report = request.report, try report != store.standby.keyReport(.incoming, of: region) {
             try await localCluster.proposeAndWait(.storeIncomingReport(region: region, session: session, report))
         }
         var response: [UInt8] = []
-        response.write(try store.keyRevision(for: region))
-        let matches = try store.matches(for: request.keys, of: region)
+        response.write(try store.standbyKeys.keyRevision(for: region))
+        let matches = try store.standbyKeys.matches(for: request.keys, of: region)
         let reader = RemoteKeyReader(store: store)
         let remoteKeys = try request.keys.compactMap { key -> RemoteKey? in
             guard key.alias != KeyHistory.stateName(ofKey: key.keyID) else { return nil }
@@ -301,15 +303,15 @@ private struct AliasTracker: Sendable {
     private var targets: [Name: Target] = [:]
     private var revision: UInt64?
 
-    /// Reads the aliases again, unless ``StateStore/keyRevision(for:)`` is unchanged.
+    /// Reads the aliases again, unless ``StandbyKeyQueries/keyRevision(for:)`` is unchanged.
     mutating func refresh(from store: StateStore, for region: String, revision: UInt64) throws {
         guard revision != self.revision else { return }
         var current: [Name: Target] = [:]
         names = []
-        let disabledKeys = Dictionary(grouping: try store.keys { $0.state != .enabled }.map(\.id), by: \.account)
-        for account in try store.sharedAccounts(with: region) {
+        let disabledKeys = Dictionary(grouping: try store.kms.keys { $0.state != .enabled }.map(\.id), by: \.account)
+        for account in try store.standbyKeys.sharedAccounts(with: region) {
             var accountNames: [Name] = []
-            var aliasesByKey = try store.aliasesByKey(of: account)
+            var aliasesByKey = try store.standbyKeys.aliasesByKey(of: account)
             // The standby's ``KeyHistory`` also needs the keys that are disabled after losing their aliases.
             for key in disabledKeys[account] ?? [] where aliasesByKey[key] == nil { aliasesByKey[key] = [] }
             for (key, aliases) in aliasesByKey {
@@ -335,8 +337,12 @@ private struct AliasTracker: Sendable {
         var aliasCount = 0
         while aliasCount < KeyComparisonRequest.keysMax, let name = queue.popFirst() {
             unsent.remove(name)
-            guard let target = targets[name], let key = try store.key(.key(target.key))?.record else { continue }
-            page.append((key.id, try store.summary(of: key, alias: name.alias, aliases: target.aliases, for: region)))
+            guard let target = targets[name], let key = try store.kms.key(.key(target.key))?.record else { continue }
+            page.append(
+                (
+                    key.id,
+                    try store.standbyKeys.summary(of: key, alias: name.alias, aliases: target.aliases, for: region)
+                ))
             aliasCount += max(1, target.aliases.count)
         }
         return page
@@ -370,7 +376,7 @@ extension LocalClusterContext {
     }
 }
 
-extension StateStore {
+extension StandbyKeyQueries {
     /// Checks one batch of resources for rule's replicas that wait for a key, or whose key has changed.
     ///
     /// - Parameter hasChanged: Receives nil for a secret whose alias was deleted.
@@ -378,9 +384,9 @@ extension StateStore {
     fileprivate func replicasWithChangedKeys(in region: String, after cursor: UInt64, hasChanged: (KeyID?) -> Bool)
         throws -> (numbers: [UInt64], cursor: UInt64?)
     {
-        try environment.read { txn in
+        try store.environment.read { txn in
             var keys: [[UInt8]] = []
-            try tables.replication.raw.forEach(
+            try store.tables.replication.raw.forEach(
                 prefix: RawSpan(), from: .after(StateKeys.number(cursor).array), in: txn
             ) { key, _ in
                 keys.append(key.withUnsafeBytes { [UInt8]($0) })
@@ -391,7 +397,7 @@ extension StateStore {
             for key in keys {
                 guard let number = StateKeys.number(decoding: key.span.bytes) else { continue }
                 lastNumber = number
-                guard let row = try replicationRow(of: number, in: txn),
+                guard let row = try store.replicas.replicationRow(of: number, in: txn),
                     let replica = row.replication.replicas.first(where: { $0.region == region && $0.isRuleReplica })
                 else { continue }
                 if case .failed(let result) = replica.status, result.isKeyProblem {
@@ -407,9 +413,9 @@ extension StateStore {
     private func customerKeys(of resource: ReplicatedResource, in txn: borrowing ReadTransaction) throws -> [KeyID?] {
         switch resource {
         case .secret(let key, _):
-            guard let record = try record(key, in: txn), record.hasOwnKey else { return [] }
-            return [try ownKey(of: record, in: txn)]
-        case .parameter(let id, _): return try customerKeyVersions(of: id, in: txn).map { $0.key }
+            guard let record = try store.secrets.record(key, in: txn), record.hasOwnKey else { return [] }
+            return [try store.standby.ownKey(of: record, in: txn)]
+        case .parameter(let id, _): return try store.parameters.customerKeyVersions(of: id, in: txn).map { $0.key }
         }
     }
 }

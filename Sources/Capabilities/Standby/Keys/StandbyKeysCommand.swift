@@ -127,7 +127,7 @@ extension Transition {
             try seal(tables.regions, key: key.span.bytes, in: &txn) { report.encode(to: &$0) }
         case .requeue(let region, let numbers):
             for number in numbers {
-                guard let row = try store.replicationRow(of: number, in: txn),
+                guard let row = try store.replicas.replicationRow(of: number, in: txn),
                     let replica = row.replication.replicas.first(where: { $0.region == region && $0.isRuleReplica })
                 else { continue }
                 let resource = LocalResource(number: number, id: row.resource)

@@ -8,26 +8,29 @@ internal import RotationClient
 internal import Secrets
 internal import State
 
-extension StateStore {
+extension StandbyKeyQueries {
     private static let listedPoliciesMax = 20
 
     /// Describes the keys that differ between this region and `region`, and the policies that treat the two
     /// differently. It works in a primary and in a standby, and does not need the other region.
     ///
     /// Reads all policies, so call it off the event loop.
-    package func standbyPolicyWarnings(for region: String) throws -> [String] {
+    package func policyWarnings(for region: String) throws -> [String] {
         var rules: [StandbyRule] = []
         var warnings: [String] = []
         for direction in [StandbyRecord.Direction.outgoing, .incoming] {
-            guard let record = try standbyRecords(direction).first(where: { $0.region == region }) else { continue }
+            guard let record = try store.standby.records(direction).first(where: { $0.region == region }) else {
+                continue
+            }
             rules += record.rules
-            guard let report = try keyReport(direction, of: region),
+            guard let report = try store.standby.keyReport(direction, of: region),
                 report.rulesDigest == KeyReport.digest(of: record.rules)
             else {
                 warnings.append("The KMS keys have not been compared with those of \(region) yet.")
                 continue
             }
-            let (primary, standby) = direction == .outgoing ? (scope.region, region) : (region, scope.region)
+            let (primary, standby) =
+                direction == .outgoing ? (store.scope.region, region) : (region, store.scope.region)
             warnings += report.differences.map { $0.text(primary: primary, standby: standby) }
             if report.omittedCount > 0 { warnings.append("More KMS keys that differ: \(report.omittedCount).") }
             warnings += report.regionalDenies.map {
@@ -37,13 +40,13 @@ extension StateStore {
         guard !rules.isEmpty else { return [] }
         let policies = try regionalPolicies(distinguishing: region, under: rules)
         warnings += policies.prefix(Self.listedPoliciesMax).map {
-            "\($0) treats \(scope.region) and \(region) differently."
+            "\($0) treats \(store.scope.region) and \(region) differently."
         }
         if policies.count > Self.listedPoliciesMax {
             warnings.append(
                 "More policies that treat the regions differently: \(policies.count - Self.listedPoliciesMax).")
         }
-        let withheldCount = try standbyRecords(.incoming).isEmpty ? 0 : withheldReplicaCount(of: region)
+        let withheldCount = try store.standby.records(.incoming).isEmpty ? 0 : withheldReplicaCount(of: region)
         if withheldCount > 0 {
             warnings.append(
                 "Replicas that have no match for their KMS keys in \(region), and that a promotion makes readable "
@@ -54,9 +57,11 @@ extension StateStore {
 
     private func withheldReplicaCount(of region: String) throws -> Int {
         var count = 0
-        try environment.read { txn in
-            try forEachReplication(in: txn) { row in
-                if row.replication.primaryRegion == region, try hasWithheldValues(row.resource, in: txn) { count += 1 }
+        try store.environment.read { txn in
+            try store.replicas.forEachReplication(in: txn) { row in
+                if row.replication.primaryRegion == region, try store.standby.hasWithheldValues(row.resource, in: txn) {
+                    count += 1
+                }
             }
         }
         return count
@@ -69,28 +74,29 @@ extension StateStore {
     /// `standby-function-role-denied` reports whether it works in the standby.
     private func regionalPolicies(distinguishing region: String, under rules: [StandbyRule]) throws -> [String] {
         var names: [String] = []
-        for account in try accounts() {
-            for row in try identities(of: account, after: 0)?.changedRows ?? [] {
+        for account in try store.accounts() {
+            for row in try store.identities(of: account, after: 0)?.changedRows ?? [] {
                 guard let holder = RowPolicies(key: row.key, content: row.content) else { continue }
-                for (label, policy) in holder.policies where policy.distinguishes(region, from: scope.region) {
+                for (label, policy) in holder.policies where policy.distinguishes(region, from: store.scope.region) {
                     let isGenerated =
                         holder.resource.hasPrefix("role" + RotationRole.path)
                         && label == "the inline policy \(RotationRole.policyName)"
                     guard !isGenerated else { continue }
-                    names.append("In arn:\(scope.partition):iam::\(account):\(holder.resource), \(label)")
+                    names.append("In arn:\(store.scope.partition):iam::\(account):\(holder.resource), \(label)")
                 }
             }
         }
-        guard try hasResourcePolicies().exist else { return names }
-        try environment.read { txn in
-            try tables.secrets.raw.forEach(in: txn) { key, _ in
-                guard let record = try record(row: key.withUnsafeBytes { [UInt8]($0) }, in: txn),
+        guard try store.secrets.hasResourcePolicies().exist else { return names }
+        try store.environment.read { txn in
+            try store.tables.secrets.raw.forEach(in: txn) { key, _ in
+                guard let record = try store.secrets.record(row: key.withUnsafeBytes { [UInt8]($0) }, in: txn),
                     rules.contains(where: { $0.covers(record.localResource.id) }),
-                    let text = try open(tables.policies, key: StateKeys.number(record.number).span.bytes, in: txn),
+                    let text = try store.open(
+                        store.tables.policies, key: StateKeys.number(record.number).span.bytes, in: txn),
                     let policy = try? Policy(stored: String(decoding: text, as: UTF8.self), for: .resource),
-                    policy.distinguishes(region, from: scope.region)
+                    policy.distinguishes(region, from: store.scope.region)
                 else { return .continue }
-                names.append("The policy of \(arn(of: record))")
+                names.append("The policy of \(store.secrets.arn(of: record))")
                 return .continue
             }
         }

@@ -65,9 +65,9 @@ struct ParameterChannel: DeliveryChannel {
         keys = StandbyKeyResolver(store: store)
         try store.environment.read { txn in
             // Read the pause flag in the same transaction as the changes, so that no change made after a pause is sent.
-            guard try store.region(region, in: txn)?.isPaused == false else { return }
+            guard try store.replicas.region(region, in: txn)?.isPaused == false else { return }
             let headers = try CopyHeaderBuilder(to: region, of: store, in: txn)
-            try store.forEachDelivery(to: region, of: .parameter, after: cursor, in: txn) { number, row in
+            try store.replicas.forEachDelivery(to: region, of: .parameter, after: cursor, in: txn) { number, row in
                 guard !backoff.isBackingOff(number, at: row.logIndex),
                     let (copy, sent) = readCopy(of: row, number, headers, in: txn)
                 else { return .continue }
@@ -103,7 +103,7 @@ struct ParameterChannel: DeliveryChannel {
                 resourceNumber: number, logIndex: row.logIndex, isFinalPart: true, requestIndex: 0,
                 deliveredUpToValueNumber: nil, result: .done))
         do {
-            let replication = try localCluster.store.replication(of: number, in: txn)
+            let replication = try localCluster.store.replicas.replication(of: number, in: txn)
             let change: ParameterCopy<SecretBytes>.Change =
                 switch row.kind {
                 case .removed: .removed
@@ -135,7 +135,7 @@ struct ParameterChannel: DeliveryChannel {
         var transfer = transfers[number] ?? HistoryTransfer()
         guard let replication,
             let replica = replication.replicas.first(where: { $0.region == region }),
-            let exported = try store.exportParameter(
+            let exported = try store.parameters.export(
                 id, requestedVersions: transfer.remainingVersions, byteCountMax: StateLimits.deliveryBytesMax, in: txn,
                 keyName: {
                     try keys.key(matching: $0, named: $1, for: id.account, in: txn).name ?? $0.arn(in: store.scope)
@@ -150,7 +150,7 @@ struct ParameterChannel: DeliveryChannel {
             requestIndex: replica.requestIndex, promotionEpoch: replication.promotionEpoch,
             isTakeOver: replica.conflictPolicy == .takeOver,
             otherReplicas: replication.replicas.filter { $0.region != region }.map { ReplicaRequest.Target($0) })
-        if try store.isAccountUnshared(id.account, for: replica, in: txn) {
+        if try store.standby.isAccountUnshared(id.account, for: replica, in: txn) {
             return .blocked(claim, tags: exported.tags, .noAccount)
         }
         return exported.content.map { .stored(claim, $0) } ?? .blocked(claim, tags: exported.tags, .unreadable)
@@ -217,7 +217,8 @@ struct ParameterChannel: DeliveryChannel {
         let receipts = try zip(received, results).map { received, result in
             guard result == .done, let content = received.copy.content else { return ParameterReceipt(result: result) }
             return ParameterReceipt(
-                result: result, missingVersions: try store.missingVersions(of: received.copy.id, comparedTo: content),
+                result: result,
+                missingVersions: try store.parameters.missingVersions(of: received.copy.id, comparedTo: content),
                 keyResult: received.keyResult)
         }
         return ByteBuffer(bytes: ParameterReceipt.encode(receipts))
@@ -245,7 +246,7 @@ extension ParameterCopy<SecretBytes> {
         let encryptedChange: ParameterCopy<ParameterValue>.Change
         switch change {
         case .stored(let claim, let content):
-            let (encrypted, keyFailure) = try store.encrypt(content, for: id)
+            let (encrypted, keyFailure) = try store.parameters.encrypt(content, for: id)
             keyResult = keyFailure.map { DeliveryResult($0) }
             encryptedChange =
                 encrypted.map { .stored(claim, $0) } ?? .blocked(claim, tags: content.tags, keyResult ?? .keyNotFound)

@@ -28,7 +28,7 @@ extension ParameterKeyUse {
 extension StandbyKeyResolver {
     mutating func keyUses(of id: ParameterID, in txn: borrowing ReadTransaction) throws -> [ParameterKeyUse] {
         var versionsByName: [String: [Int64]] = [:]
-        for version in try store.customerKeyVersions(of: id, in: txn) {
+        for version in try store.parameters.customerKeyVersions(of: id, in: txn) {
             let name = try key(matching: version.key, named: version.keyName, for: id.account, in: txn).name
             versionsByName[name ?? version.key.arn(in: store.scope), default: []].append(version.number)
         }
@@ -43,10 +43,12 @@ extension Transition {
     ) throws {
         var expectedKeys: [Int64: KeyID] = [:]
         for use in keys {
-            let key = try store.keyID(named: use.keyName, for: id.account, in: txn)
+            let key = try store.replicas.keyID(named: use.keyName, for: id.account, in: txn)
             for number in use.versions { expectedKeys[number] = key }
         }
-        let withheld = try store.customerKeyVersions(of: id, in: txn).filter { expectedKeys[$0.number] != $0.key }
+        let withheld = try store.parameters.customerKeyVersions(of: id, in: txn).filter {
+            expectedKeys[$0.number] != $0.key
+        }
         try setWithheldVersions(withheld.map(\.number), of: id, in: &txn)
     }
 }

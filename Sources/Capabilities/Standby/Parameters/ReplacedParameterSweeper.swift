@@ -16,8 +16,10 @@ package struct ReplacedParameterSweeper: LeaderTask {
         await PeriodicTask("delete replaced parameters", state, logger).run {
             let now = state.now
             let heldThrough = try state.store.postRestoreDeletionHold(at: now)?.holdsDeletionsDueBy
-            let keys = try state.store.expiredReplacedParameters(after: heldThrough, by: now, limit: Self.batchSize)
-                .map(\.key)
+            let keys = try state.store.replicas.expiredReplacedParameters(
+                after: heldThrough, by: now, limit: Self.batchSize
+            )
+            .map(\.key)
             guard !keys.isEmpty else { return Self.sweepInterval }
             try await state.proposeAndWait(.parameterReplicas(.purgeReplaced(keys))).throwIfRefused()
             return .zero

@@ -32,8 +32,8 @@ extension Transition {
 
     /// Returns nil if the parameter does not exist, or was never replicated.
     func replicatedParameter(_ id: ParameterID, in txn: borrowing WriteTransaction) throws -> LocalParameter? {
-        guard let number = try store.parameterNumber(of: id, in: txn),
-            let row = try store.replicationRow(of: number, in: txn)
+        guard let number = try store.parameters.number(of: id, in: txn),
+            let row = try store.replicas.replicationRow(of: number, in: txn)
         else { return nil }
         return (LocalResource(number: number, id: row.resource), row.replication)
     }
@@ -95,9 +95,9 @@ extension Transition {
             if let result = try resolvePrimaryConflict(claim, local.resource, &replication, in: &txn) { return result }
         }
         let relation = relation(of: replication, to: claim, isSameResource: isSame)
-        if relation == .unrelated, try store.parameterNumber(of: id, in: txn) != nil { return .nameTaken }
+        if relation == .unrelated, try store.parameters.number(of: id, in: txn) != nil { return .nameTaken }
         if !isSame, let result = try refuseIfDeleted(copy.resource, claim: claim, in: &txn) { return result }
-        guard try isSame || store.isAccount(id.account, sharedWith: region, in: txn) else { return .noAccount }
+        guard try isSame || store.standby.isAccount(id.account, sharedWith: region, in: txn) else { return .noAccount }
 
         func applyTagsOnly(_ result: DeliveryResult, tags: [Tag]) throws -> DeliveryResult {
             guard isSame else { return result }

@@ -224,11 +224,11 @@ package struct StandbyComparison {
     }
 }
 
-extension StateStore {
+extension StandbyQueries {
     /// Returns one comparison for each direction in which this region and `region` have rules.
     ///
     /// - Parameter localFacts: This region's facts, if they have just been collected; nil for the stored ones.
-    package func standbyComparisons(with region: String, localFacts: RegionFacts? = nil, at now: Timestamp) throws
+    package func comparisons(with region: String, localFacts: RegionFacts? = nil, at now: Timestamp) throws
         -> [StandbyComparison]
     {
         func storedSide(_ author: FactsAuthor, named name: String) throws -> StandbyComparison.Side {
@@ -238,12 +238,14 @@ extension StateStore {
                 isStale: row.ageSeconds(at: now) > StoredFacts.staleSeconds)
         }
         let local =
-            try localFacts.map { .init(region: scope.region, facts: $0) } ?? storedSide(.local, named: scope.region)
+            try localFacts.map { .init(region: store.scope.region, facts: $0) }
+            ?? storedSide(.local, named: store.scope.region)
         let remote = try storedSide(.remote, named: region)
         var comparisons = try [StandbyRecord.Direction.outgoing, .incoming].compactMap { direction in
-            try standbyRecords(direction).first { $0.region == region }.map {
+            try records(direction).first { $0.region == region }.map {
                 let (primary, standby) = direction == .outgoing ? (local, remote) : (remote, local)
-                return StandbyComparison(primary: primary, standby: standby, rules: $0.rules, localRegion: scope.region)
+                return StandbyComparison(
+                    primary: primary, standby: standby, rules: $0.rules, localRegion: store.scope.region)
             }
         }
         for index in comparisons.indices { comparisons[index].hasReverseRules = comparisons.count > 1 }

@@ -36,15 +36,16 @@ extension StoredFacts {
     }
 }
 
-extension StateStore {
+extension StandbyQueries {
     package func storedFacts(_ author: FactsAuthor, of region: String) throws -> StoredFacts? {
-        try environment.read { txn in try regionRows(prefix: author.rowKey(of: region), in: txn) }.first.map { row in
-            try decode(tables.regions) { try StoredFacts(decoding: row.plaintext.span.bytes) }
-        }
+        try store.environment.read { txn in try store.replicas.regionRows(prefix: author.rowKey(of: region), in: txn) }
+            .first.map { row in
+                try store.decode(store.tables.regions) { try StoredFacts(decoding: row.plaintext.span.bytes) }
+            }
     }
 
     /// The regions that are a standby of this one, or whose standby this one is.
-    package func standbyPeers() throws -> [String] {
-        Set(try (standbyRecords(.outgoing) + standbyRecords(.incoming)).map(\.region)).sorted()
+    package func peers() throws -> [String] {
+        Set(try (records(.outgoing) + records(.incoming)).map(\.region)).sorted()
     }
 }

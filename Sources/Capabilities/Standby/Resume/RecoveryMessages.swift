@@ -66,7 +66,7 @@ struct RecoveryResponse: PlaintextMessage {
         try store.environment.read { txn in
             for part in parts {
                 do {
-                    let (item, nextOffset) = try store.exportReplica(
+                    let (item, nextOffset) = try store.recovery.exportReplica(
                         part.resource, of: region, from: Int(part.offset), keys: &keys, in: txn)
                     byteCount += item.byteCount
                     guard entries.isEmpty || byteCount <= StateLimits.deliveryBytesMax else { return }

@@ -18,22 +18,24 @@ package struct ResumeChanges: Equatable, Sendable {
         throws
     {
         try store.environment.read { txn in
-            let removals = try store.queuedRemovals(for: region, in: txn)
+            let removals = try store.recovery.queuedRemovals(for: region, in: txn)
             func canTake(_ difference: Difference, in txn: borrowing ReadTransaction) throws -> Bool {
                 guard let resource = difference.resource else {
                     guard let account = difference.account, !difference.effects.contains(.noRootKey) else {
                         return false
                     }
                     return try difference.owner?.hasSuffix(":root") == true
-                        ? difference.change != .deleted : store.canTake(difference.accountVersion, of: account, in: txn)
+                        ? difference.change != .deleted
+                        : store.sharedAccounts.canTake(difference.accountVersion, of: account, in: txn)
                 }
-                return try store.canTakeItem(
+                return try store.recovery.canTakeItem(
                     difference, from: region, removals: removals[resource.nameKey] ?? [], in: txn)
             }
             for difference in differences {
                 // Skips identities that were taken from a third region after the comparison.
                 if difference.isLoss, let version = difference.accountVersion, let account = difference.account,
-                    difference.owner?.hasSuffix(":root") != true, try store.includes(version, of: account, in: txn)
+                    difference.owner?.hasSuffix(":root") != true,
+                    try store.sharedAccounts.includes(version, of: account, in: txn)
                 {
                     continue
                 }
@@ -55,7 +57,7 @@ package struct ResumeChanges: Equatable, Sendable {
     }
 }
 
-extension StateStore {
+extension RecoveryQueries {
     /// Whether the region's item is newer than the local one, and taking it reverts no local change.
     ///
     /// - Parameter removals: The queued removals of items with that name.
@@ -67,7 +69,7 @@ extension StateStore {
             !removals.contains(where: { $0.resource == resource })
         else { return false }
         let position = difference.position ?? .unknown
-        let timeline = try timeline(in: txn)
+        let timeline = try store.timeline(in: txn)
         guard let number = try lastChange(of: resource, in: txn)?.number else {
             return removals.allSatisfy {
                 $0.resource.kind != resource.kind || $0.logIndex <= timeline.forkIndex(from: position.timeline)
@@ -76,8 +78,8 @@ extension StateStore {
         guard try restoredState(of: resource, forReplicaAt: position, in: txn) != .protected else { return false }
         if position.index != .max, timeline.descends(from: position.timeline) { return !timeline.includes(position) }
         // The position proves nothing. The replica is newer if it has unknown versions, or had got all local changes.
-        let status = try replication(of: number, in: txn)?.replicas.first { $0.region == region }?.status
-        let isQueued = try deliveryRow(to: region, number, in: txn) != nil
+        let status = try store.replicas.replication(of: number, in: txn)?.replicas.first { $0.region == region }?.status
+        let isQueued = try store.replicas.deliveryRow(to: region, number, in: txn) != nil
         return difference.versions != nil || status == .inSync && !isQueued
     }
 
@@ -86,7 +88,7 @@ extension StateStore {
     {
         var removals: [ResourceKey: [DeliveryRow]] = [:]
         for kind in [ReplicatedResource.Kind.secret, .parameter] {
-            try forEachDelivery(to: region, of: kind, in: txn) { _, row in
+            try store.replicas.forEachDelivery(to: region, of: kind, in: txn) { _, row in
                 switch row.kind {
                 case .removed, .primaryDeleted: removals[row.resource.nameKey, default: []].append(row)
                 default: break

@@ -38,7 +38,7 @@ struct ResumeChannel: DeliveryChannel {
     }
 
     mutating func nextRequest() async throws -> SecretBytes? {
-        let hold = try store.resumeHold(of: region)
+        let hold = try store.recovery.resumeHold(of: region)
         if approval != nil, hold != approval { self = Self(to: region, of: localCluster) }
         guard let hold, case .approved(let policy, let acceptedLosses) = hold else { return nil }
         if approval == nil {
@@ -68,7 +68,7 @@ struct ResumeChannel: DeliveryChannel {
 
     private func changes(answering comparison: UInt64, _ policy: ResumeHold.Policy) async throws -> ResumeChanges? {
         try await localCluster.runtime.runBlocking { [store, region] in
-            try store.differences(from: region, for: .resume, answering: comparison).map {
+            try store.comparisons.differences(from: region, for: .resume, answering: comparison).map {
                 try ResumeChanges($0, with: region, policy, in: store)
             }
         }
@@ -84,7 +84,7 @@ struct ResumeChannel: DeliveryChannel {
             }[...]
         items = try store.environment.read { [store] txn in
             try changes.taken.compactMap(\.resource).map {
-                WantedItem(part: .init(resource: $0), isNew: try store.lastChange(of: $0, in: txn) == nil)
+                WantedItem(part: .init(resource: $0), isNew: try store.recovery.lastChange(of: $0, in: txn) == nil)
             }[...]
         }
     }
@@ -126,7 +126,7 @@ struct ResumeChannel: DeliveryChannel {
                     throw DecodingFailure.unknownValue
                 }
                 do {
-                    received.append((.init(item: try store.encrypt(item), isNew: wanted.isNew), nextOffset))
+                    received.append((.init(item: try store.recovery.encrypt(item), isNew: wanted.isNew), nextOffset))
                 } catch let result as DeliveryResult {
                     failures.append((item.resource, result))
                 }

@@ -90,7 +90,7 @@ extension ResumeCommand: StandbyStateCommand {
         case .hold(let region, let hold): try transition.save(hold, of: region, in: &txn)
         case .release(let region, let hold): try transition.release(hold, of: region, in: &txn)
         case .recover(let region, let recoveries):
-            guard case .approved(.takeNewer, _)? = try transition.store.resumeHold(of: region, in: txn) else {
+            guard case .approved(.takeNewer, _)? = try transition.store.recovery.resumeHold(of: region, in: txn) else {
                 throw RegionFailure.sessionEnded.asFailure
             }
             return .deliveries(try recoveries.map { try transition.recover($0, from: region, in: &txn) })
@@ -140,9 +140,9 @@ extension Transition {
         in txn: inout WriteTransaction
     ) throws -> DeliveryResult {
         guard try hasRoom(for: content, as: id, in: txn) else { return .tierFull }
-        if let number = try store.parameterNumber(of: id, in: txn) {
+        if let number = try store.parameters.number(of: id, in: txn) {
             let restored = LocalResource(number: number, id: .parameter(id, suffix))
-            let row = try store.replicationRow(of: number, in: txn)
+            let row = try store.replicas.replicationRow(of: number, in: txn)
             let isSame = row == nil || row?.resource == restored.id
             if try !isSame || compareHistory(of: id, to: content, in: txn) != .contained {
                 try retainReplaced(

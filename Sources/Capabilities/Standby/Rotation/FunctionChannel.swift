@@ -79,7 +79,7 @@ struct FunctionChannel: DeliveryChannel {
         guard let upload = transfer.upload, let code = transfer.code, transfer.nextPart < code.partCount else {
             return .put(transfer.export, upload: transfer.upload)
         }
-        guard let bytes = try store.code(code, part: transfer.nextPart) else {
+        guard let bytes = try store.functions.code(code, part: transfer.nextPart) else {
             self.transfer = nil
             return nil
         }
@@ -100,20 +100,21 @@ struct FunctionChannel: DeliveryChannel {
         pageStart = 0
         // The target refuses the functions of ordinary replicas until it has heard of the switch-over.
         resendAt =
-            runtime.now + (try store.activeSwitchOver()?.target == region ? Self.scanIntervalMin : Self.resendInterval)
+            runtime.now
+            + (try store.standby.activeSwitchOver()?.target == region ? Self.scanIntervalMin : Self.resendInterval)
     }
 
     /// Lists the functions that the standby must have now, with their versions.
     func scan() throws -> [FunctionRequest.Entry] {
-        let keys = try store.functions(
-            toCopyTo: region, isSwitchingOver: try store.activeSwitchOver()?.target == region)
+        let keys = try store.functions.list(
+            toCopyTo: region, isSwitchingOver: try store.standby.activeSwitchOver()?.target == region)
         return try keys.compactMap { key in try export(key).map { .init(key: key, version: $0.export.version) } }
     }
 
     private func export(_ key: FunctionKey) throws -> (export: FunctionExport, code: CodeID?)? {
-        try store.exportFunction(key) { keyID, name in
+        try store.functions.export(key) { keyID, name in
             try store.environment.read { txn in
-                try store.standbyKeyName(of: keyID, named: name, for: key.account, in: txn)
+                try store.standby.keyName(of: keyID, named: name, for: key.account, in: txn)
             }
         }
     }
@@ -126,17 +127,17 @@ struct FunctionChannel: DeliveryChannel {
     }
 }
 
-extension StateStore {
+extension FunctionQueries {
     /// Lists the functions of a rule's secrets and, for a switch-over, those of all secrets that it moves.
-    package func functions(toCopyTo region: String, isSwitchingOver: Bool) throws -> [FunctionKey] {
-        let rules = try standbyRecords(.outgoing).first { $0.region == region }
-        return try functions { number, txn in
+    package func list(toCopyTo region: String, isSwitchingOver: Bool) throws -> [FunctionKey] {
+        let rules = try store.standby.records(.outgoing).first { $0.region == region }
+        return try list { number, txn in
             guard
-                let plaintext = try open(
-                    tables.replication, key: StateKeys.number(number).span.bytes, in: txn)
+                let plaintext = try store.open(
+                    store.tables.replication, key: StateKeys.number(number).span.bytes, in: txn)
             else { return false }
             let row = try ReplicationRow(decoding: plaintext.span.bytes)
-            if isSwitchingOver, try movesRotation(of: number, row, to: region, in: txn) { return true }
+            if isSwitchingOver, try store.switchOver.movesRotation(of: number, row, to: region, in: txn) { return true }
             return row.replication.replicas.contains {
                 $0.region == region && ($0.isRuleReplica || rules?.covers(row.resource) == true)
             }

@@ -18,25 +18,29 @@ struct FunctionReceiver {
         switch request {
         case .list(let entries, let start, let isLast):
             try await localCluster.handle.catchUp()
-            guard try store.region(region)?.session == session else { throw RegionRefusal.sessionEnded }
-            let frozen = try await localCluster.runtime.runBlocking { try store.functionsOfDormantRotations() }
+            guard try store.replicas.region(region)?.session == session else { throw RegionRefusal.sessionEnded }
+            let frozen = try await localCluster.runtime.runBlocking {
+                try store.functions.functionsOfDormantRotations()
+            }
             try await deleteCopies(after: start, missingFrom: entries.map(\.key), isLast: isLast, except: frozen)
             let outdated = try entries.filter { entry in
                 let source = RegionalFunctionKey(region: region, key: entry.key)
                 let isShared = try store.environment.read { txn in
-                    try store.isAccount(entry.key.account, sharedWith: region, in: txn)
+                    try store.standby.isAccount(entry.key.account, sharedWith: region, in: txn)
                 }
                 return try isShared && !frozen.contains(source)
-                    && !store.isFunctionCopyCurrent(source, version: entry.version)
+                    && !store.functions.isFunctionCopyCurrent(source, version: entry.version)
             }
             return .needsFunctions(try await accepted(outdated.map(\.key)))
         case .put(let export, let upload):
             guard try await !accepted([export.key]).isEmpty else { return failure("no standby rule covers it") }
-            var (copy, missingPartCount) = try store.importFunction(export, from: region)
+            var (copy, missingPartCount) = try store.functions.importFunction(export, from: region)
             let source = RegionalFunctionKey(region: region, key: export.key)
             let partCount = copy.code?.partCount ?? missingPartCount
             guard
-                try store.environment.read({ txn in try store.hasRoom(forCopy: source, partCount: partCount, in: txn) })
+                try store.environment.read({ txn in
+                    try store.functions.hasRoom(forCopy: source, partCount: partCount, in: txn)
+                })
             else { return failure("the account has reached its limit of functions or code") }
             if missingPartCount > 0 {
                 guard let upload else {
@@ -56,8 +60,9 @@ struct FunctionReceiver {
 
     private func accepted(_ keys: [FunctionKey]) async throws -> [FunctionKey] {
         try await localCluster.runtime.runBlocking {
-            try store.environment.read { txn in try store.acceptedFunctions(among: keys, from: region, in: txn) }
-                .sorted()
+            try store.environment.read { txn in try store.standby.acceptedFunctions(among: keys, from: region, in: txn)
+            }
+            .sorted()
         }
     }
 
@@ -66,7 +71,8 @@ struct FunctionReceiver {
         except frozen: Set<RegionalFunctionKey>
     ) async throws {
         let listed = Set(page)
-        let unlisted = try store.environment.read { txn in try store.functionCopyKeys(from: region, in: txn) }.filter {
+        let unlisted = try store.environment.read { txn in try store.functions.copyKeys(from: region, in: txn) }.filter
+        {
             key in
             !listed.contains(key) && start.map { $0 < key } != false && (isLast || page.last.map { key < $0 } == true)
         }

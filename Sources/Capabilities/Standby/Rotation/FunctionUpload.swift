@@ -33,11 +33,12 @@ struct FunctionUpload: Equatable {
     }
 }
 
-extension StateStore {
+extension FunctionQueries {
     func functionUpload(from region: String, in txn: borrowing WriteTransaction) throws -> FunctionUpload? {
-        guard let row = try open(tables.regions, key: FunctionUpload.key(of: region).span.bytes, in: txn) else {
+        guard let row = try store.open(store.tables.regions, key: FunctionUpload.key(of: region).span.bytes, in: txn)
+        else {
             return nil
         }
-        return try decode(tables.regions) { try FunctionUpload.decode(row.span.bytes) }
+        return try store.decode(store.tables.regions) { try FunctionUpload.decode(row.span.bytes) }
     }
 }

@@ -30,11 +30,11 @@ package final class StandbyGate: RotationGate {
         let awaitedRegions: [String]
 
         func awaitedRegion(for secret: SecretKey, in txn: borrowing ReadTransaction) throws -> String? {
-            guard let record = try store.record(secret, in: txn) else { return nil }
-            for replica in try store.replication(of: record.number, in: txn)?.replicas ?? []
+            guard let record = try store.secrets.record(secret, in: txn) else { return nil }
+            for replica in try store.replicas.replication(of: record.number, in: txn)?.replicas ?? []
             where awaitedRegions.contains(replica.region) {
                 if try replica.isRuleReplica
-                    || store.standbyRecord(.outgoing, of: replica.region, in: txn).covers(record.localResource.id)
+                    || store.standby.record(.outgoing, of: replica.region, in: txn).covers(record.localResource.id)
                 {
                     return replica.region
                 }
@@ -73,7 +73,7 @@ package final class StandbyGate: RotationGate {
         guard requestIndices?.isEmpty != true else { return nil }
         let unconfirmedRegions = try standbyRegions().filter { region in
             guard let requestIndices else { return true }
-            return try store.takeoverCheck(with: region).confirmedIndex < requestIndices[region] ?? 0
+            return try store.standby.takeoverCheck(with: region).confirmedIndex < requestIndices[region] ?? 0
         }
         if unconfirmedRegions.isEmpty, requestIndices != nil { progress.withLock { $0.requestIndices = [:] } }
         let awaitedRegions = try unconfirmedRegions.filter(needsConfirmation)
@@ -81,51 +81,53 @@ package final class StandbyGate: RotationGate {
     }
 
     func isSwitchingOver(_ secret: SecretKey, in txn: borrowing ReadTransaction) throws -> Bool {
-        guard let target = try store.activeSwitchOver(in: txn)?.target,
-            let number = try store.record(secret, in: txn)?.number
+        guard let target = try store.standby.activeSwitchOver(in: txn)?.target,
+            let number = try store.secrets.record(secret, in: txn)?.number
         else { return false }
-        return try store.movingReplica(of: number, try store.replication(of: number, in: txn), to: target, in: txn)
+        return try store.standby.movingReplica(
+            of: number, try store.replicas.replication(of: number, in: txn), to: target, in: txn)
             != nil
-            && !store.hasActiveRotation(ofSecret: number, in: txn)
+            && !store.rotations.hasActiveRotation(ofSecret: number, in: txn)
     }
 
     func replicatedSecret(withNumber number: UInt64, in txn: borrowing ReadTransaction) throws -> SecretKey? {
-        try store.replicationRow(of: number, in: txn)?.resource.secret?.key
+        try store.replicas.replicationRow(of: number, in: txn)?.resource.secret?.key
     }
 
     func unconfirmedRegions() async throws -> [String] {
         try await refresh()
         return try standbyRegions().filter(needsConfirmation).filter { region in
-            let check = try store.takeoverCheck(with: region)
+            let check = try store.standby.takeoverCheck(with: region)
             return check.confirmedIndex < check.requestedIndex
         }
     }
 
     func open() async throws {
         let regions = try await unconfirmedRegions()
-        if let region = try regions.first(where: { try store.takeoverCheck(with: $0).hasTakenOver }) {
+        if let region = try regions.first(where: { try store.standby.takeoverCheck(with: $0).hasTakenOver }) {
             throw CommandFailure(
                 "region \(region) has answered that it has taken over, so both regions would change the same passwords; "
                     + "let it deliver its changes and rejoin it, or unpair it if it is lost for good")
         }
         for region in regions {
-            let index = try store.takeoverCheck(with: region).requestedIndex
+            let index = try store.standby.takeoverCheck(with: region).requestedIndex
             try await propose(.confirmNoTakeover(region: region, upToIndex: index))
         }
     }
 
     private func standbyRegions() throws -> [String] {
-        try store.environment.read { txn in try store.regionsWithRuleReplicas(in: txn) }
+        try store.environment.read { txn in try store.standby.regionsWithRuleReplicas(in: txn) }
     }
 
     private func needsConfirmation(from region: String) throws -> Bool {
-        try !progress.withLock { $0.formerPrimaries.contains(region) } || store.takeoverCheck(with: region).hasTakenOver
+        try !progress.withLock { $0.formerPrimaries.contains(region) }
+            || store.standby.takeoverCheck(with: region).hasTakenOver
     }
 
     private func refresh() async throws {
         let needsRequest = progress.withLock { $0.requestIndices == nil }
         if needsRequest { try await handle.catchUp() }
-        let formerPrimaries = try await runBlocking { [store] in try store.formerPrimariesAwaitingRejoin() }
+        let formerPrimaries = try await runBlocking { [store] in try store.standby.formerPrimariesAwaitingRejoin() }
         progress.withLock { $0.formerPrimaries = formerPrimaries }
         if needsRequest { try await requestTakeoverCheck() }
     }
@@ -133,7 +135,7 @@ package final class StandbyGate: RotationGate {
     private func requestTakeoverCheck() async throws {
         let regions = try standbyRegions()
         if !regions.isEmpty { try await propose(.requestTakeoverCheck) }
-        let indices = try regions.map { ($0, try store.takeoverCheck(with: $0).requestedIndex) }
+        let indices = try regions.map { ($0, try store.standby.takeoverCheck(with: $0).requestedIndex) }
         progress.withLock { $0.requestIndices = $0.requestIndices ?? Dictionary(indices) { first, _ in first } }
     }
 
@@ -173,13 +175,13 @@ private struct TakenOverResource: RowGroup {
     }
 }
 
-extension StateStore {
+extension StandbyQueries {
     /// Returns the regions that have accepted none of the resources which the last promotion took from them. A restore
     /// or recovery resets the history ID, and then none counts, since the state may predate the rejoin.
     fileprivate func formerPrimariesAwaitingRejoin() throws -> Set<String> {
-        let records = try regions().filter { record in
+        let records = try store.replicas.regions().filter { record in
             guard let epoch = record.lastPromotion?.epoch, record.localHistoryID != 0 else { return false }
-            return try withIndex(TakenOverResource.self) { index, _ in
+            return try store.withIndex(TakenOverResource.self) { index, _ in
                 let groups = index.entries.keys.filter { $0.formerPrimary == record.region.name && $0.epoch >= epoch }
                 return !groups.isEmpty && groups.allSatisfy(\.awaitsRejoin)
             }

@@ -29,7 +29,7 @@ struct TakeoverCheckChannel: DeliveryChannel {
     }
 
     mutating func nextRequest() throws -> SecretBytes? {
-        let check = try localCluster.store.takeoverCheck(with: region)
+        let check = try localCluster.store.standby.takeoverCheck(with: region)
         guard check.confirmedIndex < check.requestedIndex, localCluster.runtime.now >= retryAt else { return nil }
         requestedIndex = check.requestedIndex
         return SecretBytes(count: 0) { _ in }
@@ -40,7 +40,7 @@ struct TakeoverCheckChannel: DeliveryChannel {
             try reader.flag()
         }
         retryAt = localCluster.runtime.now + Self.retryInterval
-        if hasTakenOver, try localCluster.store.takeoverCheck(with: region).hasTakenOver { return }
+        if hasTakenOver, try localCluster.store.standby.takeoverCheck(with: region).hasTakenOver { return }
         let command: StandbyRotationCommand =
             hasTakenOver
             ? .recordTakeover(region: region) : .confirmNoTakeover(region: region, upToIndex: requestedIndex)
@@ -52,7 +52,9 @@ struct TakeoverCheckChannel: DeliveryChannel {
     ) async throws -> ByteBuffer {
         let store = localCluster.store
         try await localCluster.handle.catchUp()
-        guard let record = try store.region(region), record.session == session else { throw RegionRefusal.sessionEnded }
+        guard let record = try store.replicas.region(region), record.session == session else {
+            throw RegionRefusal.sessionEnded
+        }
         guard record.lastPromotion != nil else { return ByteBuffer(bytes: [0]) }
         let hasTakenOver = try await localCluster.runtime.runBlocking {
             try store.withIndex(UnannouncedTakeover.self) { index, _ in

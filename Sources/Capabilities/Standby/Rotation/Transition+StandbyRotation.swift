@@ -9,26 +9,26 @@ extension Transition {
     mutating func execute(_ command: StandbyRotationCommand, in txn: inout WriteTransaction) throws {
         switch command {
         case .requestTakeoverCheck:
-            for region in try store.regionsWithRuleReplicas(in: txn) {
-                var check = try store.takeoverCheck(with: region, in: txn)
+            for region in try store.standby.regionsWithRuleReplicas(in: txn) {
+                var check = try store.standby.takeoverCheck(with: region, in: txn)
                 check.requestedIndex = index
                 try save(check, with: region, in: &txn)
             }
         case .confirmNoTakeover(let region, let confirmedIndex):
-            var check = try store.takeoverCheck(with: region, in: txn)
+            var check = try store.standby.takeoverCheck(with: region, in: txn)
             guard confirmedIndex > check.confirmedIndex, confirmedIndex <= check.requestedIndex else { return }
             check.confirmedIndex = confirmedIndex
             check.hasTakenOver = false
             try save(check, with: region, in: &txn)
         case .recordTakeover(let region):
             _ = try requireRegion(region, in: txn)
-            var check = try store.takeoverCheck(with: region, in: txn)
+            var check = try store.standby.takeoverCheck(with: region, in: txn)
             check.hasTakenOver = true
             try save(check, with: region, in: &txn)
         case .beginUpload(let region, let session, let id):
             try requireCurrentSession(session: session, of: region, in: txn)
             try requireSharedAccount(mutation.account, with: region, in: txn)
-            if let previous = try store.functionUpload(from: region, in: txn) {
+            if let previous = try store.functions.functionUpload(from: region, in: txn) {
                 try dropUpload(previous.id, of: previous.account, in: &txn)
             }
             let upload = FunctionUpload(account: mutation.account, id: id)
@@ -38,18 +38,23 @@ extension Transition {
         case .putCode(let region, let session, let id, let part, let bytes):
             try requireCurrentSession(session: session, of: region, in: txn)
             try requireSharedAccount(mutation.account, with: region, in: txn)
-            guard try store.functionUpload(from: region, in: txn) == FunctionUpload(account: mutation.account, id: id)
+            guard
+                try store.functions.functionUpload(from: region, in: txn)
+                    == FunctionUpload(account: mutation.account, id: id)
             else { return }
             try putCopiedCode(id, part: part, bytes, in: &txn)
         case .putFunctionCopy(let region, let session, let key, let copy):
             try requireCurrentSession(session: session, of: region, in: txn)
             if copy != nil {
                 try requireSharedAccount(key.account, with: region, in: txn)
-                guard try store.acceptedFunctions(among: [key], from: region, in: txn).contains(key) else { return }
+                guard try store.standby.acceptedFunctions(among: [key], from: region, in: txn).contains(key) else {
+                    return
+                }
             }
             let source = RegionalFunctionKey(region: region, key: key)
             // A former primary must not choose the code and role that resumed rotations run.
-            if try store.region(region, in: txn)?.lastPromotion != nil, try hasDormantRotation(naming: source, in: txn)
+            if try store.replicas.region(region, in: txn)?.lastPromotion != nil,
+                try hasDormantRotation(naming: source, in: txn)
             {
                 return
             }
@@ -60,7 +65,7 @@ extension Transition {
     private func requireSharedAccount(_ account: AccountID, with region: String, in txn: borrowing WriteTransaction)
         throws
     {
-        guard try store.isAccount(account, sharedWith: region, in: txn) else {
+        guard try store.standby.isAccount(account, sharedWith: region, in: txn) else {
             throw StandbyFailure.accountsNotShared.asFailure
         }
     }
@@ -70,7 +75,7 @@ extension Transition {
     }
 }
 
-extension StateStore {
+extension StandbyQueries {
     /// Returns the functions of which this region stores copies: those in an account that a rule of `region` covers,
     /// those that rotate a removed rule's replicas, which keep following. During a switch-over from `region` it accepts
     /// all, since a scan of the rotations for each function would block `apply` for too long.
@@ -79,11 +84,16 @@ extension StateStore {
     )
         throws -> Set<FunctionKey>
     {
-        if try tables.regions.raw.contains(IncomingSwitchOver.key(of: region).span.bytes, in: txn) { return Set(keys) }
-        let rules = try standbyRecord(.incoming, of: region, in: txn).rules
-        let unused = try unusedFunctions(among: Set(keys.filter { !rules.covers($0.account) }), of: region, in: txn) {
+        if try store.tables.regions.raw.contains(IncomingSwitchOver.key(of: region).span.bytes, in: txn) {
+            return Set(keys)
+        }
+        let rules = try record(.incoming, of: region, in: txn).rules
+        let unused = try store.functions.unused(
+            among: Set(keys.filter { !rules.covers($0.account) }), of: region, in: txn
+        ) {
             number in
-            try replication(of: number, in: txn).map { $0.primaryRegion == region && $0.isRuleReplica } == true
+            try store.replicas.replication(of: number, in: txn).map { $0.primaryRegion == region && $0.isRuleReplica }
+                == true
         }
         return Set(keys).subtracting(unused)
     }

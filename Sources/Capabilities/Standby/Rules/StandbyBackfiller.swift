@@ -22,10 +22,10 @@ package struct StandbyBackfiller: LeaderTask {
         var retrySchedule = StandbyRetrySchedule()
         await PeriodicTask("apply the standby rules", state, logger).run {
             var commands: [(region: String, command: StandbyCommand)] = []
-            for record in try state.store.standbyRecords(.outgoing) where record.backfill != nil {
+            for record in try state.store.standby.records(.outgoing) where record.backfill != nil {
                 commands.append((record.region, .backfill(region: record.region)))
             }
-            if try !state.store.regions().isEmpty {
+            if try !state.store.replicas.regions().isEmpty {
                 for (region, numbers) in try retrySchedule.nextBatches(in: state.store, at: runtime.now) {
                     commands.append((region, .retry(region: region, resourceNumbers: numbers)))
                 }
@@ -33,7 +33,7 @@ package struct StandbyBackfiller: LeaderTask {
             var canContinue = false
             try await commands.attemptEach { region, command in
                 try await state.proposeAndWait(.standby(command)).throwIfRefused()
-                if try state.store.backlog(of: region).count < Self.backlogMax { canContinue = true }
+                if try state.store.replicas.backlog(of: region).count < Self.backlogMax { canContinue = true }
             }
             return canContinue ? .zero : Self.pollInterval
         }

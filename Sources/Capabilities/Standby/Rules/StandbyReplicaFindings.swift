@@ -74,19 +74,19 @@ extension Finding {
     }
 }
 
-extension StateStore {
+extension StandbyQueries {
     /// Returns nil unless a standby has another resource with the row's name.
     package func nameConflictFinding(_ row: ReplicationRow, in txn: borrowing ReadTransaction) throws -> Finding? {
         let regions = row.replication.replicas.filter { $0.isRuleReplica && $0.status == .failed(.nameTaken) }.map(
             \.region)
         guard !regions.isEmpty else { return nil }
-        let arn = row.resource.arn(in: scope)
+        let arn = row.resource.arn(in: store.scope)
         let isSecret = row.resource.kind == .secret
         var advice =
             "Compare the two parameters, and delete the one that you do not need, in one region only. "
             + "That cannot be undone."
-        if let key = row.resource.secret?.key, let record = try record(key, in: txn) {
-            var resolver = StandbyKeyResolver(store: self)
+        if let key = row.resource.secret?.key, let record = try store.secrets.record(key, in: txn) {
+            var resolver = StandbyKeyResolver(store: store)
             let standbyKey = try resolver.key(of: record, in: txn)
             let keyOption = standbyKey.name.map { ",KmsKeyId=\(standbyKey.refusal == nil ? $0 : "KEY")" } ?? ""
             // Only the other secret's primary can be overwritten, and any of these regions may have it.

@@ -20,7 +20,7 @@ struct StandbyRulesChannel: DeliveryChannel {
     }
 
     mutating func nextRequest() throws -> SecretBytes? {
-        let rules = try store.standbyRecords(.outgoing).first { $0.region == region }?.rules ?? []
+        let rules = try store.standby.records(.outgoing).first { $0.region == region }?.rules ?? []
         guard rules != announcedRules else { return nil }
         announcedRules = rules
         var bytes: [UInt8] = []
@@ -36,7 +36,7 @@ struct StandbyRulesChannel: DeliveryChannel {
         async throws -> ByteBuffer
     {
         let rules = try ByteReader.decode(request.bytes) { reader throws(DecodingFailure) in try reader.standbyRules() }
-        let storedRules = try localCluster.store.standbyRecords(.incoming).first { $0.region == region }?.rules ?? []
+        let storedRules = try localCluster.store.standby.records(.incoming).first { $0.region == region }?.rules ?? []
         guard rules != storedRules else { return ByteBuffer() }
         let command = StandbyCommand.storeIncomingRules(region: region, session: session, rules)
         if let refusal = RegionRefusal(try await localCluster.handle.proposeAndWait(.standby(command))) {

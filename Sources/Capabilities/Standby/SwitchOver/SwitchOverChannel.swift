@@ -47,7 +47,7 @@ struct SwitchOverChannel: DeliveryChannel {
     }
 
     private mutating func nextMessage() async throws -> SwitchOverMessage? {
-        guard let current = try store.activeSwitchOver(), current.target == region else {
+        guard let current = try store.standby.activeSwitchOver(), current.target == region else {
             return switchOver.take() != nil || !hasSentRequest ? .idle : nil
         }
         if current.id != switchOver?.id || current.phase != switchOver?.phase {
@@ -57,15 +57,17 @@ struct SwitchOverChannel: DeliveryChannel {
         guard localCluster.runtime.now >= retryAt else { return nil }
         guard current.hasBegunHandover else {
             retryAt = localCluster.runtime.now + Self.retryInterval
-            if try store.hasPrimariesOrHome(toMoveTo: region) { return try await nextPrepareMessage(of: current) }
+            if try store.switchOver.hasPrimariesOrHome(toMoveTo: region) {
+                return try await nextPrepareMessage(of: current)
+            }
             // A promotion in the target has superseded everything that the fence was guarding.
             try await propose(.abort(id: current.id))
             return nil
         }
-        guard var batch = try store.handoverBatch(of: current, after: cursor) else { return nil }
+        guard var batch = try store.switchOver.handoverBatch(of: current, after: cursor) else { return nil }
         if !batch.primaries.isEmpty {
             try await propose(.demote(id: current.id, batch.primaries))
-            guard let updatedBatch = try store.handoverBatch(of: current, after: cursor) else { return nil }
+            guard let updatedBatch = try store.switchOver.handoverBatch(of: current, after: cursor) else { return nil }
             batch = updatedBatch
         }
         sentBatch = batch
@@ -82,7 +84,7 @@ struct SwitchOverChannel: DeliveryChannel {
         let page = Array(uncheckedFunctions.prefix(StateLimits.deliveriesPerBatchMax))
         uncheckedFunctions.removeFirst(page.count)
         // A promotion may have made this region the home since the fence stored its scope.
-        let isHome = try store.accountsHome()?.region == store.scope.region
+        let isHome = try store.sharedAccounts.home()?.region == store.scope.region
         return .prepare(
             page,
             needsAccounts: uncheckedFunctions.isEmpty && switchOver.phase == .fenced && isHome,
@@ -107,7 +109,7 @@ struct SwitchOverChannel: DeliveryChannel {
                 retryAt = localCluster.runtime.now + min(max(delay, Self.retryInterval), Self.functionRetryIntervalMax)
             }
             let report = try await localCluster.runtime.runBlocking { [store] in
-                try store.report(for: switchOver, from: targetState)
+                try store.switchOver.report(for: switchOver, from: targetState)
             }
             guard report != switchOver.report else { return }
             return try await propose(.storeReport(id: switchOver.id, phase: switchOver.phase, report))
@@ -144,18 +146,18 @@ struct SwitchOverChannel: DeliveryChannel {
         }
         let message = try SwitchOverMessage(decoding: request.bytes)
         let store = localCluster.store
-        if try store.incomingSwitchOvers().contains(where: { $0.source == region }) == (message == .idle) {
+        if try store.switchOver.incomingSwitchOvers().contains(where: { $0.source == region }) == (message == .idle) {
             _ = try await propose(.setIncoming(message != .idle, source: region, session: session))
         }
         switch message {
         case .idle: return ByteBuffer()
         case .prepare(let functions, let needsAccounts, let checksFunctions):
             try await localCluster.handle.catchUp()
-            guard let source = try store.region(region), source.session == session else {
+            guard let source = try store.replicas.region(region), source.session == session else {
                 throw RegionRefusal.sessionEnded
             }
             let state = try await localCluster.runtime.runBlocking {
-                var state = try store.switchOverTargetState(
+                var state = try store.switchOver.targetState(
                     for: source, needing: functions, withAccounts: needsAccounts)
                 if checksFunctions, state.report.refusalReason == nil,
                     let (key, problem) = try localCluster.functionCheck?.firstProblem(

@@ -3,12 +3,12 @@ package import Operator
 package import Replicas
 package import State
 
-extension StateStore {
+extension SwitchOverQueries {
     /// How long a switch-over may take before its finding is critical.
     private static let criticalAfterMilliseconds: Int64 = 60_000
 
     /// Reports unfinished switch-overs from and to this region, and resources that one has left without a primary.
-    package func switchOverFindings(at now: Timestamp, listedMax: Int) throws -> [Finding] {
+    package func findings(at now: Timestamp, listedMax: Int) throws -> [Finding] {
         func finding(_ region: String, since: Timestamp, _ text: String, advice: String) -> Finding {
             Finding(
                 StandbyFindingCode.switchOverUnfinished,
@@ -20,13 +20,13 @@ extension StateStore {
                 $0.source, since: $0.startedAt,
                 "The switch-over from region \($0.source) is unfinished, so writes may be failing in both regions. "
                     + "Run the command on a node there. If that region is lost, use 'conclave region promote' here.",
-                advice: "conclave region switch-over --to \(scope.region) --data-dir ITS_DIRECTORY")
+                advice: "conclave region switch-over --to \(store.scope.region) --data-dir ITS_DIRECTORY")
         }
-        if let switchOver = try activeSwitchOver() {
+        if let switchOver = try store.standby.activeSwitchOver() {
             let target = switchOver.target
             let effect = switchOver.phase == .quiescing ? "starts no rotation of" : "refuses writes to"
             let (explanation, command) =
-                if try environment.read({ try isTargetRestored(during: switchOver, in: $0) }) {
+                if try store.environment.read({ try isTargetRestored(during: switchOver, in: $0) }) {
                     ("That region was restored or recovered meanwhile, so take everything back.", "promote --from")
                 } else if switchOver.hasBegunHandover {
                     ("If that region is lost, use 'conclave region promote' here.", "switch-over --to")
@@ -45,7 +45,7 @@ extension StateStore {
                 resource.kind == .secret ? "StopReplicationToReplica" : "'conclave region standby detach'"
             findings.append(
                 Finding(
-                    StandbyFindingCode.switchOverNoPrimary, subject: resource.arn(in: scope),
+                    StandbyFindingCode.switchOverNoPrimary, subject: resource.arn(in: store.scope),
                     text:
                         "A switch-over has made this a read-only replica, but region \(region) has not taken it over. "
                         + "If a promotion from \(region) was interrupted, run it again. If that region has deleted or "
@@ -57,8 +57,8 @@ extension StateStore {
 
     /// Returns demoted resources that no running switch-over is handing over, and that the target has not confirmed.
     package func resourcesWithoutPrimary(limit: Int) throws -> [(resource: ReplicatedResource, region: String)] {
-        try withIndex(ReplicationGroup.self) { index, txn in
-            let switchOver = try lastSwitchOver(in: txn)
+        try store.withIndex(ReplicationGroup.self) { index, txn in
+            let switchOver = try store.standby.lastSwitchOver(in: txn)
             var resources: [(resource: ReplicatedResource, region: String)] = []
             for case (.demoted(let region, let epoch), let entries) in index.entries {
                 if let switchOver, switchOver.target == region, switchOver.epoch == epoch, switchOver.refusedCount == 0
@@ -66,7 +66,9 @@ extension StateStore {
                     continue
                 }
                 for entry in entries.prefix(limit - resources.count) {
-                    guard let row = try open(tables.replication, key: entry.key.span.bytes, in: txn) else { continue }
+                    guard let row = try store.open(store.tables.replication, key: entry.key.span.bytes, in: txn) else {
+                        continue
+                    }
                     resources.append((try ReplicationRow(decoding: row.span.bytes).resource, region))
                 }
             }

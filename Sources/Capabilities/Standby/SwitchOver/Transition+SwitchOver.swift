@@ -25,7 +25,8 @@ extension Transition {
         case .beginHandover(let id): try beginHandover(try requireSwitchOver(id, in: .fenced, txn), in: &txn)
         case .demote(let id, let resources):
             var switchOver = try requireSwitchOver(id, in: .handover, txn)
-            guard try store.region(switchOver.target, in: txn)?.remoteHistoryID == switchOver.report?.historyID else {
+            guard try store.replicas.region(switchOver.target, in: txn)?.remoteHistoryID == switchOver.report?.historyID
+            else {
                 throw SwitchOverFailure.stepRefused.asFailure
             }
             for resource in resources where try demote(resource, for: switchOver, in: &txn) {
@@ -38,7 +39,7 @@ extension Transition {
             switchOver.refusedCount = refusedCount
             try save(switchOver, in: &txn)
         case .abort(let id):
-            guard let switchOver = try store.activeSwitchOver(in: txn), switchOver.id == id,
+            guard let switchOver = try store.standby.activeSwitchOver(in: txn), switchOver.id == id,
                 !switchOver.hasBegunHandover
             else { throw SwitchOverFailure.stepRefused.asFailure }
             try delete(tables.regions, key: SwitchOver.key.span.bytes, in: &txn)
@@ -61,13 +62,13 @@ extension Transition {
 
     private mutating func beginSwitchOver(to target: String, in txn: inout WriteTransaction) throws {
         _ = try requireRegion(target, in: txn)
-        if let other = try store.activeSwitchOver(in: txn) {
+        if let other = try store.standby.activeSwitchOver(in: txn) {
             throw SwitchOverFailure.inProgress(target: other.target).asFailure
         }
-        guard try store.pairingBlocker(to: target, in: txn) == nil else {
+        guard try store.switchOver.pairingBlocker(to: target, in: txn) == nil else {
             throw SwitchOverFailure.stepRefused.asFailure
         }
-        let scope = try store.scanSwitchOver(to: target, in: txn).scope
+        let scope = try store.switchOver.scan(to: target, in: txn).scope
         try save(SwitchOver(target: target, id: mutation.id.low, startedAt: mutation.at, scope: scope), in: &txn)
     }
 
@@ -92,9 +93,9 @@ extension Transition {
         throws -> Bool
     {
         let target = switchOver.target
-        guard let replication = try store.replication(of: resource.number, in: txn),
-            let replica = try store.movingReplica(of: resource.number, replication, to: target, in: txn),
-            try store.isUpToDate(replica, of: resource.number, in: txn)
+        guard let replication = try store.replicas.replication(of: resource.number, in: txn),
+            let replica = try store.standby.movingReplica(of: resource.number, replication, to: target, in: txn),
+            try store.switchOver.isUpToDate(replica, of: resource.number, in: txn)
         else { return false }
         let otherReplicas = replication.replicas.filter { $0.region != target }
         let origin = SecretReplication.Origin(
@@ -102,7 +103,7 @@ extension Transition {
             promotionEpoch: switchOver.epoch,
             otherReplicas: otherReplicas.map { ReplicaRequest.Target($0) },
             retainedUpToValueNumber: lastValueNumber, isRuleReplica: replica.isRuleReplica)
-        let rotation = try store.rotation(of: resource.number, in: txn)?.replicatedRotation
+        let rotation = try store.rotations.rotation(of: resource.number, in: txn)?.replicatedRotation
         try movePrimary(resource, to: .replica(origin), in: &txn)
         // Keeps the rotation settings as any replica does, so that a promotion here finds them.
         if let rotation, let key = resource.id.secret?.key, let record = try find(key, in: txn) {
@@ -118,7 +119,8 @@ extension Transition {
     private func requireSwitchOver(_ id: UInt64, in phase: SwitchOver.Phase, _ txn: borrowing WriteTransaction) throws
         -> SwitchOver
     {
-        guard let switchOver = try store.activeSwitchOver(in: txn), switchOver.id == id, switchOver.phase == phase
+        guard let switchOver = try store.standby.activeSwitchOver(in: txn), switchOver.id == id,
+            switchOver.phase == phase
         else { throw SwitchOverFailure.stepRefused.asFailure }
         return switchOver
     }
@@ -126,8 +128,8 @@ extension Transition {
     private func scanUnlessBlocked(_ switchOver: SwitchOver, in txn: borrowing WriteTransaction) throws
         -> SwitchOverScanResult
     {
-        guard try store.blocker(of: switchOver, in: txn) == nil,
-            case let scan = try store.scanSwitchOver(to: switchOver.target, in: txn), scan.blocker == nil
+        guard try store.switchOver.blocker(of: switchOver, in: txn) == nil,
+            case let scan = try store.switchOver.scan(to: switchOver.target, in: txn), scan.blocker == nil
         else { throw SwitchOverFailure.stepRefused.asFailure }
         return scan
     }
@@ -144,7 +146,7 @@ extension Transition {
     {
         var record = try requireRegion(source, in: txn)
         guard record.localHistoryID == handover.historyID else { throw RegionFailure.sessionEnded.asFailure }
-        if handover.movesHome, try store.accountsHome(in: txn)?.promotionEpoch ?? .max < handover.epoch {
+        if handover.movesHome, try store.sharedAccounts.home(in: txn)?.promotionEpoch ?? .max < handover.epoch {
             try takeOverAccounts(from: source, promotionEpoch: handover.epoch, in: &txn)
         }
         let isFirstBatch = record.lastPromotion?.epoch ?? 0 < handover.epoch
@@ -165,12 +167,12 @@ extension Transition {
         _ id: ReplicatedResource, from source: String, epoch: UInt32, in txn: inout WriteTransaction
     ) throws -> DeliveryResult {
         guard let resource = try localResource(id, in: txn),
-            let replication = try store.replication(of: resource.number, in: txn)
+            let replication = try store.replicas.replication(of: resource.number, in: txn)
         else { return .detached }
         guard case .replica(let origin) = replication, origin.region == source, origin.promotionEpoch < epoch,
             origin.requestIndex != 0
         else { return replication.replicas.contains { $0.region == source } ? .done : .detached }
-        let wasRotating = try store.rotation(of: resource.number, in: txn)?.settings?.isEnabled == true
+        let wasRotating = try store.rotations.rotation(of: resource.number, in: txn)?.settings?.isEnabled == true
         try promote(resource, takingOver: true, in: &txn)
         if wasRotating, let key = id.secret?.key, let record = try find(key, in: txn), record.deletion == nil {
             try resumeSwitchedRotation(of: record, in: &txn)
@@ -178,7 +180,8 @@ extension Transition {
         auditEvent(.replicaTakenOver, on: id, region: source, error: nil)
         // Marks the source's values as delivered, since a partial redelivery would drop their labels.
         if id.kind == .secret,
-            case .primary(var replicas, let formerPrimary)? = try store.replication(of: resource.number, in: txn),
+            case .primary(var replicas, let formerPrimary)? = try store.replicas.replication(
+                of: resource.number, in: txn),
             let sourceIndex = replicas.firstIndex(where: { $0.region == source })
         {
             replicas[sourceIndex].deliveredUpToValueNumber = lastValueNumber

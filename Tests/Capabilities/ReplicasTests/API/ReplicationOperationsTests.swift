@@ -90,7 +90,7 @@ struct ReplicationOperationsTests {
             (.noAccount, "Account 123456789012 does not exist in region eu-west-1."),
         ] {
             try await service.ok("ReplicateSecretToRegions", request)
-            let pending = try service.store.pendingDeliveries(to: other, after: 0)
+            let pending = try service.store.replicas.pendingDeliveries(to: other, after: 0)
             try await service.propose(.settleDeliveries(region: other, pending.map { Settlement($0, result) }))
             let reported = try await status(service.ok("DescribeSecret", ["SecretId": "s"]))
             #expect(reported == [row("Failed", "Replication failed: \(reason)", key: "alias/own")])
@@ -125,8 +125,8 @@ struct ReplicationOperationsTests {
         let home = try await service()
         let away = try await service()
         try await home.create("s", "a value", ["AddReplicaRegions": regions])
-        let copies = try home.store.pendingDeliveries(to: other, after: 0).map {
-            try away.store.encryptedReplica(of: try home.store.decryptDelivery($0))
+        let copies = try home.store.replicas.pendingDeliveries(to: other, after: 0).map {
+            try away.store.replicas.encryptedReplica(of: try home.store.replicas.decryptDelivery($0))
         }
         guard case .session(let session, _)? = try await away.propose(.beginSession(from: other)).regionAnswer else {
             Issue.record("a paired region may deliver")
@@ -137,7 +137,7 @@ struct ReplicationOperationsTests {
         let address = SecretAddress(
             key: SecretKey(account: try #require(AccountID(TestService.account)), name: try #require(SecretName("s"))))
         for (one, another) in [(home, away), (away, home)] {
-            let stored = try one.store.value(at: address, VersionSelector()).get()
+            let stored = try one.store.secrets.value(at: address, VersionSelector()).get()
             _ = try one.store.keyring.decrypt(stored.value, for: stored.version.context)
             #expect(throws: KeyringError.self) {
                 try another.store.keyring.decrypt(stored.value, for: stored.version.context)

@@ -31,15 +31,15 @@ struct EarlyRejoinTests {
             // The survivor dials nobody yet, so only the former primary's own delivery reveals the takeover.
             _ = try await survivor.admin.promote(from: former.name)
             _ = try? await former.write("second", to: secret)
-            await eventually("the secret is taken over") { try !former.store.takenOverCountByRegion().isEmpty }
-            #expect(try former.store.accountsHome()?.region == former.name)
+            await eventually("the secret is taken over") { try !former.store.replicas.takenOverCountByRegion().isEmpty }
+            #expect(try former.store.sharedAccounts.home()?.region == former.name)
 
             async let rejoin = former.admin.rejoin(survivor.name)
             // Takes as long as a rejoin that does not wait.
             _ = try await former.home.compare(with: survivor.name, for: .verification)
             leaders.addTask { await survivor.lead() }
             _ = try await rejoin
-            let home = try #require(try former.store.accountsHome())
+            let home = try #require(try former.store.sharedAccounts.home())
             #expect(home.region == survivor.name && !home.isSuperseded)
         }
         await former.stop()

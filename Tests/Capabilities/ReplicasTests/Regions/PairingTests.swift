@@ -48,8 +48,8 @@ struct PairingTests {
     func successfulPairing() async throws {
         try await withRegions { here, there in
             try await here.add(there, try await there.token())
-            let known = try #require(try here.store.region("eu-west-1"))
-            let knownThere = try #require(try there.store.region("us-east-1"))
+            let known = try #require(try here.store.replicas.region("eu-west-1"))
+            let knownThere = try #require(try there.store.replicas.region("us-east-1"))
             #expect(try known.region == there.home.regionInfo() && knownThere.region == here.home.regionInfo())
             #expect(try await here.admin.list().map(\.problem) == [nil])
             #expect(try await there.admin.list().map(\.problem) == [nil])
@@ -66,7 +66,9 @@ struct PairingTests {
             #expect(
                 try await refusal { try await third.add(there, token) }?.contains(
                     "the token is unknown, expired or used up") == true)
-            #expect(try there.store.regions().map(\.region.name) == ["us-east-1"] && third.store.regions().isEmpty)
+            #expect(
+                try there.store.replicas.regions().map(\.region.name) == ["us-east-1"]
+                    && third.store.replicas.regions().isEmpty)
             await third.stop()
         }
     }
@@ -81,7 +83,7 @@ struct PairingTests {
                     try await refusal { try await here.add(there, token) }?.contains(
                         "the token is unknown, expired or used up") == true)
             }
-            #expect(try here.store.regions().isEmpty && there.store.regions().isEmpty)
+            #expect(try here.store.replicas.regions().isEmpty && there.store.replicas.regions().isEmpty)
         }
     }
 
@@ -92,7 +94,7 @@ struct PairingTests {
             let token = try await there.token()
             #expect(
                 try await refusal { try await here.add(third, token) }?.hasSuffix("belongs to another cluster") == true)
-            #expect(try third.store.regions().isEmpty)
+            #expect(try third.store.replicas.regions().isEmpty)
             await third.stop()
         }
     }
@@ -126,7 +128,7 @@ struct PairingTests {
             #expect(
                 try await refusal { try await here.add(twin, try await twin.token()) }?.contains(
                     "remove that one first") == true)
-            #expect(try here.store.region("eu-west-1")?.region == there.home.regionInfo())
+            #expect(try here.store.replicas.region("eu-west-1")?.region == there.home.regionInfo())
             await twin.stop()
         }
     }
@@ -173,7 +175,7 @@ struct PairingTests {
                     try await refusal { _ = try await pairing.pair([there.address]) }?.contains(
                         "remove that one there first") == true)
             }
-            #expect(try there.store.regions().map(\.region) == [here.home.regionInfo()])
+            #expect(try there.store.replicas.regions().map(\.region) == [here.home.regionInfo()])
             await third.stop()
         }
     }
@@ -182,7 +184,7 @@ struct PairingTests {
     func fetching() async throws {
         try await withRegions { here, there in
             try await here.add(there, try await there.token())
-            let region = try #require(try here.store.region("eu-west-1")).region
+            let region = try #require(try here.store.replicas.region("eu-west-1")).region
             let link = try await RegionDialer(
                 localCluster: here.home, region: region, group: MultiThreadedEventLoopGroup.singleton
             ).connect().link
@@ -201,7 +203,7 @@ struct PairingTests {
             let token = try await there.token()
             try await here.admin.add(
                 there.name, endpoints: [there.address], ownEndpoints: given, token: (token.key, token.caDigest))
-            let region = try #require(try there.store.region(here.name)).region
+            let region = try #require(try there.store.replicas.region(here.name)).region
             #expect(region.endpoints == given)
             let caller = RegionDialer(
                 localCluster: there.home, region: region, group: MultiThreadedEventLoopGroup.singleton)
@@ -213,7 +215,7 @@ struct PairingTests {
     func removedNode() async throws {
         try await withRegions { here, there in
             try await here.add(there, try await there.token())
-            let region = try #require(try here.store.region(there.name)).region
+            let region = try #require(try here.store.replicas.region(there.name)).region
             func call(as home: LocalClusterContext) async throws {
                 _ = try await RegionDialer(
                     localCluster: home, region: region, group: MultiThreadedEventLoopGroup.singleton
@@ -239,8 +241,8 @@ struct PairingTests {
             try await here.propose(.cluster(.removeNode(NodeID(2))))
             try await call(as: here.home)
             #expect(
-                try there.store.region(here.name)?.members
-                    == here.home.membership(for: try #require(try here.store.region(there.name))))
+                try there.store.replicas.region(here.name)?.members
+                    == here.home.membership(for: try #require(try here.store.replicas.region(there.name))))
             await #expect(throws: RegionLinkFailure.self) { try await call(as: second) }
             try await call(as: here.home)
 
@@ -261,7 +263,7 @@ struct PairingTests {
             let token = try await there.token()
             try await here.add(there, token)
             let caller = RegionDialer(
-                localCluster: here.home, region: try #require(try here.store.region("eu-west-1")).region,
+                localCluster: here.home, region: try #require(try here.store.replicas.region("eu-west-1")).region,
                 group: MultiThreadedEventLoopGroup.singleton)
             let link = try await caller.connect().link
             try await there.admin.remove("us-east-1")

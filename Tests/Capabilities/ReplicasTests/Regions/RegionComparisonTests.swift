@@ -61,14 +61,14 @@ struct RegionComparisonTests {
     }
 
     private func drain(_ primary: TestRegion) async {
-        await eventually("nothing waits") { try primary.store.backlog(of: "eu-west-1").count == 0 }
+        await eventually("nothing waits") { try primary.store.replicas.backlog(of: "eu-west-1").count == 0 }
     }
 
     private func summary(_ secret: SecretReference, in region: TestRegion) async throws -> [String: [UInt8]]? {
         try await region.home.handle.catchUp()
         guard let record = try region.record(secret) else { return nil }
         return try region.store.environment.read { txn in
-            try region.store.summary(of: record, withHistory: false, in: txn).attributes
+            try region.store.comparisons.summary(of: record, withHistory: false, in: txn).attributes
         }
     }
 
@@ -76,8 +76,8 @@ struct RegionComparisonTests {
         try await standby.home.handle.catchUp()
         let record = try #require(try standby.record(secret))
         var content = try standby.store.environment.read { txn in
-            var content = try standby.store.copyContent(of: record, in: txn) { _ in false }
-            if case .replica(let origin)? = try standby.store.replication(of: record.number, in: txn) {
+            var content = try standby.store.replicas.copyContent(of: record, in: txn) { _ in false }
+            if case .replica(let origin)? = try standby.store.replicas.replication(of: record.number, in: txn) {
                 content.requestIndex = origin.requestIndex
             }
             return content
@@ -95,7 +95,7 @@ struct RegionComparisonTests {
         }
         let copy = SecretCopy(
             account: record.account, secret: secret, change: drift == .removal ? .removed : .stored(content))
-        let session = try #require(try standby.store.region("us-east-1")).session
+        let session = try #require(try standby.store.replicas.region("us-east-1")).session
         let copies = [copy.mapValues { _, _ -> ReplicaValue? in nil }]
         try await standby.propose(.region(.deliver(from: "us-east-1", session: session, copies)))
     }
@@ -170,7 +170,7 @@ struct RegionComparisonTests {
             try await standby.write("private", to: try reference("own"))
             for purpose in ComparisonPurpose.allCases {
                 let request = InventoryRequest(purpose: purpose, section: .secrets, digestKey: Array(1...32))
-                let answer = try standby.store.answerComparison(request.encode(), from: primary.name)
+                let answer = try standby.store.comparisons.answerComparison(request.encode(), from: primary.name)
                 #expect(answer == InventoryResponse().encode())
             }
         }
@@ -187,7 +187,7 @@ struct RegionComparisonTests {
             let all = (0..<1_200).map { Difference(type: "user", name: "\($0)", change: .deleted, effects: []) }
             func store(_ page: ComparisonPage) async throws -> [Difference]? {
                 try await primary.propose(Command(ComparisonCommand.storePage(region: standby.name, .rejoin, page)))
-                return try primary.store.differences(from: standby.name, for: .rejoin, answering: 0)
+                return try primary.store.comparisons.differences(from: standby.name, for: .rejoin, answering: 0)
             }
             let pages = ComparisonPage.split(all, runID: 1, answering: 0)
             for page in pages {

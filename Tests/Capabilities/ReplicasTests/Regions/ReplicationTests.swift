@@ -60,7 +60,7 @@ struct ReplicationTests {
             await eventually("the first value is there") { try there.read(secret) == "first" }
             try await here.write("second", to: secret)
             await eventually("the second value is there") { try there.read(secret) == "second" }
-            await eventually("nothing waits") { try here.store.backlog(of: there.name).count == 0 }
+            await eventually("nothing waits") { try here.store.replicas.backlog(of: there.name).count == 0 }
             await #expect(throws: StoreFailure.region(.isReplica)) { try await there.write("third", to: secret) }
         }
     }
@@ -72,7 +72,7 @@ struct ReplicationTests {
             try await there.write("from there", to: secret)
             try await replicate(secret, from: there, to: here)
             await eventually("the value is here") { try here.read(secret) == "from there" }
-            await eventually("nothing waits") { try there.store.backlog(of: here.name).count == 0 }
+            await eventually("nothing waits") { try there.store.replicas.backlog(of: here.name).count == 0 }
         }
     }
 
@@ -115,7 +115,9 @@ struct ReplicationTests {
             func reportNextRead() async throws -> UTCDay? {
                 day = day.start.adding(days: 1).day
                 try await there.recordRead(of: secret, on: day)
-                await eventually("nothing waits") { try there.store.pendingDeliveries(to: here.name, after: 0).isEmpty }
+                await eventually("nothing waits") {
+                    try there.store.replicas.pendingDeliveries(to: here.name, after: 0).isEmpty
+                }
                 await here.home.handle.waitUntilVisible()
                 return try here.record(secret)?.replication?.replicas.first?.lastAccessedDay
             }
@@ -136,7 +138,7 @@ struct ReplicationTests {
             try await replicate(secret, from: here, to: there)
             // A write may be acknowledged before it is visible to readers.
             await eventually("the first value is there") { try there.read(secret) == "first" }
-            await eventually("nothing waits") { try here.store.backlog(of: there.name).count == 0 }
+            await eventually("nothing waits") { try here.store.replicas.backlog(of: there.name).count == 0 }
             try await here.admin.setPaused(true, there.name)
             try await here.write("second", to: secret)
             let overview = try #require(try await here.admin.list().first)
@@ -159,7 +161,7 @@ struct ReplicationTests {
             #expect(try await there.admin.promote(from: here.name).replicas.count == 1)
             try await there.write("goes its own way", to: secret)
             try await here.admin.setPaused(false, there.name)
-            await eventually("the former primary knows") { try here.store.backlog(of: there.name).count == 0 }
+            await eventually("the former primary knows") { try here.store.replicas.backlog(of: there.name).count == 0 }
             #expect(try here.read(secret) == "never arrives" && there.read(secret) == "goes its own way")
             #expect(try await there.admin.promotionPlan(from: here.name).replicas.isEmpty)
         }
@@ -184,7 +186,7 @@ struct ReplicationTests {
                 try here.read(secret) == "value" && here.store.accessKey("A") != nil
             }
             for holder in [here, there] {
-                let stored = try holder.store.value(
+                let stored = try holder.store.secrets.value(
                     at: SecretAddress(key: SecretKey(account: account, name: secret.name)), VersionSelector()
                 ).get()
                 let key = try #require(try holder.store.accessKey("A")).wrappedSecret
@@ -210,7 +212,7 @@ struct ReplicationTests {
         }) { here, there in
             let expected = [there.address, try nameOfAddress(there)]
             await eventually("both addresses are known") {
-                try here.store.region(there.name)?.region.endpoints == expected
+                try here.store.replicas.region(there.name)?.region.endpoints == expected
             }
         }
     }
@@ -222,11 +224,11 @@ struct ReplicationTests {
             let wrongAddress = there.address
             try await here.propose(.cluster(.updateNode(UpdateNode(id: NodeID(1), peerAddress: wrongAddress))))
             await eventually("both addresses are known") {
-                try there.store.region(here.name)?.region.endpoints == [wrongAddress, here.address]
+                try there.store.replicas.region(here.name)?.region.endpoints == [wrongAddress, here.address]
             }
             try await here.propose(.cluster(.updateNode(UpdateNode(id: NodeID(1), peerAddress: here.address))))
             await eventually("the wrong address is dropped") {
-                try there.store.region(here.name)?.region.endpoints == [here.address]
+                try there.store.replicas.region(here.name)?.region.endpoints == [here.address]
             }
         }
     }

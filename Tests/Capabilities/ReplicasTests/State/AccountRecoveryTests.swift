@@ -77,7 +77,7 @@ struct AccountRecoveryTests {
         try a.change([.activate])
         try a.sendAccount(to: b, isVersioned: false)
         #expect(try b.isKeyActive() == true)
-        #expect(try b.store.keyRevocations(after: nil).revocations.map(\.status) == [.lifted])
+        #expect(try b.store.sharedAccounts.keyRevocations(after: nil).revocations.map(\.status) == [.lifted])
     }
 
     @Test(
@@ -122,7 +122,7 @@ struct AccountRecoveryTests {
         try a.change([.delete])
         #expect(try a.sendRevocations(to: b).failure != nil)
         try b.change([.delete])
-        #expect(try b.store.keyRevocations(after: nil).revocations.isEmpty)
+        #expect(try b.store.sharedAccounts.keyRevocations(after: nil).revocations.isEmpty)
     }
 
     @Test(
@@ -137,7 +137,7 @@ struct AccountRecoveryTests {
         try a.sendAccount(to: b)
         try b.sendRevocations(to: a)
         #expect(try a.isKeyActive() == true && (b.isKeyActive() == true) == isActive)
-        #expect(try b.store.locallyRevokedKeyIDs() == (isActive ? [:] : [account: ["KEY"]]))
+        #expect(try b.store.sharedAccounts.locallyRevokedKeyIDs() == (isActive ? [:] : [account: ["KEY"]]))
 
         try b.apply(.accounts(.replaceAccount))
         try a.sendAccount(to: b)
@@ -175,7 +175,7 @@ struct AccountRecoveryTests {
         try a.change([.delete])
         try a.edit { try $0.deleteUser("app") }
         try b.sendAccount(to: a)
-        #expect(try a.rows().isEmpty && a.store.rejoinPlan("b", keepingHistory: true).accounts == [account])
+        #expect(try a.rows().isEmpty && a.store.replicas.rejoinPlan("b", keepingHistory: true).accounts == [account])
     }
 
     @Test("a restored home takes identities only if they are newer, whole, and replace no change of its own")
@@ -202,14 +202,14 @@ struct AccountRecoveryTests {
     func unknownVersion() throws {
         let other = StoreFixture.otherAccount
         func canTake(_ account: AccountID) throws -> Bool {
-            try a.store.environment.read { try a.store.canTake(nil, of: account, in: $0) }
+            try a.store.environment.read { try a.store.sharedAccounts.canTake(nil, of: account, in: $0) }
         }
         try a.fixture.apply(.createAccount, account: other)
         try a.store.separateFromOriginal()
         #expect(try !canTake(other))
         try a.fixture.apply(.putAccessKey(PutAccessKey(id: "NEW", wrappedSecret: [1], isActive: true)), account: other)
         #expect(try !canTake(other))
-        try a.apply(.settleAccounts(region: "b", a.store.pendingAccounts(for: "b")))
+        try a.apply(.settleAccounts(region: "b", a.store.sharedAccounts.pending(for: "b")))
         #expect(try canTake(other) && !canTake(account))
     }
 
@@ -227,7 +227,7 @@ struct AccountRecoveryTests {
     @Test("regions that follow each other advise the same promotion, which ends both findings")
     func withoutHome() throws {
         let homeOfA = AccountsHome(region: "b", promotionEpoch: 1, sharedWithRegions: ["a"])
-        let homeOfB = try #require(try b.store.accountsHome())
+        let homeOfB = try #require(try b.store.sharedAccounts.home())
         try a.apply(.accounts(.announceHome(homeOfA, session: a.session(of: b))))
         try a.apply(.rejoin(region: "b"))
         try a.apply(.accounts(.setReportedHome(homeOfB, by: homeOfA)))
@@ -279,17 +279,17 @@ extension RegionFixture {
 
     func session(of sender: RegionFixture) throws -> UInt64 {
         try apply(.beginSession(from: sender.region))
-        return try #require(try store.region(sender.region)).session
+        return try #require(try store.replicas.region(sender.region)).session
     }
 
     func announce(to other: RegionFixture) throws {
-        let home = try #require(try store.accountsHome())
+        let home = try #require(try store.sharedAccounts.home())
         try other.apply(.accounts(.announceHome(home, session: other.session(of: self))))
     }
 
     @discardableResult
     func sendRevocations(to other: RegionFixture) throws -> Outcome {
-        let revocations = try store.keyRevocations(after: nil).revocations
+        let revocations = try store.sharedAccounts.keyRevocations(after: nil).revocations
         return try other.apply(
             .accounts(.mergeRevocations(revocations, from: region, session: other.session(of: self))))
     }
@@ -298,7 +298,7 @@ extension RegionFixture {
         try announce(to: other)
         if isVersioned { try sendRevocations(to: other) }
         let version =
-            try store.environment.read { try store.accountVersion(of: StoreFixture.account, in: $0) }
+            try store.environment.read { try store.sharedAccounts.accountVersion(of: StoreFixture.account, in: $0) }
             ?? .initial(in: store)
         let deletions = try other.rows().map { ChangeIdentities.Row(key: $0.key, content: nil) }
         for part in try AccountPart.split(deletions + rows(), store.accessKeys(), version: isVersioned ? version : nil)

@@ -27,7 +27,7 @@ struct AccountReplicaTests {
         func copy(after version: String) throws -> AccountReplicaCommand {
             _ = try place.fixture.put("p", version, value: version)
             let delivery = try #require(
-                try place.store.pendingCopies(after: 0, skipping: DeliveryBackoff(), limit: 1).first
+                try place.store.accountReplicas.pendingCopies(after: 0, skipping: DeliveryBackoff(), limit: 1).first
             ).delivery
             return .copy(
                 primary, logIndex: delivery.logIndex,
@@ -43,7 +43,7 @@ struct AccountReplicaTests {
             try apply(command)
             #expect(try place.fixture.record("r")?.version(labelled: .current)?.id.rawValue == "v3")
         }
-        #expect(try place.store.pendingCopies(after: 0, skipping: DeliveryBackoff(), limit: 1).isEmpty)
+        #expect(try place.store.accountReplicas.pendingCopies(after: 0, skipping: DeliveryBackoff(), limit: 1).isEmpty)
     }
 
     @Test("rows and commands have a stable encoding")

@@ -21,7 +21,7 @@ struct AccountsHomeTests {
 
     private func session(_ region: String) throws -> UInt64 {
         try here.apply(.beginSession(from: region))
-        return try #require(try here.store.region(region)).session
+        return try #require(try here.store.replicas.region(region)).session
     }
 
     @discardableResult
@@ -76,7 +76,7 @@ struct AccountsHomeTests {
         try send(1)
         #expect(try change([2, 2]) == .failed(.region(.homeIs("home"))) && change([8, 1]) == .done)
         try here.apply(.removeRegion(region: "home"))
-        #expect(try change([2, 2]) == .done && here.store.accountsHome() == nil)
+        #expect(try change([2, 2]) == .done && here.store.sharedAccounts.home() == nil)
     }
 
     @Test("a local root key keeps its secret and is never reactivated")
@@ -94,7 +94,7 @@ struct AccountsHomeTests {
         func announce(_ region: String, _ promotion: UInt32, _ followers: [String]) throws -> String? {
             let home = AccountsHome(region: region, promotionEpoch: promotion, sharedWithRegions: followers)
             try here.apply(.accounts(.announceHome(home, session: try session(region))))
-            return try here.store.accountsHome()?.region
+            return try here.store.sharedAccounts.home()?.region
         }
         #expect(try announce("home", 0, ["here", "third"]) == "home" && announce("stranger", 9, ["here"]) == "home")
         #expect(try send(1, from: "third").failure != nil)

@@ -34,7 +34,7 @@ struct DetachedPrimaryTests {
         }
         for (one, other) in [(a, b), (b, a)] {
             #expect(try one.item(kind)?.replica(in: other.region)?.status == .failed(.nameTaken))
-            #expect(try one.store.backlog(of: other.region).count == 0)
+            #expect(try one.store.replicas.backlog(of: other.region).count == 0)
         }
     }
 

@@ -50,7 +50,8 @@ struct KeyCopyTests {
     private func match(first: [String], second: [String]) throws {
         for copy in [copy(1, first), copy(2, second)] {
             try put(copy)
-            let summary = try standby.store.summary(of: copy.record, alias: "a", aliases: copy.aliases, for: primary)
+            let summary = try standby.store.standbyKeys.summary(
+                of: copy.record, alias: "a", aliases: copy.aliases, for: primary)
             let rows = try KeyHistory(of: primary, in: standby.store)
                 .changedRows(for: [summary], [KeyMatch(keyID: localKey.uuid, comparison: .matches)])
             try standby.fixture.apply(Command(StandbyKeysCommand.storeRemoteKeys(region: primary, session: nil, rows)))
@@ -88,7 +89,7 @@ struct KeyCopyTests {
     @Test("deleting a local alias does not release a version that kept the name of a moved alias")
     func deletedLocalAlias() throws {
         let now = standby.fixture.now
-        let basis = try #require(try standby.store.key(.key(DefaultKey.id(in: account)))).basis
+        let basis = try #require(try standby.store.kms.key(.key(DefaultKey.id(in: account)))).basis
         let alias = KeyAlias(name: "old", key: localKey, createdAt: now, changedAt: now)
         try standby.fixture.apply(.changeKeys(ChangeKeys(basis: basis, changes: [.alias(alias)])))
         try match(first: ["a", "old"], second: [])

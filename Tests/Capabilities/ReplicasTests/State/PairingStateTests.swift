@@ -28,7 +28,7 @@ struct PairingStateTests {
         try token("t")
         #expect(try place.apply(.pair(other.regionInfo, token: .of("unknown"))) == .failed(.region(.tokenUnknown)))
         for _ in 0..<2 { #expect(try place.apply(.pair(other.regionInfo, token: .of("t"))) == .done) }
-        #expect(try place.store.regions().map(\.region) == [other.regionInfo])
+        #expect(try place.store.replicas.regions().map(\.region) == [other.regionInfo])
         var third = other.regionInfo
         third.name = "ap-south-1"
         third.clusterID = "third"
@@ -48,7 +48,7 @@ struct PairingStateTests {
         var moved = other.regionInfo
         moved.endpoints = [.of("elsewhere.example:1")]
         #expect(try place.apply(.pair(moved, token: nil)) == .done)
-        #expect(try place.store.region(other.region)?.region == moved)
+        #expect(try place.store.replicas.region(other.region)?.region == moved)
         for change in [\Region.clusterID, \.caPEM, \.name] {
             var impostor = other.regionInfo
             impostor[keyPath: change] = "impostor"
@@ -59,7 +59,7 @@ struct PairingStateTests {
         }
         #expect(try place.apply(.pair(place.regionInfo, token: nil)) == .failed(.region(.ownRegion)))
         #expect(try place.apply(.setPaused(true, region: other.region)) == .done)
-        #expect(try place.store.region(other.region)?.isPaused == true)
+        #expect(try place.store.replicas.region(other.region)?.isPaused == true)
         for command in [
             RegionCommand.setPaused(true, region: "none"), .removeRegion(region: "none"), .beginSession(from: "none"),
         ] {
@@ -74,13 +74,13 @@ struct PairingStateTests {
             let members = RegionMembership(
                 activeNodeIDs: active.map(NodeID.init), lastRemovalAt: Timestamp(millisecondsSince1970: removedAt))
             #expect(try place.apply(.setMembers(members, region: other.region)) == .done)
-            return try place.store.region(other.region)?.members.activeNodeIDs.map(\.raw)
+            return try place.store.replicas.region(other.region)?.members.activeNodeIDs.map(\.raw)
         }
         #expect(try report([1, 2], removedAt: 0) == [1, 2])
         #expect(try report([1, 2, 3], removedAt: 0) == [1, 2, 3])
         #expect(try report([1, 3], removedAt: 5_000) == [1, 3])
         #expect(try report([1, 2, 3], removedAt: 0) == [1, 3], "it is behind, or was removed")
-        let members = try #require(try place.store.region(other.region)).members
+        let members = try #require(try place.store.replicas.region(other.region)).members
         #expect(
             members.isCurrentNode(NodeID(1), issuedAt: 0) && !members.isCurrentNode(NodeID(2), issuedAt: 4)
                 && members.isCurrentNode(NodeID(4), issuedAt: 5))
@@ -92,9 +92,9 @@ struct PairingStateTests {
         #expect(
             try place.apply(.createToken(key: .of("more"), expiresAt: place.fixture.now))
                 == .failed(.region(.tooManyTokens)))
-        #expect(try place.store.regionTokenKeys().count == 64)
+        #expect(try place.store.replicas.regionTokenKeys().count == 64)
         place.fixture.now = place.fixture.now.adding(days: 60)
         try token("more")
-        #expect(try place.store.regionTokenKeys() == [.of("more")])
+        #expect(try place.store.replicas.regionTokenKeys() == [.of("more")])
     }
 }

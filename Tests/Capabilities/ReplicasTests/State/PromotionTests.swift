@@ -28,7 +28,7 @@ struct PromotionTests {
 
     private func promote(_ place: RegionFixture, from lost: RegionFixture) throws {
         try place.apply(
-            .beginPromotion(from: lost.region, number: try place.store.promotionPlan(from: lost.region).epoch))
+            .beginPromotion(from: lost.region, number: try place.store.replicas.promotionPlan(from: lost.region).epoch))
         #expect(try place.apply(.takeOver(.of("s"))).failure == nil)
         _ = try place.put("s", "of-\(place.region)", value: place.region)
     }
@@ -73,7 +73,7 @@ struct PromotionTests {
         try promote(c, from: a)
         try TestDelivery.all(from: c, to: b)
         try promote(b, from: c)
-        #expect(try b.store.region("c")?.lastPromotion?.epoch == 2)
+        #expect(try b.store.replicas.region("c")?.lastPromotion?.epoch == 2)
         try expectAllFollow(b, seed: seed)
     }
 
@@ -97,7 +97,7 @@ struct PromotionTests {
     @Test("an unpaired region is listed in the plan, and follows only when forced")
     func unpaired() throws {
         try b.apply(.removeRegion(region: "c"))
-        #expect(try b.store.promotionPlan(from: "a").unpairedRegions == ["c"])
+        #expect(try b.store.replicas.promotionPlan(from: "a").unpairedRegions == ["c"])
         try promote(b, from: a)
         try b.pair(with: c)
         for isForced in [false, true] {
@@ -124,7 +124,8 @@ struct PromotionTests {
         try promote(b, from: a)
         try TestDelivery.all(from: b, to: a)
         #expect(
-            try a.store.rejoinPlan("b", keepingHistory: true).secrets.flatMap(\.undeliveredVersions).map(\.rawValue)
+            try a.store.replicas.rejoinPlan("b", keepingHistory: true).secrets.flatMap(\.undeliveredVersions).map(
+                \.rawValue)
                 == ids)
     }
 }

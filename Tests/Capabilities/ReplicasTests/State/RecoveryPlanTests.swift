@@ -173,7 +173,8 @@ extension RegionFixture {
         var random = SplitMix(seed: 0)
         var comparison = RegionComparison(of: store, with: other.region, for: purpose, using: &random)
         while !comparison.isFinished {
-            try comparison.handleResponse(other.store.answerComparison(comparison.nextRequest(), from: region))
+            try comparison.handleResponse(
+                other.store.comparisons.answerComparison(comparison.nextRequest(), from: region))
         }
         return try comparison.differences()
     }

@@ -63,7 +63,7 @@ final class RegionFixture {
     func version(
         _ token: String, _ value: String, of secret: SecretReference, in account: AccountID = StoreFixture.account
     ) -> NewVersion {
-        store.valueCipher.newVersion(
+        store.secrets.valueCipher.newVersion(
             VersionID(token), (.string, Array(value.utf8).withUnsafeBytes { SecretBytes(copying: $0) }),
             of: store.scope.arn(account: account, secret), at: fixture.now.adding(milliseconds: 1_000))
     }
@@ -79,12 +79,12 @@ final class RegionFixture {
         guard let record = try fixture.record(name) else { return nil }
         var content = Content(
             suffix: record.suffix.rawValue, description: record.description, type: record.type, tags: record.tags ?? [],
-            policy: try store.policy(at: .of(name))?.policy, versions: [:])
+            policy: try store.secrets.policy(at: .of(name))?.policy, versions: [:])
         for version in record.versions where version.isLabelled {
-            let value = try store.value(at: .of(name), VersionSelector(id: version.id)).get()
+            let value = try store.secrets.value(at: .of(name), VersionSelector(id: version.id)).get()
             content.versions[version.id.rawValue] = Content.Version(
                 labels: version.labels.map(\.rawValue),
-                value: try store.valueCipher.plaintext(of: value, under: nil).withUnsafeBytes {
+                value: try store.secrets.valueCipher.plaintext(of: value, under: nil).withUnsafeBytes {
                     String(decoding: $0, as: UTF8.self)
                 },
                 createdAt: version.createdAt,

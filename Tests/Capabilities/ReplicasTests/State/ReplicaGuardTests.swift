@@ -39,15 +39,15 @@ struct ReplicaGuardTests {
     @Test("a replaced secret is purged after its recovery window, and the replica stays")
     func window() throws {
         try overwrite()
-        let end = try #require(try away.store.replacedSecrets().first).deletionDate
+        let end = try #require(try away.store.replicas.replacedSecrets().first).deletionDate
         let before = end.adding(milliseconds: -1)
         #expect(end > away.fixture.now.adding(days: 29))
-        #expect(try away.store.dueDeletions(by: before, limit: 10).isEmpty)
+        #expect(try away.store.secrets.dueDeletions(by: before, limit: 10).isEmpty)
         try away.fixture.apply(.purgeDeletedSecret(Self.theirs), at: before)
         #expect(try away.fixture.rowCount("values") == 4)
-        #expect(try away.store.dueDeletions(by: end, limit: 10).map(\.reference) == [Self.theirs])
+        #expect(try away.store.secrets.dueDeletions(by: end, limit: 10).map(\.reference) == [Self.theirs])
         try away.fixture.apply(.purgeDeletedSecret(Self.theirs), at: end)
-        #expect(try away.store.replacedSecrets().isEmpty)
+        #expect(try away.store.replicas.replacedSecrets().isEmpty)
         #expect(try away.fixture.rowCount("values") == 1)
         #expect(try away.fixture.rowCount("versions") == 0)
         #expect(try away.content("s") == home.content("s"))
@@ -57,7 +57,7 @@ struct ReplicaGuardTests {
     func earlierLevel() throws {
         away.fixture.level = .v0_8
         try overwrite()
-        #expect(try away.store.replacedSecrets().isEmpty)
+        #expect(try away.store.replicas.replacedSecrets().isEmpty)
         #expect(try away.fixture.rowCount("values") == 1)
     }
 
@@ -68,7 +68,7 @@ struct ReplicaGuardTests {
         request.requester = [7]
         try home.create("s", "ours", replicas: request)
         let delivery = try TestDelivery(from: home, to: away)
-        var pending = try #require(try home.store.pendingDeliveries(to: "away", after: 0).first)
+        var pending = try #require(try home.store.replicas.pendingDeliveries(to: "away", after: 0).first)
         #expect(pending.requester == [7])
 
         let query = NameConflictQuery.encodeRequest([Self.key])
@@ -78,7 +78,7 @@ struct ReplicaGuardTests {
         #expect(occupant != nil && occupants == [occupant])
         pending.allowOverwrite(of: occupants[0])
         if isChanged { try away.fixture.apply(.putResourcePolicy(Self.theirs, policy: "{}")) }
-        let copy = try away.store.encryptedReplica(of: try home.store.decryptDelivery(pending))
+        let copy = try away.store.replicas.encryptedReplica(of: try home.store.replicas.decryptDelivery(pending))
         #expect(
             try away.apply(.deliver(from: "home", session: delivery.session, [copy]))
                 == .deliveries([isChanged ? .incomplete : .done]))
@@ -104,7 +104,7 @@ struct ReplicaGuardTests {
             _ = try away.put("s", "new\(number)", stages: ["L\(number)"])
         }
         let before = try versions(in: home)
-        let plan = try home.store.rejoinPlan("away", keepingHistory: true)
+        let plan = try home.store.replicas.rejoinPlan("away", keepingHistory: true)
         #expect(try home.apply(.rejoinAsPlanned(region: "away", plan: plan.digest, keepsHistory: true)) == .done)
         try TestDelivery.all(from: home, to: away)
         try TestDelivery.all(from: away, to: home)
@@ -118,7 +118,7 @@ struct ReplicaGuardTests {
     @Test("a rejoin is refused if a secret was taken over since its plan")
     func changedPlan() throws {
         try home.create("s", "one", replicas: ReplicaRequest([.init(region: "away")]))
-        let plan = try home.store.rejoinPlan("away", keepingHistory: false)
+        let plan = try home.store.replicas.rejoinPlan("away", keepingHistory: false)
         try takeOver()
         #expect(
             try home.apply(.rejoinAsPlanned(region: "away", plan: plan.digest, keepsHistory: false))
@@ -140,15 +140,15 @@ struct ReplicaGuardTests {
     @Test("an account stays pending until the region confirms its last change")
     func waitingAccounts() throws {
         try home.apply(.accounts(.share(with: "away")))
-        let sent = try home.store.pendingAccounts(for: "away")
+        let sent = try home.store.sharedAccounts.pending(for: "away")
         #expect(sent.map(\.account) == [StoreFixture.account])
         try home.fixture.apply(.putAccessKey(PutAccessKey(id: "A", wrappedSecret: [4], isActive: false)))
-        #expect(try home.store.pendingAccounts(for: "away").map(\.pendingSince) == sent.map(\.pendingSince))
+        #expect(try home.store.sharedAccounts.pending(for: "away").map(\.pendingSince) == sent.map(\.pendingSince))
         try home.apply(.settleAccounts(region: "away", sent))
-        let later = try home.store.pendingAccounts(for: "away")
+        let later = try home.store.sharedAccounts.pending(for: "away")
         #expect(later.map(\.pendingSince) == [home.fixture.now])
         try home.apply(.settleAccounts(region: "away", later))
-        #expect(try home.store.pendingAccounts(for: "away").isEmpty)
+        #expect(try home.store.sharedAccounts.pending(for: "away").isEmpty)
     }
 }
 

@@ -69,10 +69,10 @@ struct ReplicaReadTests {
     @Test("a pending read report does not count as lag, even for a later promotion")
     func noLag() throws {
         try read(in: away, on: today)
-        #expect(try away.store.backlog(of: home.region) == (0, nil))
+        #expect(try away.store.replicas.backlog(of: home.region) == (0, nil))
         let later = StoreFixture.start.adding(days: 3)
         try away.fixture.apply(.region(.takeOver(.of("s"))), at: later)
-        #expect(try away.store.backlog(of: home.region) == (1, later))
+        #expect(try away.store.replicas.backlog(of: home.region) == (1, later))
     }
 
     @Test("a read report does not replace a pending request for the secret")
@@ -81,7 +81,10 @@ struct ReplicaReadTests {
         try TestDelivery.all(from: away, to: home)
         try home.apply(.rejoin(region: away.region))
         try read(in: home, on: today)
-        #expect(try home.store.pendingDeliveries(to: away.region, after: 0).map(\.copy.change) == [.resendRequested])
+        #expect(
+            try home.store.replicas.pendingDeliveries(to: away.region, after: 0).map(\.copy.change) == [
+                .resendRequested
+            ])
     }
 
     @Test("a read report is not audited and changes no permissions")
@@ -94,7 +97,7 @@ struct ReplicaReadTests {
         }
         try read(in: away, on: today)
         let delivery = try TestDelivery(from: away, to: home)
-        let pending = try away.store.pendingDeliveries(to: home.region, after: 0)
+        let pending = try away.store.replicas.pendingDeliveries(to: home.region, after: 0)
         let batch = try #require(try delivery.next())
         #expect(try !leavesRecord(batch.command, in: home) && days == [today])
         #expect(

@@ -251,7 +251,7 @@ struct ReplicaRecoveryTests {
         a.fixture.now = a.fixture.now.adding(days: 400)
         try b.apply(.takeOver(.of("s")))
         try deliver(between: b, a)
-        #expect(try a.content("s") == nil && a.store.takenOverCountByRegion() == ["b": [.secret: 1]])
+        #expect(try a.content("s") == nil && a.store.replicas.takenOverCountByRegion() == ["b": [.secret: 1]])
         try a.apply(.rejoin(region: "b"))
         try deliver(between: a, b)
         #expect(try a.content("s") == b.content("s"))

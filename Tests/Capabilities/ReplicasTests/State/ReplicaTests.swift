@@ -31,13 +31,14 @@ struct ReplicaTests {
         #expect(try away.replication("s")?.primaryRegion == home.region)
         let record = try #require(try away.fixture.record("s"))
         #expect(
-            away.store.arn(of: record).description == "arn:aws:secretsmanager:us-east-1:123456789012:secret:s-AbC123")
+            away.store.secrets.arn(of: record).description
+                == "arn:aws:secretsmanager:us-east-1:123456789012:secret:s-AbC123")
 
         _ = try home.put("s", "v2", value: "two")
         try home.fixture.apply(.tagResource(.of("s"), [SecretTag(key: TagKey("a"), value: "b")]))
         try home.fixture.apply(.putResourcePolicy(.of("s"), policy: "{}"))
         try home.fixture.apply(.updateSecret(UpdateSecret(secret: .of("s"), description: "d", type: "t")))
-        #expect(try home.store.backlog(of: away.region).count == 1, "however many changes there were")
+        #expect(try home.store.replicas.backlog(of: away.region).count == 1, "however many changes there were")
         #expect(try TestDelivery.all(from: home, to: away) == 1)
         #expect(try away.content("s") == home.content("s") && away.content("s")?.policy == "{}")
         _ = try home.put("s", "v3", value: "three")
@@ -63,7 +64,8 @@ struct ReplicaTests {
         try TestDelivery.all(from: home, to: third)
         #expect(try home.status("s", in: third.region) == .inSync && third.content("s") == home.content("s"))
         #expect(
-            try home.store.backlog(of: away.region).count == 1 && away.fixture.labels("s") == ["v1": ["AWSCURRENT"]])
+            try home.store.replicas.backlog(of: away.region).count == 1
+                && away.fixture.labels("s") == ["v1": ["AWSCURRENT"]])
         try home.apply(.removeReplicas(.of("s"), regions: [third.region]))
         for place in [third, away] { try TestDelivery.all(from: home, to: place) }
         #expect(try third.fixture.record("s") == nil && away.content("s") == home.content("s"))
@@ -128,7 +130,9 @@ struct ReplicaTests {
         #expect(try home.replication("s") == .primary([], former: nil) && away.replication("s")?.primaryRegion == nil)
         #expect(
             try home.fixture.labels("s")["v3"] == ["AWSCURRENT"] && away.fixture.labels("s")["v2"] == ["AWSCURRENT"])
-        #expect(try home.store.backlog(of: away.region).count == 0 && away.store.backlog(of: home.region).count == 0)
+        #expect(
+            try home.store.replicas.backlog(of: away.region).count == 0
+                && away.store.replicas.backlog(of: home.region).count == 0)
         for place in [home, away] {
             guard case .deletion = try place.fixture.apply(.deleteSecret(.of("s"), .immediately)).secretAnswer else {
                 Issue.record("neither has replicas")
@@ -180,7 +184,7 @@ struct ReplicaTests {
         #expect(outcome == .deliveries([.detached]))
         _ = try home.put("s", "v3")
         try delivery.settle(outcome)
-        #expect(try home.store.backlog(of: away.region).count == 0 && delivery.next() == nil)
+        #expect(try home.store.replicas.backlog(of: away.region).count == 0 && delivery.next() == nil)
         #expect(try home.replication("s")?.replicas.isEmpty == true)
     }
 
@@ -246,7 +250,7 @@ struct ReplicaTests {
             secret: .of("t"), version: home.version("v1", "v", of: .of("t"), in: StoreFixture.otherAccount))
         try home.fixture.apply(.region(.createSecret(command, toAway)), account: StoreFixture.otherAccount)
         try TestDelivery.all(from: home, to: away)
-        let record = try #require(try home.store.record(at: .of("t", account: StoreFixture.otherAccount)))
+        let record = try #require(try home.store.secrets.record(at: .of("t", account: StoreFixture.otherAccount)))
         #expect(record.replication?.replicas.map(\.status) == [.failed(.noAccount)])
         #expect(
             try home.create("u", "v", replicas: ReplicaRequest([.init(region: "ap-south-1")]))
@@ -300,12 +304,13 @@ struct ReplicaTests {
             _ = try home.fixture.createCluster()
             #expect(try home.fixture.cluster(.refound(by: .newcomer(.of("new")))).failure == nil)
             #expect(
-                try home.store.region(away.region)?.isPaused == true, "its secrets may be older than their replicas")
+                try home.store.replicas.region(away.region)?.isPaused == true,
+                "its secrets may be older than their replicas")
             #expect(try TestDelivery.all(from: home, to: away) == 0)
             try home.apply(.setPaused(false, region: away.region))
-            #expect(try home.store.backlog(of: away.region).count == 2)
+            #expect(try home.store.replicas.backlog(of: away.region).count == 2)
             #expect(try TestDelivery.all(from: home, to: away) == 0, "the digests match")
-            #expect(try home.store.backlog(of: away.region).count == 0)
+            #expect(try home.store.replicas.backlog(of: away.region).count == 0)
             return
         }
         let new = try RegionFixture(away.region)
@@ -359,7 +364,7 @@ struct ReplicaTests {
                 && away.status("s", in: home.region) == .failed(.superseded))
         #expect(try home.put("s", "v4") == .failed(.region(.isReplica)))
         #expect(try home.content("s")?.versions["v2"]?.value == "never arrived")
-        let lost = try home.store.rejoinPlan(away.region, keepingHistory: true).secrets
+        let lost = try home.store.replicas.rejoinPlan(away.region, keepingHistory: true).secrets
         #expect(lost.map(\.undeliveredVersions) == [[VersionID("v2")]] && lost.map(\.secret) == [.of("s")])
         // A later change does not overwrite the former primary either.
         _ = try away.put("s", "v5", value: "five")
@@ -370,7 +375,7 @@ struct ReplicaTests {
         try TestDelivery.all(from: home, to: away)
         try TestDelivery.all(from: away, to: home)
         #expect(try home.content("s") == away.content("s") && away.status("s", in: home.region) == .inSync)
-        #expect(try home.store.rejoinPlan(away.region, keepingHistory: true).secrets.isEmpty)
+        #expect(try home.store.replicas.rejoinPlan(away.region, keepingHistory: true).secrets.isEmpty)
         #expect(try home.fixture.record("s")?.kmsKeyID == "alias/own", "keys are each region's own")
         // Fails back to the original region.
         #expect(try home.apply(.takeOver(.of("s"))).failure == nil)

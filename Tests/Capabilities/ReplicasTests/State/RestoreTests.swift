@@ -25,7 +25,7 @@ struct RegionRestoreTests {
     }
 
     private func comparisons() throws -> [DeliveryResult] {
-        try home.store.pendingDeliveries(to: "away", after: 0).compactMap { CopyDigest($0) }.map {
+        try home.store.replicas.pendingDeliveries(to: "away", after: 0).compactMap { CopyDigest($0) }.map {
             try away.store.compare($0, from: "home")
         }
     }

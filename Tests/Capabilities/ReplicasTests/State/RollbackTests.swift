@@ -43,7 +43,7 @@ struct RollbackTests {
         try primary.fixture.apply(Array(original.fixture.log.dropFirst()))
         try change()
         link.advanceTime(by: RollbackGuard.checkpointInterval)
-        if try standby.store.region("a")?.session == link.session { try link.drain() }
+        if try standby.store.replicas.region("a")?.session == link.session { try link.drain() }
         primary.fixture.now = original.fixture.now.adding(days: 1)
         while primary.fixture.index <= original.fixture.index { try primary.apply(.setPaused(false, region: "b")) }
         return primary
@@ -90,14 +90,14 @@ struct RollbackTests {
 
         for _ in 0..<2 { try connect(primary) }
         #expect(try contents(kind, in: standby) == contents(kind, in: original))
-        let differences = try primary.store.firstUnrepairedDifferences(from: "b")
+        let differences = try primary.store.comparisons.firstUnrepairedDifferences(from: "b")
         #expect(differences.map(\.isLoss) == [false, true] && differences[0].effects == [.clusterRolledBack])
 
         try primary.fixture.apply(
             Command(ComparisonCommand.request(region: "b", .verification, acceptedPlan: differences.digest)))
         for _ in 0..<2 { try connect(primary) }
         #expect(try contents(kind, in: standby) == contents(kind, in: primary))
-        #expect(try primary.store.firstUnrepairedDifferences(from: "b").isEmpty)
+        #expect(try primary.store.comparisons.firstUnrepairedDifferences(from: "b").isEmpty)
         let values = try standby.store.replacedValues().union(standby.item(kind)?.values ?? [])
         #expect(values.contains("lost") == (scenario.lost == .value))
     }
@@ -117,11 +117,11 @@ struct RollbackTests {
         standby.log.raise(to: .newest)
         await eventually("the level has risen") { try standby.store.level() == .newest }
         try await primary.add(standby, try await standby.token())
-        if try standby.store.timeline(ofRegion: primary.name) == nil {
+        if try standby.store.replicas.timeline(ofRegion: primary.name) == nil {
             try await standby.propose(Command(SuccessionCommand.recordTimeline(region: primary.name, .founding)))
         }
         let group = MultiThreadedEventLoopGroup.singleton
-        let record = try #require(try standby.store.region(primary.name))
+        let record = try #require(try standby.store.replicas.region(primary.name))
         let certificate = try await standby.home.runtime.connect(
             to: primary.address, of: record, as: standby.home.credential(), on: group
         ).certificate

@@ -46,7 +46,9 @@ struct StandbyRuleTests {
         let number = try #require(try home.fixture.record("s")).number
         let requestIndex = try #require(try home.replication("s")?.replicas.first).requestIndex
         func failDelivery() throws {
-            let row = try home.store.environment.read { txn in try home.store.deliveryRow(to: "away", number, in: txn) }
+            let row = try home.store.environment.read { txn in
+                try home.store.replicas.deliveryRow(to: "away", number, in: txn)
+            }
             let settlement = Settlement(
                 resourceNumber: number, logIndex: try #require(row).logIndex, isFinalPart: true,
                 requestIndex: requestIndex, deliveredUpToValueNumber: nil, result: result)
@@ -79,8 +81,8 @@ struct StandbyRuleTests {
         try away.fixture.apply(.purgeDeletedSecret(Self.secret), at: deletion.date)
         #expect(try away.fixture.record("s") == nil)
         let end = deletion.date.adding(days: 7)
-        #expect(try away.store.replacedSecrets().map(\.deletionDate) == [end])
-        #expect(try away.store.dueDeletions(by: end, limit: 10).map(\.reference) == [Self.secret])
+        #expect(try away.store.replicas.replacedSecrets().map(\.deletionDate) == [end])
+        #expect(try away.store.secrets.dueDeletions(by: end, limit: 10).map(\.reference) == [Self.secret])
         try away.fixture.apply(.purgeDeletedSecret(Self.secret), at: end.adding(milliseconds: -1))
         #expect(try away.fixture.rowCount("values") == 1)
         let rowCount = try away.fixture.rowCount("regions")
@@ -105,7 +107,7 @@ struct StandbyRuleTests {
         try deliver()
         for name in names { try home.fixture.apply(.deleteSecret(.of(name), .immediately)) }
         try deliver()
-        let (secrets, omittedCount) = try away.store.replacedSecrets(namePrefix: "a/", limit: 2)
+        let (secrets, omittedCount) = try away.store.replicas.replacedSecrets(namePrefix: "a/", limit: 2)
         #expect(secrets.map(\.record.name.rawValue) == ["a/1", "a/2"])
         #expect(omittedCount == 1)
     }
@@ -116,7 +118,7 @@ struct StandbyRuleTests {
         try home.create("s", "ours")
         try deliver()
         #expect(try home.status("s", in: "away") == .failed(.nameTaken))
-        #expect(try home.store.backlog(of: "away").count == 0)
+        #expect(try home.store.replicas.backlog(of: "away").count == 0)
 
         var schedule = StandbyRetrySchedule()
         let start = ContinuousClock.now
@@ -159,7 +161,7 @@ struct StandbyRuleTests {
         func isAccepted(under rules: [StandbyRule]) throws -> Bool {
             try home.fixture.apply(.standby(.storeIncomingRules(region: "away", session: session, rules)))
             return try home.store.environment.read { txn in
-                try home.store.acceptedFunctions(among: [key], from: "away", in: txn) == [key]
+                try home.store.standby.acceptedFunctions(among: [key], from: "away", in: txn) == [key]
             }
         }
         #expect(try !isAccepted(under: []))

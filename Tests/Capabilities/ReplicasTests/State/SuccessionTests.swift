@@ -61,11 +61,13 @@ struct SuccessionTests {
         try declare()
         try apply(.recordVerdict(region: Self.peer, .accepted, on: Self.first))
         try apply(.recordVerdict(region: Self.peer, verdict, on: .founding))
-        #expect(try home.store.isSuccessionAccepted(by: Self.peer), "a verdict on another timeline is ignored")
+        #expect(try home.store.replicas.isSuccessionAccepted(by: Self.peer), "a verdict on another timeline is ignored")
 
         try apply(.recordVerdict(region: Self.peer, verdict, on: Self.first))
-        #expect(try home.store.areRotationsPaused() && home.store.region(Self.peer)?.isPaused == true)
-        #expect(try home.store.timeline().rejectedBy == Self.peer && !home.store.isSuccessionAccepted(by: Self.peer))
+        #expect(try home.store.areRotationsPaused() && home.store.replicas.region(Self.peer)?.isPaused == true)
+        #expect(
+            try home.store.timeline().rejectedBy == Self.peer
+                && !home.store.replicas.isSuccessionAccepted(by: Self.peer))
         #expect(try home.create("a", "1").failure == (verdict == .superseded ? .refusal(TimelineFailure()) : nil))
 
         try declare()
@@ -82,22 +84,22 @@ struct SuccessionTests {
         try apply(.recordTimeline(region: Self.peer, .founding))
         try home.apply(.beginSession(from: Self.peer))
         #expect(try accept(Self.first) == .done && accept(Self.second) == .failed(.expired))
-        #expect(try home.store.region(Self.peer)?.session == 0)
-        #expect(try home.store.succession(ofRegion: Self.peer).supersedes(.founding))
+        #expect(try home.store.replicas.region(Self.peer)?.session == 0)
+        #expect(try home.store.replicas.succession(ofRegion: Self.peer).supersedes(.founding))
 
         try home.apply(.removeRegion(region: Self.peer))
-        #expect(try home.store.succession(ofRegion: Self.peer) == RegionSuccession())
+        #expect(try home.store.replicas.succession(ofRegion: Self.peer) == RegionSuccession())
     }
 
     @Test func `a new challenge does not hide the answer to the last one`() throws {
         let startIndex = try home.store.committedIndex()
         for isChallenged in [true, false, true] { try apply(.setChallenged(region: Self.peer, isChallenged)) }
-        #expect(try home.store.succession(ofRegion: Self.peer).lastAnswerIndex == startIndex + 2)
+        #expect(try home.store.replicas.succession(ofRegion: Self.peer).lastAnswerIndex == startIndex + 2)
     }
 
     @Test func `an approval covers one timeline for a day`() throws {
         try apply(.approve(region: Self.peer, Self.first))
-        let (succession, now) = (try home.store.succession(ofRegion: Self.peer), StoreFixture.start)
+        let (succession, now) = (try home.store.replicas.succession(ofRegion: Self.peer), StoreFixture.start)
         #expect(succession.isApproved(Self.first, at: now) && !succession.isApproved(Self.second, at: now))
         #expect(!succession.isApproved(Self.first, at: now.adding(days: 2)))
     }

@@ -42,13 +42,13 @@ struct SwitchOverTests {
     private func fence() throws {
         try a.apply(switchOver: .begin(target: "b"))
         try a.advance(to: b)
-        try #require(try a.store.activeSwitchOver()?.phase == .fenced)
+        try #require(try a.store.standby.activeSwitchOver()?.phase == .fenced)
     }
 
     private func beginHandover() throws {
         try fence()
         try a.advance(to: b)
-        try #require(try a.store.activeSwitchOver()?.phase == .handover)
+        try #require(try a.store.standby.activeSwitchOver()?.phase == .handover)
     }
 
     private func primaries(of name: String) throws -> [String] {
@@ -63,7 +63,7 @@ struct SwitchOverTests {
         #expect(try a.apply(.addReplicas(.of("local"), ReplicaRequest([.init(region: "b")]))).failure == Self.fenced)
         #expect(try a.put("local", "v2").failure == nil)
         #expect(try a.create("local-2", "0").failure == nil)
-        try a.apply(switchOver: .abort(id: try #require(try a.store.activeSwitchOver()).id))
+        try a.apply(switchOver: .abort(id: try #require(try a.store.standby.activeSwitchOver()).id))
         for name in Self.names { #expect(try a.put(name, "v2").failure == nil) }
     }
 
@@ -72,10 +72,10 @@ struct SwitchOverTests {
         _ = try a.put("ruled-1", "v2")
         try fence()
         try a.advance(to: b)
-        #expect(try a.store.activeSwitchOver()?.phase == .fenced)
+        #expect(try a.store.standby.activeSwitchOver()?.phase == .fenced)
         try a.drain(to: b)
         try a.advance(to: b)
-        let switchOver = try #require(try a.store.activeSwitchOver())
+        let switchOver = try #require(try a.store.standby.activeSwitchOver())
         #expect(switchOver.phase == .handover)
         #expect(try a.apply(switchOver: .abort(id: switchOver.id)).failure == Self.refused)
     }
@@ -86,13 +86,13 @@ struct SwitchOverTests {
         try home.addStandbys(source, target)
         try source.create("s", "0", replicas: ReplicaRequest([.init(region: "b")]))
         try source.apply(switchOver: .begin(target: "b"))
-        let id = try #require(try source.store.activeSwitchOver()).id
+        let id = try #require(try source.store.standby.activeSwitchOver()).id
         try TestDelivery(from: source, to: target, channelTypes: [SwitchOverChannel.self]).drain()
         try source.apply(switchOver: .fence(id: id)).throwIfRefused()
         try source.apply(.beginPromotion(from: "c", number: 1))
         try TestDelivery(from: source, to: target, channelTypes: [SwitchOverChannel.self]).drain()
         try source.apply(switchOver: .beginHandover(id: id)).throwIfRefused()
-        #expect(try source.store.accountsHome()?.region == "b")
+        #expect(try source.store.sharedAccounts.home()?.region == "b")
     }
 
     @Test("the former primary follows without a rejoin, and keeps its versions")
@@ -105,8 +105,8 @@ struct SwitchOverTests {
         try b.drain(to: a)
         #expect(try a.content("ruled-1") == b.content("ruled-1"))
         #expect(try a.fixture.record("ruled-1")?.versions.map(\.id.rawValue) == ["v1", "v2", "v3", "v4", "v5"])
-        #expect(try a.store.takenOverCountByRegion().isEmpty)
-        #expect(try [a, b].map { try $0.store.accountsHome()?.region } == ["b", "b"])
+        #expect(try a.store.replicas.takenOverCountByRegion().isEmpty)
+        #expect(try [a, b].map { try $0.store.sharedAccounts.home()?.region } == ["b", "b"])
     }
 
     @Test("a repeated handover leaves alone the replica of a secret that was detached since")
@@ -115,7 +115,7 @@ struct SwitchOverTests {
         try beginHandover()
         let handover = try #require(try a.demoteAll())
         try b.accept(handover, from: a)
-        try a.apply(switchOver: .complete(id: try #require(try a.store.activeSwitchOver()).id, refusedCount: 0))
+        try a.apply(switchOver: .complete(id: try #require(try a.store.standby.activeSwitchOver()).id, refusedCount: 0))
         try b.deliver(to: a)
         try a.detach(.secret)
         try a.deliver(to: b)
@@ -135,7 +135,7 @@ struct SwitchOverTests {
         try b.deliver(to: a)
         try a.deliver(to: b)
         try TestDelivery(from: a, to: b, channelTypes: [SwitchOverChannel.self]).drain()
-        #expect(try a.store.activeSwitchOver() == nil)
+        #expect(try a.store.standby.activeSwitchOver() == nil)
         #expect(try a.status(ItemKind.secret.name, in: "b") == .failed(.nameTaken))
     }
 
@@ -171,7 +171,7 @@ struct SwitchOverTests {
         let handover = try #require(try a.demoteAll())
         if hasTargetAccepted { try b.accept(handover, from: a) }
         try a.apply(switchOver: .endForPromotion(from: "b"))
-        let plan = try a.store.promotionPlan(from: "b")
+        let plan = try a.store.replicas.promotionPlan(from: "b")
         #expect(plan.movesHome && plan.replicas.count == Self.names.count && plan.epoch > handover.epoch)
         try a.apply(.beginPromotion(from: "b", number: plan.epoch))
         for name in Self.names { try a.apply(.takeOver(.of(name))) }
@@ -192,7 +192,7 @@ struct SwitchOverTests {
         try b.accept(try #require(try a.demoteAll()), from: a)
         try a.completeSwitchOver()
         try b.drain(to: a)
-        var record = try #require(try a.store.standbyRecords(.outgoing).first)
+        var record = try #require(try a.store.standby.records(.outgoing).first)
         #expect(record.handedOverRules == [StandbyRule(prefix: "ruled")])
         var row: [UInt8] = []
         record.encode(to: &row)
@@ -203,57 +203,58 @@ struct SwitchOverTests {
         if isPromotion {
             try a.apply(.beginPromotion(from: "b", number: 9))
         } else {
-            let historyID = try #require(try a.store.region("b")).localHistoryID
+            let historyID = try #require(try a.store.replicas.region("b")).localHistoryID
             try a.accept(Handover(epoch: 9, historyID: historyID, movesHome: true, resources: []), from: b)
         }
         record.handedOverRules = []
-        #expect(try a.store.standbyRecords(.outgoing) == (isPromotion ? [record] : []))
+        #expect(try a.store.standby.records(.outgoing) == (isPromotion ? [record] : []))
     }
 
     @Test("demoted resources are reported once no switch-over hands them over", arguments: [false, true])
     func withoutPrimary(isRefused: Bool) throws {
         try beginHandover()
         _ = try a.demoteAll()
-        #expect(try a.store.resourcesWithoutPrimary(limit: 10).isEmpty)
+        #expect(try a.store.switchOver.resourcesWithoutPrimary(limit: 10).isEmpty)
         #expect(try a.apply(.removeRegion(region: "b")).failure == Self.fenced)
         if isRefused {
             try a.completeSwitchOver(refusedCount: 1)
         } else {
             try a.apply(switchOver: .endForPromotion(from: "b"))
         }
-        #expect(try a.store.resourcesWithoutPrimary(limit: 10).count == Self.names.count)
+        #expect(try a.store.switchOver.resourcesWithoutPrimary(limit: 10).count == Self.names.count)
     }
 
     @Test("accounts that do not fit into the target's list are compared too")
     func remainingAccounts() throws {
         try fence()
-        let switchOver = try #require(try a.store.activeSwitchOver())
-        var state = try b.store.switchOverTargetState(
-            for: try #require(try b.store.region("a")), needing: [], withAccounts: true)
+        let switchOver = try #require(try a.store.standby.activeSwitchOver())
+        var state = try b.store.switchOver.targetState(
+            for: try #require(try b.store.replicas.region("a")), needing: [], withAccounts: true)
         let accounts = state.accounts.map(\.account)
         let firstAccount = try #require(accounts.first)
         state.accounts = []
-        #expect(try a.store.report(for: switchOver, from: state).refusalReason == .accountBehind(firstAccount))
-        state.remainingAccountsDigest = try b.store.digest(ofAccounts: accounts)
-        #expect(try a.store.report(for: switchOver, from: state).refusalReason == nil)
+        #expect(
+            try a.store.switchOver.report(for: switchOver, from: state).refusalReason == .accountBehind(firstAccount))
+        state.remainingAccountsDigest = try b.store.switchOver.digest(ofAccounts: accounts)
+        #expect(try a.store.switchOver.report(for: switchOver, from: state).refusalReason == nil)
     }
 
     @Test("a function that the target cannot use prevents the fence")
     func unusableFunction() throws {
         try a.apply(switchOver: .begin(target: "b"))
-        let switchOver = try #require(try a.store.activeSwitchOver())
-        var state = try b.store.switchOverTargetState(
-            for: try #require(try b.store.region("a")), needing: [], withAccounts: false)
+        let switchOver = try #require(try a.store.standby.activeSwitchOver())
+        var state = try b.store.switchOver.targetState(
+            for: try #require(try b.store.replicas.region("a")), needing: [], withAccounts: false)
         state.report.refusalReason = .functionUnusable(
             FunctionKey(account: StoreFixture.account, name: "f"), problem: "Fix the role.")
         let bytes = state.encode()
         let decoded = try SwitchOverTargetState(decoding: bytes.span.bytes)
         #expect(decoded == state)
-        let report = try a.store.report(for: switchOver, from: state)
+        let report = try a.store.switchOver.report(for: switchOver, from: state)
         try a.apply(switchOver: .storeReport(id: switchOver.id, phase: .quiescing, report))
         #expect(try a.apply(switchOver: .fence(id: switchOver.id)).failure == Self.refused)
-        let stored = try #require(try a.store.activeSwitchOver())
-        let blocker = try a.store.environment.read { txn in try a.store.blocker(of: stored, in: txn) }
+        let stored = try #require(try a.store.standby.activeSwitchOver())
+        let blocker = try a.store.environment.read { txn in try a.store.switchOver.blocker(of: stored, in: txn) }
         #expect(blocker?.isTransient == false && blocker?.text.hasSuffix("Fix the role.") == true)
     }
 
@@ -264,7 +265,7 @@ struct SwitchOverTests {
         for isActive in [true, false] {
             try b.apply(switchOver: .setIncoming(isActive, source: "a", session: session))
             let accepted = try b.store.environment.read { txn in
-                try b.store.acceptedFunctions(among: [key], from: "a", in: txn)
+                try b.store.standby.acceptedFunctions(among: [key], from: "a", in: txn)
             }
             #expect(accepted.contains(key) == isActive)
         }
@@ -338,7 +339,7 @@ extension RegionFixture {
 
     /// Finishes the backfill, and delivers the home of the accounts and all pending changes.
     fileprivate func drain(to target: RegionFixture) throws {
-        while try store.standbyRecords(.outgoing).contains(where: { $0.backfill != nil }) {
+        while try store.standby.records(.outgoing).contains(where: { $0.backfill != nil }) {
             try fixture.apply(.standby(.backfill(region: target.region)))
         }
         try TestDelivery.all(from: self, to: target)
@@ -346,10 +347,10 @@ extension RegionFixture {
 
     /// Asks the target whether it can take over, and tries to enter the next phase.
     fileprivate func advance(to target: RegionFixture) throws {
-        guard let switchOver = try store.activeSwitchOver(), !switchOver.hasBegunHandover else { return }
-        let state = try target.store.switchOverTargetState(
-            for: try #require(try target.store.region(region)), needing: [], withAccounts: true)
-        let report = try store.report(for: switchOver, from: state)
+        guard let switchOver = try store.standby.activeSwitchOver(), !switchOver.hasBegunHandover else { return }
+        let state = try target.store.switchOver.targetState(
+            for: try #require(try target.store.replicas.region(region)), needing: [], withAccounts: true)
+        let report = try store.switchOver.report(for: switchOver, from: state)
         try apply(switchOver: .storeReport(id: switchOver.id, phase: switchOver.phase, report))
         try apply(
             switchOver: switchOver.phase == .quiescing ? .fence(id: switchOver.id) : .beginHandover(id: switchOver.id))
@@ -357,11 +358,11 @@ extension RegionFixture {
 
     /// - Returns: The handover to send; nil before the handover begins.
     fileprivate func demoteAll() throws -> Handover? {
-        guard let switchOver = try store.activeSwitchOver(),
-            let batch = try store.handoverBatch(of: switchOver, after: 0)
+        guard let switchOver = try store.standby.activeSwitchOver(),
+            let batch = try store.switchOver.handoverBatch(of: switchOver, after: 0)
         else { return nil }
         try apply(switchOver: .demote(id: switchOver.id, batch.primaries))
-        return try store.handoverBatch(of: switchOver, after: 0).map { switchOver.handover(of: $0.demoted) }
+        return try store.switchOver.handoverBatch(of: switchOver, after: 0).map { switchOver.handover(of: $0.demoted) }
     }
 
     @discardableResult
@@ -371,7 +372,7 @@ extension RegionFixture {
     }
 
     fileprivate func completeSwitchOver(refusedCount: UInt64 = 0) throws {
-        if let id = try store.activeSwitchOver()?.id {
+        if let id = try store.standby.activeSwitchOver()?.id {
             try apply(switchOver: .complete(id: id, refusedCount: refusedCount))
         }
     }

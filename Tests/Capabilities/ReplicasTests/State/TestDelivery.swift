@@ -44,7 +44,7 @@ final class TestDelivery: @unchecked Sendable {
     /// - Returns: The next batch, or nil if nothing is pending.
     func next() throws -> Batch? {
         guard let batch = try Self.wait({ try await self.nextSecrets()?.batch }) else { return nil }
-        let copies = try [SecretCopy<SecretBytes>](decoding: batch.bytes).map(receiver.store.encryptedReplica)
+        let copies = try [SecretCopy<SecretBytes>](decoding: batch.bytes).map(receiver.store.replicas.encryptedReplica)
         return Batch(copies: copies, command: .deliver(from: source, session: session, copies))
     }
 

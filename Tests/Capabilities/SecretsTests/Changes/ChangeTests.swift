@@ -113,11 +113,11 @@ struct ChangeTests {
         let between = fixture.index
         let due = fixture.now.adding(days: 2)
         try remove("b")
-        #expect(try fixture.store.expiredTombstones(by: due.adding(milliseconds: -1), limit: 10) == [])
-        #expect(try fixture.store.expiredTombstones(by: due, limit: 10) == [SecretReference.of("a").arn])
+        #expect(try fixture.store.secrets.expiredTombstones(by: due.adding(milliseconds: -1), limit: 10) == [])
+        #expect(try fixture.store.secrets.expiredTombstones(by: due, limit: 10) == [SecretReference.of("a").arn])
         try fixture.apply(.purgeDeletedSecret(.of("a")), at: due)
         #expect(try names(watched(), after: between - 1) == nil && names(watched(), after: between)?.names == ["-b"])
-        #expect(try fixture.store.expiredTombstones(by: due, limit: 10) == [])
+        #expect(try fixture.store.secrets.expiredTombstones(by: due, limit: 10) == [])
     }
 
     @Test("an account with too many removals drops the oldest")

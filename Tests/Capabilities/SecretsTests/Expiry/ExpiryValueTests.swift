@@ -101,7 +101,7 @@ struct ExpiryValueTests {
     func level(level: FeatureLevel) throws {
         let fixture = try StoreFixture(layout: level)
         let value = SecretBytes(copying: Self.certificate.utf8.span.bytes)
-        let version = fixture.store.valueCipher.newVersion(
+        let version = fixture.store.secrets.valueCipher.newVersion(
             VersionID("v"), (.string, value), of: SecretReference.of("s").arn, at: fixture.now)
         #expect((version.expiry != nil) == (level == .v0_9))
         #expect(

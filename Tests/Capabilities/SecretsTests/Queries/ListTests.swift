@@ -40,14 +40,14 @@ struct ListTests {
         for number in 0..<6 { _ = try fixture.create("s\(number)") }
         var query = ListQuery(account: StoreFixture.account)
         query.limit = 3
-        let first = try fixture.store.list(query)
+        let first = try fixture.store.secrets.list(query)
         #expect(first.records.map(\.name.rawValue) == ["s0", "s1", "s2"])
         let next = try #require(first.next)
         query.cursor = next
-        let second = try fixture.store.list(query)
+        let second = try fixture.store.secrets.list(query)
         #expect(second.records.map(\.name.rawValue) == ["s3", "s4", "s5"])
         #expect(second.next == nil)
-        #expect(try fixture.store.list(ListQuery(account: StoreFixture.otherAccount)).records.isEmpty)
+        #expect(try fixture.store.secrets.list(ListQuery(account: StoreFixture.otherAccount)).records.isEmpty)
     }
 
     @Test("a list goes on where it was although secrets come and go in between")
@@ -57,12 +57,12 @@ struct ListTests {
         var query = ListQuery(account: StoreFixture.account)
         query.order = .name
         query.limit = 2
-        let next = try #require(try fixture.store.list(query).next)
+        let next = try #require(try fixture.store.secrets.list(query).next)
         query.cursor = next
         try fixture.apply(.deleteSecret(.of("s1"), .immediately))
         try fixture.apply(.deleteSecret(.of("s2"), .immediately))
         _ = try fixture.create("s25")
-        #expect(try fixture.store.list(query).records.map(\.name.rawValue) == ["s25", "s3"])
+        #expect(try fixture.store.secrets.list(query).records.map(\.name.rawValue) == ["s25", "s3"])
     }
 
     @Test("a page opens a bounded number of records and says where to go on")
@@ -74,7 +74,7 @@ struct ListTests {
         query.order = .name
         var opened = 0
         let last = SecretName("s\(count - 1 + 10_000)")
-        let first = try fixture.store.list(query) { record in
+        let first = try fixture.store.secrets.list(query) { record in
             opened += 1
             return record.name == last
         }
@@ -83,14 +83,14 @@ struct ListTests {
         let next = try #require(first.next)
         query.cursor = next
         opened = 0
-        let rest = try fixture.store.list(query) { _ in
+        let rest = try fixture.store.secrets.list(query) { _ in
             opened += 1
             return true
         }
         #expect(rest.records.count == 10 && opened == 10 && rest.next == nil)
         query.cursor = nil
         opened = 0
-        _ = try fixture.store.list(query) { _ in
+        _ = try fixture.store.secrets.list(query) { _ in
             opened += 1
             return true
         }
@@ -105,7 +105,7 @@ struct ListTests {
             if number < 15 { try fixture.apply(.deleteSecret(.of("s\(number)"), .afterWindow(days: 7))) }
         }
         var opened = 0
-        let page = try fixture.store.list(ListQuery(account: StoreFixture.account)) { _ in
+        let page = try fixture.store.secrets.list(ListQuery(account: StoreFixture.account)) { _ in
             opened += 1
             return true
         }
@@ -122,9 +122,9 @@ struct ListTests {
         for order in SecretOrder.allCases {
             query.order = order
             query.cursor = ListCursor([UInt8](repeating: 0, count: byteCount))
-            #expect(try fixture.store.list(query).records.count == 1)
+            #expect(try fixture.store.secrets.list(query).records.count == 1)
             query.cursor = ListCursor([UInt8](repeating: 0xFF, count: byteCount))
-            #expect(try fixture.store.list(query).records.isEmpty)
+            #expect(try fixture.store.secrets.list(query).records.isEmpty)
         }
     }
 
@@ -150,7 +150,7 @@ struct ListTests {
         var query = first
         var found: [SecretRecord] = []
         repeat {
-            let page = try fixture.store.list(query, where: isIncluded)
+            let page = try fixture.store.secrets.list(query, where: isIncluded)
             #expect(page.records.count <= query.limit)
             #expect(page.next == nil || page.records.count == query.limit)
             found += page.records

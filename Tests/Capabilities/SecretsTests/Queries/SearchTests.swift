@@ -158,6 +158,7 @@ struct SearchTests {
         try fixture.apply(.createSecret(CreateSecret(secret: .of("s"), tags: [], version: version)))
         for token in ["v2", "v3"] { _ = try fixture.put("s", token) }
         let key = SecretKey(account: StoreFixture.account, name: SecretReference.of("s").name)
-        #expect(try fixture.store.wholeSecret(key)?.record.versions.map(\.author) == [version.author, nil, nil])
+        #expect(
+            try fixture.store.secrets.wholeSecret(key)?.record.versions.map(\.author) == [version.author, nil, nil])
     }
 }

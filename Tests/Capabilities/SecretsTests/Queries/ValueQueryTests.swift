@@ -56,20 +56,20 @@ struct ValueQueryTests {
 
     @Test("the reference of a secret is that of its record, and there is none for another name, account or suffix")
     func reference() throws {
-        #expect(try fixture.store.reference(at: .of("s")) == fixture.record("s")?.reference)
+        #expect(try fixture.store.secrets.reference(at: .of("s")) == fixture.record("s")?.reference)
         var address = SecretAddress.of("s")
         address.suffix = SecretReference.of("s").suffix
-        #expect(try fixture.store.reference(at: address) == .of("s"))
+        #expect(try fixture.store.secrets.reference(at: address) == .of("s"))
         address.suffix = SecretReference.of("s", suffix: "xXxXxX").suffix
-        #expect(try fixture.store.reference(at: address) == nil)
-        #expect(try fixture.store.reference(at: .of("t")) == nil)
-        #expect(try fixture.store.reference(at: .of("s", account: #require(AccountID(rawValue: 2)))) == nil)
+        #expect(try fixture.store.secrets.reference(at: address) == nil)
+        #expect(try fixture.store.secrets.reference(at: .of("t")) == nil)
+        #expect(try fixture.store.secrets.reference(at: .of("s", account: #require(AccountID(rawValue: 2)))) == nil)
     }
 
     @Test("each selector finds its version or says why not", arguments: ValueQuery.table)
     func selectors(_ query: ValueQuery) throws {
         let selector = VersionSelector(id: query.id.map { VersionID($0) }, label: query.label.map { StagingLabel($0) })
-        let result = try fixture.store.value(at: .of("s"), selector)
+        let result = try fixture.store.secrets.value(at: .of("s"), selector)
         switch (result, query.expected) {
         case (.success(let found), .success(let id)):
             let version = try #require(try fixture.record("s")?.version(VersionID(id)))
@@ -89,13 +89,13 @@ struct ValueQueryTests {
             SecretAddress.of("t"), SecretAddress(key: key, suffix: ARNSuffix("Wrong1")), SecretAddress.of("s", account: StoreFixture.otherAccount),
         ]
         for address in addresses {
-            #expect(try fixture.store.value(at: address, VersionSelector()) == .failure(.secretNotFound))
-            #expect(try fixture.store.record(at: address) == nil)
-            #expect(try fixture.store.policy(at: address) == nil)
+            #expect(try fixture.store.secrets.value(at: address, VersionSelector()) == .failure(.secretNotFound))
+            #expect(try fixture.store.secrets.record(at: address) == nil)
+            #expect(try fixture.store.secrets.policy(at: address) == nil)
         }
-        #expect(try fixture.store.record(at: SecretAddress(key: key, suffix: ARNSuffix("AbC123"))) != nil)
+        #expect(try fixture.store.secrets.record(at: SecretAddress(key: key, suffix: ARNSuffix("AbC123"))) != nil)
         _ = try fixture.create("empty")
-        #expect(try fixture.store.value(at: .of("empty"), VersionSelector()) == .failure(.labelNotFound(.current)))
+        #expect(try fixture.store.secrets.value(at: .of("empty"), VersionSelector()) == .failure(.labelNotFound(.current)))
     }
 
     @Test("names of 512 characters that differ only at the end are different secrets")
@@ -104,7 +104,7 @@ struct ValueQueryTests {
         for name in names { _ = try fixture.create(name, token: "v1", value: name) }
         for name in names {
             #expect(try fixture.record(name)?.name.rawValue == name)
-            #expect(try fixture.store.value(at: .of(name), VersionSelector()).map(\.value.ciphertext) == .success([UInt8](name.utf8)[...]))
+            #expect(try fixture.store.secrets.value(at: .of(name), VersionSelector()).map(\.value.ciphertext) == .success([UInt8](name.utf8)[...]))
         }
         for name in names { try fixture.apply(.deleteSecret(.of(name), .immediately)) }
         #expect(try fixture.rowCount("secrets") == 1)
@@ -127,8 +127,8 @@ struct ValueQueryTests {
         }
         try fixture.apply(.createSecret(CreateSecret(secret: .of("real"), version: version("v1", "first"))), at: time)
         try fixture.apply(.putSecretValue(PutSecretValue(secret: .of("real"), version: version("v2", "second"))), at: time)
-        let first = try fixture.store.value(at: .of("real"), VersionSelector(id: VersionID("v1"))).get()
-        let second = try fixture.store.value(at: .of("real"), VersionSelector()).get()
+        let first = try fixture.store.secrets.value(at: .of("real"), VersionSelector(id: VersionID("v1"))).get()
+        let second = try fixture.store.secrets.value(at: .of("real"), VersionSelector()).get()
         #expect(try keyring.decrypt(second.value, for: second.version.context).withUnsafeBytes { [UInt8]($0) } == [UInt8]("second".utf8))
         #expect(throws: KeyringError.notAuthentic) { try keyring.decrypt(second.value, for: first.version.context) }
         #expect(

@@ -27,7 +27,7 @@ struct DeletionTests {
         #expect(scheduled.changedAt == requested)
         #expect(try fixture.labels("s") == ["v1": ["AWSCURRENT"]])
 
-        #expect(try fixture.store.value(at: .of("s"), VersionSelector()) == .failure(.secretMarkedForDeletion))
+        #expect(try fixture.store.secrets.value(at: .of("s"), VersionSelector()) == .failure(.secretMarkedForDeletion))
         let refused: [Command] = [
             .putSecretValue(PutSecretValue(secret: .of("s"), version: .of("v2", "v", in: "s"))),
             .updateSecret(UpdateSecret(secret: .of("s"))),
@@ -43,9 +43,9 @@ struct DeletionTests {
         let restored = try #require(try fixture.record("s"))
         #expect(restored.deletion == nil)
         #expect(restored.changedAt > scheduled.changedAt)
-        #expect(try fixture.store.policy(at: .of("s"))?.policy == "{}")
+        #expect(try fixture.store.secrets.policy(at: .of("s"))?.policy == "{}")
         #expect(try fixture.rowCount("deletions") == 0)
-        guard case .success = try fixture.store.value(at: .of("s"), VersionSelector()) else {
+        guard case .success = try fixture.store.secrets.value(at: .of("s"), VersionSelector()) else {
             Issue.record("the value is readable again")
             return
         }
@@ -69,8 +69,8 @@ struct DeletionTests {
         #expect(try fixture.apply(.deleteSecret(.of("s"), .afterWindow(days: days))) == .deletion(arn, deletionDate: date))
         #expect(try fixture.record("s")?.deletion == SecretRecord.Deletion(requestedAt: fixture.now, date: date))
         #expect(try fixture.rowCount("deletions") == 1)
-        #expect(try fixture.store.dueDeletions(by: date, limit: 10) == [arn])
-        #expect(try fixture.store.dueDeletions(by: date.adding(milliseconds: -1), limit: 10) == [])
+        #expect(try fixture.store.secrets.dueDeletions(by: date, limit: 10) == [arn])
+        #expect(try fixture.store.secrets.dueDeletions(by: date.adding(milliseconds: -1), limit: 10) == [])
     }
 
     @Test("at the level of release 0.1 a second deletion is refused, and restoring a live secret changes nothing")
@@ -88,7 +88,7 @@ struct DeletionTests {
 
     @Test("a forced deletion removes every row of the secret at once", arguments: [false, true])
     func force(isScheduled: Bool) throws {
-        func rows() throws -> [StateRow] {
+        func rows() throws -> [DumpedRow] {
             try fixture.dump().filter { !$0.table.hasPrefix("proposal") && !["meta", "removals"].contains($0.table) }
         }
         let empty = try rows()
@@ -134,8 +134,8 @@ struct DeletionTests {
             Issue.record("the deletion was scheduled")
             return
         }
-        #expect(try fixture.store.dueDeletions(by: date.adding(milliseconds: -1), limit: 10) == [])
-        #expect(try fixture.store.dueDeletions(by: date, limit: 10) == [arn])
+        #expect(try fixture.store.secrets.dueDeletions(by: date.adding(milliseconds: -1), limit: 10) == [])
+        #expect(try fixture.store.secrets.dueDeletions(by: date, limit: 10) == [arn])
         #expect(try fixture.apply(.purgeDeletedSecret(.of("s")), at: date.adding(milliseconds: -1)) == .done)
         #expect(try fixture.record("s") != nil)
         #expect(try fixture.apply(.purgeDeletedSecret(.of("s")), at: date) == .done)
@@ -152,7 +152,7 @@ struct DeletionTests {
             _ = try fixture.create(name)
             try fixture.apply(.deleteSecret(.of(name), .afterWindow(days: UInt8(days))))
         }
-        let due = try fixture.store.dueDeletions(by: fixture.now.adding(days: 10), limit: 2)
+        let due = try fixture.store.secrets.dueDeletions(by: fixture.now.adding(days: 10), limit: 2)
         #expect(due.map(\.name.rawValue) == ["b", "c"])
     }
 }

@@ -81,7 +81,7 @@ struct LabelMoveTests {
         #expect(try fixture.put("t", "v3").failure == nil)
         #expect(try fixture.put("t", "v4", stages: ["AWSPENDING"]).failure == nil)
         #expect(try fixture.labels("t").values.reduce(0) { $0 + $1.count } == 23)
-        #expect(try fixture.store.value(at: .of("t"), VersionSelector(label: .previous)).get().version.versionID == VersionID("v1"))
+        #expect(try fixture.store.secrets.value(at: .of("t"), VersionSelector(label: .previous)).get().version.versionID == VersionID("v1"))
         #expect(try fixture.move("t", "L2", from: "p2").failure == nil)
         #expect(try fixture.move("t", "L21", to: "v1").failure == nil, "one that was removed makes room for one")
     }

@@ -19,11 +19,12 @@ struct LayoutTests {
         try [StoreFixture.account, StoreFixture.otherAccount].flatMap { account in
             var query = ListQuery(account: account)
             query.includesScheduled = true
-            return try fixture.store.list(query).records.map { listed in
+            return try fixture.store.secrets.list(query).records.map { listed in
                 let address = SecretAddress(key: listed.key)
-                var record = try #require(try fixture.store.record(at: address, withDeprecated: true))
+                var record = try #require(try fixture.store.secrets.record(at: address, withDeprecated: true))
                 for version in record.versions where record.deletion == nil {
-                    let value = try fixture.store.value(at: address, VersionSelector(id: version.id)).get().version
+                    let value = try fixture.store.secrets.value(at: address, VersionSelector(id: version.id)).get()
+                        .version
                     #expect(
                         value.versionID == version.id && value.labels == version.labels
                             && value.versionLastAccessedDay == version.lastAccessedDay)
@@ -116,11 +117,12 @@ struct LayoutTests {
                 try versions.put(key.span.bytes, row.span.bytes, in: &txn)
             }
         }
-        #expect(throws: (any Error).self) { try fixture.store.record(at: .of("s"), withDeprecated: true) }
+        #expect(throws: (any Error).self) { try fixture.store.secrets.record(at: .of("s"), withDeprecated: true) }
         #expect(throws: (any Error).self) {
-            try fixture.store.value(at: .of("s"), VersionSelector(id: VersionID("v1")))
+            try fixture.store.secrets.value(at: .of("s"), VersionSelector(id: VersionID("v1")))
         }
         #expect(throws: (any Error).self) { try fixture.put("s", "v1") }
-        #expect(try fixture.store.value(at: .of("s"), VersionSelector()).get().version.versionID == VersionID("v5"))
+        #expect(
+            try fixture.store.secrets.value(at: .of("s"), VersionSelector()).get().version.versionID == VersionID("v5"))
     }
 }

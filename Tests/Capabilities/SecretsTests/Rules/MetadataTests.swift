@@ -105,16 +105,16 @@ struct MetadataTests {
     @Test("a resource policy is replaced as a whole and may be removed twice")
     func policy() throws {
         _ = try fixture.create("s")
-        #expect(try fixture.store.policy(at: .of("s")) == StoredPolicy(arn: arn, isScheduledForDeletion: false, policy: nil))
+        #expect(try fixture.store.secrets.policy(at: .of("s")) == StoredPolicy(arn: arn, isScheduledForDeletion: false, policy: nil))
         #expect(try fixture.apply(.deleteResourcePolicy(.of("s"))) == .secret(arn))
         for text in [String(repeating: "x", count: 20_480), "{ \"spacing\" :1}"] {
             #expect(try fixture.apply(.putResourcePolicy(.of("s"), policy: text)) == .secret(arn))
-            #expect(try fixture.store.policy(at: .of("s"))?.policy == text)
+            #expect(try fixture.store.secrets.policy(at: .of("s"))?.policy == text)
         }
         #expect(try fixture.apply(.deleteResourcePolicy(.of("s"))) == .secret(arn))
-        #expect(try fixture.store.policy(at: .of("s"))?.policy == nil)
+        #expect(try fixture.store.secrets.policy(at: .of("s"))?.policy == nil)
         #expect(try fixture.apply(.putResourcePolicy(.of("missing"), policy: "{}")) == .failed(.secretNotFound))
-        #expect(try fixture.store.policy(at: .of("missing")) == nil)
+        #expect(try fixture.store.secrets.policy(at: .of("missing")) == nil)
     }
 
     @Test("access dates only move forward, and are no modification")

@@ -25,12 +25,12 @@ struct RestorationTests {
     @Test func aClientsPolicyIsKept() throws {
         _ = try fixture.apply(.putResourcePolicy(.of("s"), policy: "newer"))
         #expect(try restorePolicy() == .failed(.accessChanged))
-        #expect(try fixture.store.policy(at: .of("s"))?.policy == "newer")
+        #expect(try fixture.store.secrets.policy(at: .of("s"))?.policy == "newer")
     }
 
     @Test func aSecretThatIsScheduledForDeletionGetsItsPolicy() throws {
         _ = try fixture.apply(.deleteSecret(.of("s"), .afterWindow(days: 7)))
         _ = try restorePolicy()
-        #expect(try fixture.store.policy(at: .of("s"))?.policy == "restored")
+        #expect(try fixture.store.secrets.policy(at: .of("s"))?.policy == "restored")
     }
 }

@@ -43,7 +43,7 @@ struct VersionLimitTests {
         #expect(try fixture.rowCount("values") == 100)
         let again = Command.putSecretValue(PutSecretValue(secret: .of("s"), version: .of("v102", "v", in: "s")))
         #expect(try fixture.apply(again, at: first.adding(days: 1)) == .failed(.tooManyVersions), "the next one is not a day old")
-        #expect(try fixture.store.value(at: .of("s"), VersionSelector(id: VersionID("v1"))) == .failure(.versionNotFound(VersionID("v1"))))
+        #expect(try fixture.store.secrets.value(at: .of("s"), VersionSelector(id: VersionID("v1"))) == .failure(.versionNotFound(VersionID("v1"))))
     }
 
     @Test("a repeated token of a full secret drops nothing")
@@ -79,7 +79,7 @@ struct VersionLimitTests {
         }
         for token in pair + ["v3", "v4"] { _ = token == pair[0] ? try fixture.create("s", token: token) : try fixture.put("s", token, value: token) }
         for id in pair {
-            #expect(try fixture.store.value(at: .of("s"), VersionSelector(id: VersionID(id))).get().version.versionID.rawValue == id)
+            #expect(try fixture.store.secrets.value(at: .of("s"), VersionSelector(id: VersionID(id))).get().version.versionID.rawValue == id)
         }
         _ = try fixture.move("s", "KEEP", to: pair[1])
         #expect(try fixture.labels("s")[pair[1]] == ["KEEP"])
@@ -99,10 +99,10 @@ struct VersionLimitTests {
             try values.put(StateKeys.number(1).span.bytes, row.span.bytes, in: &txn)
         }
         let expected = StoreError.corrupted(table: "values")
-        #expect(throws: expected) { try fixture.store.record(at: .of("s"), withDeprecated: true) }
-        #expect(throws: expected) { try fixture.store.value(at: .of("s"), VersionSelector(id: VersionID("v1"))) }
+        #expect(throws: expected) { try fixture.store.secrets.record(at: .of("s"), withDeprecated: true) }
+        #expect(throws: expected) { try fixture.store.secrets.value(at: .of("s"), VersionSelector(id: VersionID("v1"))) }
         #expect(throws: expected) { try fixture.put("s", "v1") }
-        #expect(try fixture.store.value(at: .of("s"), VersionSelector()).get().version.versionID == VersionID("v4"))
+        #expect(try fixture.store.secrets.value(at: .of("s"), VersionSelector()).get().version.versionID == VersionID("v4"))
     }
 
     @Test("a labelled version stays, however old")

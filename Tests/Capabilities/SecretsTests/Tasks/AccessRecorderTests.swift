@@ -70,7 +70,7 @@ struct AccessRecorderTests {
     }
 
     private func read(_ version: String, at time: Timestamp) throws {
-        recorder.record(try fixture.store.value(at: .of("s"), VersionSelector(id: VersionID(version))).get().version, at: time)
+        recorder.record(try fixture.store.secrets.value(at: .of("s"), VersionSelector(id: VersionID(version))).get().version, at: time)
     }
 
     /// Days of the secret and of its versions, as DescribeSecret would show them.
@@ -172,7 +172,7 @@ struct AccessRecorderTests {
     @Test("the same reads on many threads are proposed once, and leave no mark behind")
     func manyThreads() throws {
         let (recorder, today) = (recorder, today)
-        let value = try fixture.store.value(at: .of("s"), VersionSelector()).get().version
+        let value = try fixture.store.secrets.value(at: .of("s"), VersionSelector()).get().version
         let threads = (0..<8).map { _ in WorkerThread("reader") { recorder.record(value, at: today) } }
         for thread in threads { thread.join() }
         #expect(isUnstored)
@@ -185,7 +185,7 @@ struct AccessRecorderTests {
 
     @Test("marks are bounded, and go in mutations of bounded size by account")
     func bounds() throws {
-        let value = try fixture.store.value(at: .of("s"), VersionSelector()).get().version
+        let value = try fixture.store.secrets.value(at: .of("s"), VersionSelector()).get().version
         for number in 0..<(AccessRecorder.trackedAccessesMax + 100) {
             var other = value
             other.versionID = VersionID("v\(number)")

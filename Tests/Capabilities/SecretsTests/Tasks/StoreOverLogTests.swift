@@ -58,7 +58,7 @@ struct StoreOverLogTests {
     func readYourWrite() async throws {
         try await writeAndRead(versions: 1...50)
         let again = try start(directory.path)
-        #expect(try again.store.value(at: .of("s"), VersionSelector()).get().value.ciphertext == [UInt8]("50".utf8)[...])
+        #expect(try again.store.secrets.value(at: .of("s"), VersionSelector()).get().value.ciphertext == [UInt8]("50".utf8)[...])
         again.log.close()
     }
 
@@ -74,7 +74,7 @@ struct StoreOverLogTests {
             let expected = Outcome.version(SecretReference.of("s").arn, VersionID("v\(number)"), stages: [.current])
             #expect(await node.propose(mutation(command)) == .success(expected))
             await node.visible("s")
-            #expect(try node.store.value(at: .of("s"), VersionSelector()).get().version.versionID == VersionID("v\(number)"))
+            #expect(try node.store.secrets.value(at: .of("s"), VersionSelector()).get().version.versionID == VersionID("v\(number)"))
         }
         node.log.close()
     }
@@ -115,15 +115,15 @@ struct StoreOverLogTests {
         let recorder = AccessRecorder(
             log: log, keyTerm: keyring.currentTerm, clock: { later }, whenVisible: { log.applier.whenEverythingIsVisible($0) })
         let housekeeping = Housekeeping { recorder.everySecond() }
-        recorder.record(try node.store.value(at: .of("read"), VersionSelector()).get().version, at: later)
+        recorder.record(try node.store.secrets.value(at: .of("read"), VersionSelector()).get().version, at: later)
         housekeeping.close()
         let sweeper = DeletionSweeper(logger: logger)
         let state = StateHandle(store: node.store, log: log, visibility: log.applier, clock: { later })
         let sweeping = Task { await sweeper.run(with: state.forLeadership(on: log) { _ in await Task.yield() }) }
-        while try node.store.record(at: .of("due")) != nil { await node.everythingVisible() }
+        while try node.store.secrets.record(at: .of("due")) != nil { await node.everythingVisible() }
         sweeping.cancel()
         await sweeping.value
         log.close()
-        #expect(try node.store.record(at: .of("read"))?.lastAccessedDay == later.day)
+        #expect(try node.store.secrets.record(at: .of("read"))?.lastAccessedDay == later.day)
     }
 }

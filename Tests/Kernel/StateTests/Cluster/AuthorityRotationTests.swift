@@ -93,7 +93,7 @@ struct AuthorityRotationTests {
         try fixture.apply(.region(.createToken(key: .of("key"), expiresAt: fixture.now.adding(milliseconds: 600_000))))
         #expect(try advance() == .done)
         #expect(try fixture.store.joinTokenHashes() == [.of("used")])
-        #expect(try fixture.store.regionTokenKeys().isEmpty)
+        #expect(try fixture.store.replicas.regionTokenKeys().isEmpty)
     }
 
     @Test("pairing again adds no CA to a region")
@@ -104,7 +104,7 @@ struct AuthorityRotationTests {
             return try fixture.apply(.region(.pair(region, token: nil)))
         }
         #expect(try [pair("X"), pair("XY")] == [.done, .done])
-        #expect(try fixture.store.region(Self.other.name)?.region.caPEM == "X")
+        #expect(try fixture.store.replicas.region(Self.other.name)?.region.caPEM == "X")
         #expect(
             try apply(.trustPairedCluster(Self.other.name, authoritiesPEM: "XY", replacing: Digest(ofBundle: "W")))
                 == .failed(.expired))

@@ -52,7 +52,7 @@ struct AccountJournalTests {
             .changeKeys(ChangeKeys(basis: try basis(), changes: [.key(key), .alias(alias), .grant(grant)])))
         let known = try basis()
         try fixture.apply(.changeKeys(ChangeKeys(basis: known, changes: [.destroy(key.id)])))
-        let changes = try #require(try fixture.store.keyChanges(of: account, after: known.revision)).changes
+        let changes = try #require(try fixture.store.kms.keyChanges(of: account, after: known.revision)).changes
         let expected: [KeyChange] = [.destroy(key.id), .removeAlias("alias/a"), .removeGrant(key.id, id: "1")]
         #expect(changes.count == 3 && expected.allSatisfy { changes.contains($0) })
     }

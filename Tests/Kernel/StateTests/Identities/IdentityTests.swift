@@ -76,7 +76,7 @@ struct IdentityTests {
     private func permit(_ fixture: StoreFixture) throws -> Permit {
         Permit(
             accountRevisions: [AuthorizationRevision(account: account, revision: try revision(fixture))],
-            resourceFingerprint: try fixture.store.accessAttributes(of: .of("db"))?.fingerprint)
+            resourceFingerprint: try fixture.store.secrets.accessAttributes(of: .of("db"))?.fingerprint)
     }
 
     private func put(_ token: String, by permit: Permit, in fixture: StoreFixture) throws -> Outcome {

@@ -66,7 +66,7 @@ struct SnapshotTablesTests {
         let rows = try target.dump().filter { $0.table != "meta" }
         #expect(
             rows == [
-                StateRow(table: "values", key: [1], value: [2]), StateRow(table: "accounts", key: [3], value: [4]),
+                DumpedRow(table: "values", key: [1], value: [2]), DumpedRow(table: "accounts", key: [3], value: [4]),
             ])
     }
 

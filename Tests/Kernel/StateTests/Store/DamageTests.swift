@@ -16,7 +16,7 @@ struct DamageTests {
     private let keyring = Keyring.forTesting()
     /// The file's bytes and its rows after each commit, oldest first.
     private var files: [[UInt8]] = []
-    private var contents: [[StateRow]] = []
+    private var contents: [[DumpedRow]] = []
 
     private var data: DataDirectory { DataDirectory(path: directory.path) }
     private var file: URL { URL(fileURLWithPath: data.stateDirectory + "/data.mdb") }
@@ -88,7 +88,7 @@ struct DamageTests {
             // Losing the last commit is acceptable: a crash can lose it too, and the log replays it.
             var rows = try store.dump()
             #expect(contents.suffix(2).contains(rows), "seed \(seed)")
-            let added = StateRow(table: "secrets", key: [0xFF], value: [UInt8](repeating: 1, count: 9_000))
+            let added = DumpedRow(table: "secrets", key: [0xFF], value: [UInt8](repeating: 1, count: 9_000))
             for _ in 0..<2 {
                 try store.environment.write { txn in
                     try store.tables.all[0].raw.put(added.key.span.bytes, added.value.span.bytes, in: &txn)

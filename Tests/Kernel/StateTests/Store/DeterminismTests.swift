@@ -136,7 +136,7 @@ struct DeterminismTests {
             let plaintext = try keyring.openRecord(row.value.span.bytes, table: row.table, key: row.key.span.bytes)
             var record = try SecretRecord(decoding: plaintext.span.bytes)
             let count = record.versions.count + record.others.count
-            try fixture.store.environment.read { txn in try fixture.store.loadVersions(into: &record, in: txn) }
+            try fixture.store.environment.read { txn in try fixture.store.secrets.loadVersions(into: &record, in: txn) }
             #expect(record.versions.count == count && record.others.count == 0)
             return record
         }

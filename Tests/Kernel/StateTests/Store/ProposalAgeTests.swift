@@ -88,9 +88,9 @@ struct ProposalAgeTests {
             var again = sent[which]
             // Another name: what tells a repetition is the id alone.
             again.command = .createSecret(CreateSecret(secret: .of("n\(number)")))
-            let before = try fixture.store.record(at: .of("n\(number)")) != nil
+            let before = try fixture.store.secrets.record(at: .of("n\(number)")) != nil
             let outcome = try apply(again, at: index)
-            let after = try fixture.store.record(at: .of("n\(number)")) != nil
+            let after = try fixture.store.secrets.record(at: .of("n\(number)")) != nil
             if after, !before { executed[which] += 1 }
             if outcome == .failed(.expired) { expired += 1 }
         }

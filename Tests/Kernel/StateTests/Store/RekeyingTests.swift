@@ -47,7 +47,7 @@ final class RekeyingTests {
     }
 
     private func canDecrypt(_ name: String) throws -> Bool {
-        let stored = try fixture.store.value(at: .of(name), VersionSelector()).get()
+        let stored = try fixture.store.secrets.value(at: .of(name), VersionSelector()).get()
         return try keyring.decrypt(stored.value, for: stored.version.context).count == 7
     }
 
@@ -204,7 +204,7 @@ final class RekeyingTests {
     @Test func endingSessionsRevokesUnusedTokens() throws {
         _ = try fixture.createToken("unused")
         try fixture.apply(.region(.createToken(key: .of("pairing"), expiresAt: fixture.now.adding(days: 1))))
-        func count() throws -> Int { try fixture.store.joinTokenHashes().count + fixture.store.regionTokenKeys().count }
+        func count() throws -> Int { try fixture.store.joinTokenHashes().count + fixture.store.replicas.regionTokenKeys().count }
         try requestSessionKeyRotation()
         #expect(try count() == 2)
         try requestSessionKeyRotation(endsSessions: true)
@@ -220,7 +220,7 @@ final class RekeyingTests {
         try rotate()
         let own = try sessionKeys()
         #expect(own.retired.isEmpty && ![original.current.seed, original.next?.seed].contains(own.current.seed))
-        #expect(try fixture.store.regionTokenKeys().isEmpty)
+        #expect(try fixture.store.replicas.regionTokenKeys().isEmpty)
     }
 
     @Test func sessionKeysHaveAFixedEncoding() throws {

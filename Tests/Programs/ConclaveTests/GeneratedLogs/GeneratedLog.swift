@@ -12,7 +12,7 @@ struct GeneratedLog {
     /// The leader's state and keys after the entry `index`.
     struct Checkpoint {
         let index: Int
-        let rows: [StateRow]
+        let rows: [DumpedRow]
         let snapshot: [UInt8]
         let keyring: Keyring
 

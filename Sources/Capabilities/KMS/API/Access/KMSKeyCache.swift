@@ -59,7 +59,7 @@ package final class KMSKeyCache: Component {
         if let cachedKey = keys.value(for: name, where: { isCurrent($0.appliedIndex) }) {
             return cachedKey
         }
-        guard let storedKey = try store.runQuery({ try $0.key(name) }) else { return nil }
+        guard let storedKey = try store.runQuery({ try $0.kms.key(name) }) else { return nil }
         let key = try LoadedKey(storedKey, in: inventory)
         keys.insert(key, for: name)
         return key
@@ -149,7 +149,7 @@ package final class LoadedKey: Sendable {
         let generation = generation ?? record.newestGeneration
         let slot = materials.indices.contains(generation.number) ? materials[generation.number] : nil
         if let cachedMaterial = slot?.material.load() { return cachedMaterial }
-        guard let material = try store.runQuery({ try $0.material(generation) }) else { throw .invalidCiphertext }
+        guard let material = try store.runQuery({ try $0.kms.material(generation) }) else { throw .invalidCiphertext }
         return slot?.material.storeIfNil(material) ?? material
     }
 
@@ -158,7 +158,9 @@ package final class LoadedKey: Sendable {
     func grants(for caller: Caller) throws(APIError) -> [GrantIndex.Grantee] {
         try inventory.grants(on: id, for: caller, basis)
     }
-    func grant(_ grantID: String) throws(APIError) -> KeyGrant? { try store.runQuery { try $0.grant(grantID, on: id) } }
+    func grant(_ grantID: String) throws(APIError) -> KeyGrant? {
+        try store.runQuery { try $0.kms.grant(grantID, on: id) }
+    }
 }
 
 extension Policy {

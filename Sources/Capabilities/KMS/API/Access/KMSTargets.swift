@@ -43,7 +43,7 @@ struct NamedAlias: KMSTarget {
         -> KeyAlias?
     {
         try call.require(action, on: call.arn(ofAlias: name), permissions, KeyUse())
-        return try call.store.runQuery { try $0.alias(name, of: call.account) }
+        return try call.store.runQuery { try $0.kms.alias(name, of: call.account) }
     }
 }
 

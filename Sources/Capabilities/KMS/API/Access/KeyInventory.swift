@@ -78,7 +78,7 @@ final class KeyInventory: Sendable {
     /// The number of keys in the account, including the two default keys.
     func keyCount(_ basis: AuthorizationRevision) throws(APIError) -> Int {
         try read(basis) { contents in
-            if contents.keyUUIDs == nil { contents.keyUUIDs = Set(try store.keyUUIDs(of: basis.account)) }
+            if contents.keyUUIDs == nil { contents.keyUUIDs = Set(try store.kms.keyUUIDs(of: basis.account)) }
             return contents.keyUUIDs?.count ?? 0
         }
     }
@@ -148,7 +148,7 @@ final class KeyInventory: Sendable {
     }
 
     private func update(_ contents: inout AccountIndexes, to basis: AuthorizationRevision) throws {
-        if let delta = try store.keyChanges(of: basis.account, after: contents.revision) {
+        if let delta = try store.kms.keyChanges(of: basis.account, after: contents.revision) {
             for change in delta.changes { contents.apply(change) }
             contents.revision = delta.revision
         } else {
@@ -159,7 +159,7 @@ final class KeyInventory: Sendable {
     private func aliases(of account: AccountID, _ contents: inout AccountIndexes) throws -> Aliases {
         if let loadedAliases = contents.aliases { return loadedAliases }
         var aliases = Aliases()
-        for alias in try store.aliases(of: account) { aliases.set(alias.name, to: alias.key) }
+        for alias in try store.kms.aliases(of: account) { aliases.set(alias.name, to: alias.key) }
         contents.aliases = aliases
         return aliases
     }
@@ -167,7 +167,7 @@ final class KeyInventory: Sendable {
     private func loadGrants(on key: KeyID, _ contents: inout AccountIndexes) throws {
         guard contents.grants[key] == nil else { return }
         var index = GrantIndex()
-        for grant in try store.grants(on: key) { index.insert(grant) }
+        for grant in try store.kms.grants(on: key) { index.insert(grant) }
         if contents.grants.count >= Self.grantIndexCountMax { contents.grants.removeAll() }
         contents.grants[key] = index
     }

@@ -33,9 +33,10 @@ extension KMS {
             let grants = try call.store.runQuery { store -> [KeyGrant] in
                 if input.isForService { return [] }
                 guard let id = input.grantID else {
-                    return try store.grants(on: key.id, after: window.after, limit: window.limit, where: matchesGrantee)
+                    return try store.kms.grants(
+                        on: key.id, after: window.after, limit: window.limit, where: matchesGrantee)
                 }
-                return [try store.grant(id, on: key.id)].compactMap { $0 }.filter(matchesGrantee)
+                return [try store.kms.grant(id, on: key.id)].compactMap { $0 }.filter(matchesGrantee)
             }
             return try input.list.paging.page(of: grants, about: key.arn, call)
         }
@@ -63,7 +64,7 @@ extension KMS {
                     .kms(.invalidARN), "The retiring principal must be one of your account: \(input.retiringPrincipal)")
             }
             let principal = try call.grantPrincipal(input.retiringPrincipal)
-            let grants = try call.store.runQuery { try $0.grants(retirableBy: principal) }
+            let grants = try call.store.runQuery { try $0.kms.grants(retirableBy: principal) }
             return try input.paging.page(of: grants.sorted { $0.id < $1.id }, about: principal, call)
         }
     }

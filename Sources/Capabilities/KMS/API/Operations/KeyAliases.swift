@@ -103,12 +103,12 @@ extension KMS {
                 }
                 let names = try key.aliases()
                 aliases = try call.store.runQuery { store in
-                    try names.compactMap { try store.alias($0, of: call.account) }
+                    try names.compactMap { try store.kms.alias($0, of: call.account) }
                 }.filter { $0.key == key.id }
             } else {
                 let window = try input.paging.window(of: "", defaultLimit: 50, call)
                 aliases = try call.store.runQuery {
-                    try $0.aliases(of: call.account, after: window.after, limit: window.limit)
+                    try $0.kms.aliases(of: call.account, after: window.after, limit: window.limit)
                 }
             }
             return try input.paging.page(

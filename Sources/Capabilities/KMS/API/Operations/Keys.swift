@@ -122,7 +122,8 @@ extension KMS {
         static func answer(_ input: Input, on _: Void, _ call: Call) throws(APIError) -> ClosureOutput {
             let window = try input.paging.window(of: "", defaultLimit: 100, call)
             let ids = try call.store.runQuery {
-                input.includesOwnKeys ? try $0.keyUUIDs(of: call.account, after: window.after, limit: window.limit) : []
+                input.includesOwnKeys
+                    ? try $0.kms.keyUUIDs(of: call.account, after: window.after, limit: window.limit) : []
             }
             return try input.paging.page("Keys", ids, of: "", defaultLimit: 100, call, sortKey: \.self) { json, id in
                 json.member("KeyId", id)

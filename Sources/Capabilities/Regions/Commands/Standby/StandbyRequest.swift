@@ -47,7 +47,9 @@ enum StandbyRequest: AdminRequest {
                 async let accountWarning = handler.accountSharingWarning(for: region)
                 let policyWarnings = try await handler.policyWarningsAfterKeyComparison(with: region)
                 warnings = (try await accountWarning.map { [$0] } ?? []) + policyWarnings
-                let unmatched = try await runBlocking { try store.unmatchedRules(among: prefixes.isEmpty ? [] : rules) }
+                let unmatched = try await runBlocking {
+                    try store.standby.unmatchedRules(among: prefixes.isEmpty ? [] : rules)
+                }
                 warnings? += unmatched.map { NameSelection($0.prefix).noMatchWarning + "." }
             case .remove(let region, let account, let prefixes):
                 let rules = account == nil && prefixes.isEmpty ? [] : try Self.rules(account, prefixes)
@@ -117,22 +119,22 @@ struct StandbyList: Codable, Sendable {
                 Rule(primary: primary, standby: standby, account: $0.account?.description, prefix: $0.prefix.nonEmpty)
             }
         }
-        for record in try store.standbyRecords(.outgoing) {
+        for record in try store.standby.records(.outgoing) {
             append(record.rules, from: store.scope.region, to: record.region)
             progress.append(
                 Progress(
                     region: record.region, checked: record.backfill?.visitedCount,
-                    pendingChanges: try store.backlog(of: record.region).count))
+                    pendingChanges: try store.replicas.backlog(of: record.region).count))
         }
         if !progress.isEmpty { try countReplicas(in: store) }
-        for record in try store.standbyRecords(.incoming) {
+        for record in try store.standby.records(.incoming) {
             append(record.rules, from: record.region, to: store.scope.region)
         }
     }
 
     private mutating func countReplicas(in store: StateStore) throws {
         try store.environment.read { txn in
-            try store.forEachReplication(in: txn) { row in
+            try store.replicas.forEachReplication(in: txn) { row in
                 for replica in row.replication.replicas {
                     guard let index = progress.firstIndex(where: { $0.region == replica.region }) else { continue }
                     switch replica.status {

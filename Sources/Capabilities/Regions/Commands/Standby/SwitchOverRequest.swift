@@ -45,7 +45,7 @@ enum SwitchOverRequest: AdminRequest {
                 guard status.state != .completed else { break }
                 let store = handler.localCluster.store
                 status.accessWarnings = try await handler.localCluster.runtime.runBlocking {
-                    try store.standbyPolicyWarnings(for: target)
+                    try store.standbyKeys.policyWarnings(for: target)
                 }
             case .advance, .abort: break
             }

@@ -32,7 +32,7 @@ extension Transition {
         -> Outcome
     {
         guard let record = try find(secret, in: txn) else { throw StoreFailure.secretNotFound }
-        guard case .replica? = try store.accountLink(of: record, in: txn) else {
+        guard case .replica? = try store.accountReplicas.accountLink(of: record, in: txn) else {
             throw RegionFailure.notReplica.asFailure
         }
         try removeLink(record, in: &txn)
@@ -43,12 +43,13 @@ extension Transition {
         _ secret: SecretReference, with replicaARN: SecretARN, role: String?, in txn: inout WriteTransaction
     ) throws -> Outcome {
         let record = try requireLiveSecret(secret, in: txn)
-        guard let replica = try store.record(of: replicaARN, in: txn),
-            case .replica(arn(record), _)? = try store.accountLink(of: replica, in: txn)
+        guard let replica = try store.accountReplicas.record(of: replicaARN, in: txn),
+            case .replica(arn(record), _)? = try store.accountReplicas.accountLink(of: replica, in: txn)
         else {
             throw RegionFailure.notItsReplica.asFailure
         }
-        if let pair = try store.accountPair(of: record, in: txn), pair.association.replica != replicaARN {
+        if let pair = try store.accountReplicas.accountPair(of: record, in: txn), pair.association.replica != replicaARN
+        {
             throw RegionFailure.secondAccountReplica.asFailure
         }
         try saveLink(replica, .replica(of: arn(record), wasAssociated: true), in: &txn)
@@ -67,7 +68,7 @@ extension Transition {
         throws -> Outcome
     {
         guard let record = try find(secret, in: txn) else { throw StoreFailure.secretNotFound }
-        guard case .primary(let association)? = try store.accountLink(of: record, in: txn),
+        guard case .primary(let association)? = try store.accountReplicas.accountLink(of: record, in: txn),
             association.replica == replicaARN
         else {
             throw RegionFailure.notItsReplica.asFailure
@@ -82,7 +83,9 @@ extension Transition {
     private mutating func currentAccountPair(
         of secret: SecretReference, at logIndex: UInt64, in txn: borrowing WriteTransaction
     ) throws -> AccountPair? {
-        guard let record = try find(secret, in: txn), let pair = try store.accountPair(of: record, in: txn) else {
+        guard let record = try find(secret, in: txn),
+            let pair = try store.accountReplicas.accountPair(of: record, in: txn)
+        else {
             return nil
         }
         return logIndex >= pair.association.minimumLogIndex ? pair : nil
@@ -99,9 +102,9 @@ extension Transition {
         if case .values(let versions) = copy.change { _ = try addReplicaValues(versions, to: replica, in: &txn) }
         // A copy that cannot be applied stays pending.
         guard case .stored(let content) = copy.change,
-            case .usable(let key) = try store.replicaKey(of: pair.replica, in: txn)
+            case .usable(let key) = try store.replicas.replicaKey(of: pair.replica, in: txn)
         else { return .done }
-        try store.loadVersions(into: &replica, in: txn)
+        try store.secrets.loadVersions(into: &replica, in: txn)
         guard try hasAllValues(content.versions, with: replica, under: key, in: txn) else { return .done }
         let original = replica
         replica.description = content.description
@@ -111,7 +114,8 @@ extension Transition {
             replica.touch(at: mutation.at)
             try save(&replica, replacing: SecretSortKeys(original), in: &txn)
         }
-        if try store.deliveryRow(to: AccountLink.queueName, pair.primary.number, in: txn)?.logIndex == logIndex {
+        if try store.replicas.deliveryRow(to: AccountLink.queueName, pair.primary.number, in: txn)?.logIndex == logIndex
+        {
             try clearPendingCopy(pair, in: &txn)
         }
         try recordCopyResult(pair, at: logIndex, .done, in: &txn)
@@ -124,7 +128,7 @@ extension Transition {
         -> Outcome
     {
         if let pair = try currentAccountPair(of: secret, at: logIndex, in: txn),
-            try store.deliveryRow(to: AccountLink.queueName, pair.primary.number, in: txn) != nil
+            try store.replicas.deliveryRow(to: AccountLink.queueName, pair.primary.number, in: txn) != nil
         {
             try recordCopyResult(pair, at: logIndex, result, in: &txn)
         }
@@ -160,7 +164,9 @@ extension Transition {
     {
         switch (link, mutation.command.value as? SecretCommand) {
         case (.primary, .deleteSecret?):
-            if try store.accountPair(of: record, in: txn) != nil { throw RegionFailure.hasAccountReplica.asFailure }
+            if try store.accountReplicas.accountPair(of: record, in: txn) != nil {
+                throw RegionFailure.hasAccountReplica.asFailure
+            }
         case (.primary, _), (_, .tagResource?), (_, .untagResource?), (_, .putResourcePolicy?),
             (_, .deleteResourcePolicy?):
             break
@@ -170,13 +176,17 @@ extension Transition {
 
     /// Queues a copy to the replica, if the secret is the primary of a cross-account pair.
     mutating func enqueueForAccountReplica(of record: SecretRecord, in txn: inout WriteTransaction) throws {
-        guard try store.accountPair(of: record, in: txn)?.primary.number == record.number else { return }
+        guard try store.accountReplicas.accountPair(of: record, in: txn)?.primary.number == record.number else {
+            return
+        }
         try enqueueDelivery(AccountLink.queueName, .changed, of: record.localResource, in: &txn)
     }
 
     /// Removes the secret's link, which detaches the other secret.
     mutating func removeLink(_ record: SecretRecord, in txn: inout WriteTransaction) throws {
-        if let pair = try store.accountPair(of: record, in: txn) { try clearPendingCopy(pair, in: &txn) }
+        if let pair = try store.accountReplicas.accountPair(of: record, in: txn) {
+            try clearPendingCopy(pair, in: &txn)
+        }
         try delete(tables.regions, key: AccountLink.key(record.number).span.bytes, in: &txn)
     }
 

@@ -32,7 +32,7 @@ extension ByteReader {
     }
 }
 
-extension StateStore {
+extension SharedAccountQueries {
     /// Returns nil if the version is unknown.
     package func accountVersion(of account: AccountID, in txn: borrowing some Transaction & ~Copyable) throws
         -> AccountVersion?
@@ -55,7 +55,7 @@ extension StateStore {
         // An initial version precedes every recorded one, unless this region sent it after the time of its backup.
         if version.isInitial {
             guard try accountVersion(of: account, in: txn) != nil else { return false }
-            if version.region != scope.region { return true }
+            if version.region != store.scope.region { return true }
         }
         if let received = try receivedAccountVersion(of: account, in: txn),
             received.region == version.region, received.position.timeline == version.position.timeline,
@@ -63,27 +63,27 @@ extension StateStore {
         {
             return true
         }
-        return try version.region == scope.region && timeline(in: txn).includes(version.position)
+        return try version.region == store.scope.region && store.timeline(in: txn).includes(version.position)
     }
 
     /// Whether a restored home loses none of its own changes by taking the identities with this version.
     package func canTake(
         _ version: AccountVersion?, of account: AccountID, in txn: borrowing some Transaction & ~Copyable
     ) throws -> Bool {
-        let timeline = try timeline(in: txn)
+        let timeline = try store.timeline(in: txn)
         guard let local = try accountVersion(of: account, in: txn) else {
             if let version, !version.isInitial { return try !includes(version, of: account, in: txn) }
             // Neither side has recorded a change, so only the queue shows whether this one may be ahead.
-            return try !regionRows(prefix: PendingAccount.keyPrefix, in: txn).contains { _, row in
-                let pending = try decode(tables.regions) { try PendingAccount(decoding: row.span.bytes) }
+            return try !store.replicas.regionRows(prefix: PendingAccount.keyPrefix, in: txn).contains { _, row in
+                let pending = try store.decode(store.tables.regions) { try PendingAccount(decoding: row.span.bytes) }
                 return pending.account == account
             }
         }
         guard let version, try !includes(version, of: account, in: txn) else { return false }
-        guard local.region == scope.region else { return true }
+        guard local.region == store.scope.region else { return true }
         // A change on a timeline that forked from the version's is not part of that version.
         let laterAncestors = timeline.ancestors.map(\.timeline).drop {
-            version.region != scope.region || $0 != version.position.timeline
+            version.region != store.scope.region || $0 != version.position.timeline
         }.dropFirst()
         return local.position.timeline != timeline.id && !laterAncestors.contains(local.position.timeline)
     }

@@ -80,7 +80,7 @@ extension ByteReader {
     }
 }
 
-extension StateStore {
+extension SharedAccountQueries {
     /// Whether the key stays deleted or inactive here, whatever a home sends.
     package func isAccessKeyRevoked(_ id: String, of account: AccountID, in txn: borrowing some Transaction & ~Copyable)
         throws -> Bool
@@ -91,32 +91,36 @@ extension StateStore {
     func activeRevocations(of keyID: String, in account: AccountID, _ txn: borrowing some Transaction & ~Copyable)
         throws -> [KeyRevocation]
     {
-        try regionRows(prefix: KeyRevocation.keyPrefix(of: keyID, in: account), in: txn).map { _, row in
-            try decode(tables.regions) { try KeyRevocation.decode(row) }
+        try store.replicas.regionRows(prefix: KeyRevocation.keyPrefix(of: keyID, in: account), in: txn).map { _, row in
+            try store.decode(store.tables.regions) { try KeyRevocation.decode(row) }
         }.filter { $0.status != .lifted }
     }
 
     /// Whether merging the revocation would change the set.
     package func lacks(_ revocation: KeyRevocation, in txn: borrowing some Transaction & ~Copyable) throws -> Bool {
-        guard let row = try open(tables.regions, key: revocation.key.span.bytes, in: txn) else { return true }
-        let stored = try decode(tables.regions) { try KeyRevocation.decode(row) }
+        guard let row = try store.open(store.tables.regions, key: revocation.key.span.bytes, in: txn) else {
+            return true
+        }
+        let stored = try store.decode(store.tables.regions) { try KeyRevocation.decode(row) }
         return revocation.status == .lifted && stored.status != .lifted
     }
 
     /// Returns the revocations that were written after `revision`, or all if it is nil, and the revision to pass next.
     /// Reads one row if there are none.
     package func keyRevocations(after revision: UInt64?) throws -> (revocations: [KeyRevocation], revision: UInt64) {
-        try environment.read { txn in
+        try store.environment.read { txn in
             var latestRevision: UInt64 = 0
-            if let row = try tables.regions.raw.get(RecoveryRow.lastRevocation.key().span.bytes, in: txn) {
-                latestRevision = keyring.recordRevision(row) ?? 0
+            if let row = try store.tables.regions.raw.get(RecoveryRow.lastRevocation.key().span.bytes, in: txn) {
+                latestRevision = store.keyring.recordRevision(row) ?? 0
             }
             guard latestRevision != revision else { return ([], latestRevision) }
             var revocations: [KeyRevocation] = []
-            try tables.regions.raw.forEach(prefix: KeyRevocation.keyPrefix.span.bytes, in: txn) { key, sealed in
-                if let revision, let written = keyring.recordRevision(sealed), written <= revision { return .continue }
-                let row = try keyring.openRecord(sealed, table: tables.regions.name, key: key)
-                revocations.append(try decode(tables.regions) { try KeyRevocation.decode(row) })
+            try store.tables.regions.raw.forEach(prefix: KeyRevocation.keyPrefix.span.bytes, in: txn) { key, sealed in
+                if let revision, let written = store.keyring.recordRevision(sealed), written <= revision {
+                    return .continue
+                }
+                let row = try store.keyring.openRecord(sealed, table: store.tables.regions.name, key: key)
+                revocations.append(try store.decode(store.tables.regions) { try KeyRevocation.decode(row) })
                 return .continue
             }
             return (revocations, latestRevision)

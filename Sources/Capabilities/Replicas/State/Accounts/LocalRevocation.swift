@@ -15,9 +15,9 @@ struct LocalRevocation {
     var key: ShortBytes { RecoveryRow.localRevocation.key(account, name: keyID) }
 }
 
-extension StateStore {
+extension SharedAccountQueries {
     package func locallyRevokedKeyIDs() throws -> [AccountID: [String]] {
-        let revocations = try environment.read { try localRevocations(of: nil, in: $0) }
+        let revocations = try store.environment.read { try localRevocations(of: nil, in: $0) }
         return Dictionary(grouping: revocations, by: \.account).mapValues { $0.map(\.keyID) }
     }
 
@@ -34,7 +34,7 @@ extension StateStore {
 extension Transition {
     /// Does nothing in a region that has never stopped sharing its accounts.
     mutating func save(_ revocation: LocalRevocation, in txn: inout WriteTransaction) throws {
-        guard try store.hasRecoveryRow(RecoveryRow.leftAccounts.key(), in: txn) else { return }
+        guard try store.sharedAccounts.hasRecoveryRow(RecoveryRow.leftAccounts.key(), in: txn) else { return }
         try saveRecoveryRow(revocation.key, in: &txn) {
             $0.write(revocation.account)
             $0.write(revocation.keyID)
@@ -45,7 +45,7 @@ extension Transition {
     ///
     /// - Parameter account: Nil for all accounts.
     mutating func shareLocalRevocations(of account: AccountID?, in txn: inout WriteTransaction) throws {
-        for local in try store.localRevocations(of: account, in: txn) {
+        for local in try store.sharedAccounts.localRevocations(of: account, in: txn) {
             let shared = KeyRevocation(
                 account: local.account, keyID: local.keyID, id: mutation.id.low, status: .deactivated)
             try save(shared, in: &txn)

@@ -57,11 +57,11 @@ extension ByteReader {
     }
 }
 
-extension StateStore {
-    package func pendingAccounts(for region: String) throws -> [PendingAccount] {
-        try environment.read { txn in
-            try regionRows(prefix: PendingAccount.keyPrefix(of: region), in: txn).map { _, row in
-                try decode(tables.regions) { try PendingAccount(decoding: row.span.bytes) }
+extension SharedAccountQueries {
+    package func pending(for region: String) throws -> [PendingAccount] {
+        try store.environment.read { txn in
+            try store.replicas.regionRows(prefix: PendingAccount.keyPrefix(of: region), in: txn).map { _, row in
+                try store.decode(store.tables.regions) { try PendingAccount(decoding: row.span.bytes) }
             }
         }
     }
@@ -71,7 +71,8 @@ extension Transition {
     /// Marks the mutation's account as pending for every region that it is shared with. Called when the account is
     /// created, or its identities or root keys change.
     mutating func markSharedAccountPending(in txn: inout WriteTransaction) throws {
-        guard mutation.level >= .v0_9, let home = try store.accountsHome(in: txn), home.region == store.scope.region
+        guard mutation.level >= .v0_9, let home = try store.sharedAccounts.home(in: txn),
+            home.region == store.scope.region
         else { return }
         for region in home.sharedWithRegions { try markAccountPending(mutation.account, for: region, in: &txn) }
     }

@@ -45,17 +45,17 @@ enum RecoveryRow: UInt8 {
     }
 }
 
-extension StateStore {
+extension SharedAccountQueries {
     func hasRecoveryRow(_ key: ShortBytes, in txn: borrowing some Transaction & ~Copyable) throws -> Bool {
-        try open(tables.regions, key: key.span.bytes, in: txn) != nil
+        try store.open(store.tables.regions, key: key.span.bytes, in: txn) != nil
     }
 
     func recoveryRows<Value>(
         _ prefix: ShortBytes, in txn: borrowing some Transaction & ~Copyable,
         _ read: (inout ByteReader) throws(DecodingFailure) -> Value
     ) throws -> [Value] {
-        try regionRows(prefix: prefix, in: txn).map { _, row in
-            try decode(tables.regions) {
+        try store.replicas.regionRows(prefix: prefix, in: txn).map { _, row in
+            try store.decode(store.tables.regions) {
                 try ByteReader.decode(row.span.bytes) { reader throws(DecodingFailure) in
                     try reader.expect(RecoveryRow.format)
                     return try read(&reader)

@@ -2,7 +2,7 @@ import ByteCodec
 package import LMDB
 package import State
 
-extension StateStore {
+extension SharedAccountQueries {
     /// Whether the root key was created in a home or received from one. Any other belongs to this region's operator.
     package func isRootKeyShared(_ id: String, of account: AccountID, in txn: borrowing some Transaction & ~Copyable)
         throws -> Bool
@@ -13,7 +13,7 @@ extension StateStore {
     /// Whether the root key works here only because a home once had it.
     package func followsHome(_ key: StoredAccessKey, in txn: borrowing some Transaction & ~Copyable) throws -> Bool {
         try key.isActive && isRootKeyShared(key.id, of: key.account, in: txn)
-            && accountSyncState(of: key.account, in: txn) == .follows && accountsHome(in: txn)?.isSuperseded == false
+            && syncState(of: key.account, in: txn) == .follows && home(in: txn)?.isSuperseded == false
     }
 }
 
@@ -28,7 +28,9 @@ extension Transition {
             return
         }
         if mutation.level >= .v0_11 {
-            if try store.isAccessKeyRevoked(key.id, of: mutation.account, in: txn) { key.isActive = false }
+            if try store.sharedAccounts.isAccessKeyRevoked(key.id, of: mutation.account, in: txn) {
+                key.isActive = false
+            }
             try saveRecoveryRow(RecoveryRow.sharedRootKey.key(mutation.account, name: key.id), in: &txn)
         }
         _ = try putAccessKey(key, in: &txn)
@@ -47,7 +49,7 @@ extension Transition {
     /// later home that has the key sends it again.
     mutating func removeRootKey(_ id: String, lackedBy home: String, in txn: inout WriteTransaction) throws {
         guard let key = try store.accessKey(id, in: txn), key.account == mutation.account,
-            try store.followsHome(key, in: txn)
+            try store.sharedAccounts.followsHome(key, in: txn)
         else { return }
         try deleteAccessKey(key, in: &txn)
         try deleteRegionRows(RecoveryRow.sharedRootKey.key(key.account, name: id), in: &txn)

@@ -13,7 +13,7 @@ extension Transition {
             }
             return .incomplete
         }
-        if try store.accountSyncState(of: account, in: txn) != .follows {
+        if try store.sharedAccounts.syncState(of: account, in: txn) != .follows {
             let syncState: AccountSyncState = try isContested(by: part, in: txn) ? .contested : .follows
             try save(syncState, of: account, in: &txn)
             guard syncState == .follows else { return .nameTaken }
@@ -41,12 +41,14 @@ extension Transition {
             try receiveRootKeys(of: part, in: &txn)
             return .done
         }
-        guard try store.canTake(part.version, of: mutation.account, in: txn) else { throw StoreFailure.accessChanged }
+        guard try store.sharedAccounts.canTake(part.version, of: mutation.account, in: txn) else {
+            throw StoreFailure.accessChanged
+        }
         if part.isFirst {
             try saveRecoveryRow(RecoveryRow.lastFetch.key(), in: &txn) { $0.write(fetchID) }
         } else {
             // A fetch from another region may have dropped the staged rows, and with them a policy that denies.
-            let lastIDs = try store.recoveryRows(RecoveryRow.lastFetch.key(), in: txn) {
+            let lastIDs = try store.sharedAccounts.recoveryRows(RecoveryRow.lastFetch.key(), in: txn) {
                 reader throws(DecodingFailure) -> UInt64 in try reader.number()
             }
             guard lastIDs == [fetchID] else { throw StoreFailure.accessChanged }
@@ -65,10 +67,10 @@ extension Transition {
     /// Whether the operator must agree before the part replaces the local identities.
     private func isContested(by part: AccountPart, in txn: borrowing WriteTransaction) throws -> Bool {
         if mutation.level >= .v0_11 {
-            if try store.isRejoiningAccounts(in: txn) { return false }
-            if try !store.localRevocations(of: mutation.account, in: txn).isEmpty { return true }
+            if try store.sharedAccounts.isRejoining(in: txn) { return false }
+            if try !store.sharedAccounts.localRevocations(of: mutation.account, in: txn).isEmpty { return true }
             // A former home may have deleted all identities of the account on purpose.
-            if !part.rows.isEmpty, try store.accountsHome(in: txn)?.isSuperseded == true,
+            if !part.rows.isEmpty, try store.sharedAccounts.home(in: txn)?.isSuperseded == true,
                 try store.accountRevision(of: mutation.account, in: txn) != nil
             {
                 return true
@@ -89,7 +91,8 @@ extension Transition {
             }
             return nil
         }
-        let stagedRows = try store.regionRows(prefix: StateKeys.stagedRow(of: account, []), in: txn).map { _, row in
+        let stagedRows = try store.replicas.regionRows(prefix: StateKeys.stagedRow(of: account, []), in: txn).map {
+            _, row in
             try store.decode(tables.regions) {
                 try ByteReader.decode(row.span.bytes) { reader throws(DecodingFailure) in try reader.identityRow() }
             }

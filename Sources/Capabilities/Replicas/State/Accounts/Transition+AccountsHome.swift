@@ -5,7 +5,7 @@ import State
 /// Applies the commands that determine the home region of the accounts.
 extension Transition {
     mutating func execute(_ command: AccountsCommand, in txn: inout WriteTransaction) throws -> Outcome {
-        let storedHome = try store.accountsHome(in: txn)
+        let storedHome = try store.sharedAccounts.home(in: txn)
         switch command {
         case .share(let name):
             _ = try requireRegion(name, in: txn)
@@ -25,7 +25,7 @@ extension Transition {
             try endSession(of: name, in: &txn)
             try save(AccountsHome(region: name), in: &txn)
         case .replaceAccount:
-            guard let storedHome, try store.accountSyncState(of: mutation.account, in: txn) != nil else {
+            guard let storedHome, try store.sharedAccounts.syncState(of: mutation.account, in: txn) != nil else {
                 throw StoreFailure.accountNotFound
             }
             try endSession(of: storedHome.region, in: &txn)
@@ -76,15 +76,15 @@ extension Transition {
 
     private func requireSession(_ session: UInt64, ofHome name: String, in txn: borrowing WriteTransaction) throws {
         try requireCurrentSession(session: session, of: name, in: txn)
-        guard try store.accountsHome(in: txn)?.region == name else { throw RegionFailure.sessionEnded.asFailure }
+        guard try store.sharedAccounts.home(in: txn)?.region == name else { throw RegionFailure.sessionEnded.asFailure }
     }
 
     /// Refuses a change to the mutation's account if another region is its home, or is about to be.
     func checkAccountIsWritable(in txn: borrowing WriteTransaction) throws {
-        guard let home = try store.accountsHome(in: txn) else { return }
+        guard let home = try store.sharedAccounts.home(in: txn) else { return }
         if RegionFaultInjector.isPlanted(.followerChangesAccounts), home.region != store.scope.region { return }
-        guard !home.isSuperseded, try store.accountSyncState(of: mutation.account, in: txn) != .follows,
-            try !store.isRejoiningAccounts(in: txn)
+        guard !home.isSuperseded, try store.sharedAccounts.syncState(of: mutation.account, in: txn) != .follows,
+            try !store.sharedAccounts.isRejoining(in: txn)
         else {
             throw RegionFailure.homeIs(home.region).asFailure
         }
@@ -95,7 +95,7 @@ extension Transition {
     package mutating func handOverAccounts(to name: String, promotionEpoch: UInt32, in txn: inout WriteTransaction)
         throws
     {
-        let otherRegions = try store.accountsHome(in: txn)?.sharedWithRegions.filter { $0 != name } ?? []
+        let otherRegions = try store.sharedAccounts.home(in: txn)?.sharedWithRegions.filter { $0 != name } ?? []
         try stopSharingAllAccounts(in: &txn)
         try save(
             AccountsHome(
@@ -107,8 +107,8 @@ extension Transition {
     package mutating func takeOverAccounts(from name: String, promotionEpoch: UInt32, in txn: inout WriteTransaction)
         throws
     {
-        guard let formerHome = try store.accountsHome(in: txn), formerHome.region == name else { return }
-        let pairedRegions = try store.regions(in: txn).map(\.region.name)
+        guard let formerHome = try store.sharedAccounts.home(in: txn), formerHome.region == name else { return }
+        let pairedRegions = try store.replicas.regions(in: txn).map(\.region.name)
         let recipientRegions = pairedRegions.filter { $0 == name || formerHome.sharedWithRegions.contains($0) }.prefix(
             StateLimits.replicasPerSecretMax)
         try stopSharingAllAccounts(in: &txn)
@@ -121,19 +121,19 @@ extension Transition {
 
     /// Returns nil unless this region was the home until `name` took over, and has not rejoined.
     func supersededHome(by name: String, in txn: borrowing WriteTransaction) throws -> AccountsHome? {
-        try store.accountsHome(in: txn).flatMap { $0.region == name && $0.isSuperseded ? $0 : nil }
+        try store.sharedAccounts.home(in: txn).flatMap { $0.region == name && $0.isSuperseded ? $0 : nil }
     }
 
     /// Makes the former home follow the region that took over. Accounts that the new home does not have stay local.
     mutating func rejoinAccounts(_ name: String, in txn: inout WriteTransaction) throws {
         guard var home = try supersededHome(by: name, in: txn) else { return }
-        if mutation.level >= .v0_11, try store.level(ofRegion: name, in: txn) ?? .v0_1 >= .v0_11 {
+        if mutation.level >= .v0_11, try store.replicas.level(ofRegion: name, in: txn) ?? .v0_1 >= .v0_11 {
             try saveRecoveryRow(RecoveryRow.rejoining.key(), in: &txn)
         }
         try recordInactiveRootKeys(in: &txn)
         home.isSuperseded = false
         try save(home, in: &txn)
-        for (account, _) in try store.accountSyncStates(in: txn) { try save(.follows, of: account, in: &txn) }
+        for (account, _) in try store.sharedAccounts.syncStates(in: txn) { try save(.follows, of: account, in: &txn) }
         try endSession(of: name, in: &txn)
     }
 
@@ -141,7 +141,7 @@ extension Transition {
     /// replaces accounts.
     mutating func stopSharingAccounts(with name: String, in txn: inout WriteTransaction) throws {
         try deleteRegionRows(RecoveryRow.heldResource.key(name: name), in: &txn)
-        guard var home = try store.accountsHome(in: txn) else { return }
+        guard var home = try store.sharedAccounts.home(in: txn) else { return }
         guard home.region != name else { return try leaveAccounts(in: &txn) }
         home.sharedWithRegions.removeAll { $0 == name }
         try save(home, in: &txn)
@@ -150,7 +150,7 @@ extension Transition {
 
     /// Makes the accounts and their root keys this region's own.
     private mutating func leaveAccounts(in txn: inout WriteTransaction) throws {
-        if mutation.level >= .v0_11, try store.accountsHome(in: txn) != nil {
+        if mutation.level >= .v0_11, try store.sharedAccounts.home(in: txn) != nil {
             try saveRecoveryRow(RecoveryRow.leftAccounts.key(), in: &txn)
         }
         try stopSharingAllAccounts(in: &txn)
@@ -183,7 +183,7 @@ extension Transition {
     }
 
     mutating func deleteRegionRows(_ prefix: ShortBytes, in txn: inout WriteTransaction) throws {
-        for (key, _) in try store.regionRows(prefix: prefix, in: txn) {
+        for (key, _) in try store.replicas.regionRows(prefix: prefix, in: txn) {
             try delete(tables.regions, key: key.span.bytes, in: &txn)
         }
     }

@@ -12,7 +12,7 @@ extension Transition {
     mutating func recordIdentityChange(in txn: inout WriteTransaction) throws {
         guard mutation.level >= .v0_11, case .changeIdentities(let change)? = mutation.command.value as? AccountCommand
         else { return }
-        let isHome = try store.accountsHome(in: txn)?.region == store.scope.region
+        let isHome = try store.sharedAccounts.home(in: txn)?.region == store.scope.region
         try recordKeyChanges(in: change.rows, isShared: isHome, in: &txn)
         if isHome { try advanceAccountVersion(in: &txn) }
     }
@@ -20,7 +20,7 @@ extension Transition {
     /// Called after an account has changed. What an operator does to root keys in a following region stays local.
     mutating func recordRootKeyChange(in txn: inout WriteTransaction) throws {
         guard mutation.level >= .v0_11, case .putAccessKey(let key)? = mutation.command.value as? AccountCommand,
-            let home = try store.accountsHome(in: txn)
+            let home = try store.sharedAccounts.home(in: txn)
         else { return }
         let isHome = home.region == store.scope.region
         if key.isActive {
@@ -34,7 +34,7 @@ extension Transition {
     mutating func recordInactiveRootKeys(in txn: inout WriteTransaction) throws {
         guard mutation.level >= .v0_11 else { return }
         for key in try store.accessKeys(in: txn)
-        where try !key.isActive && !store.isAccessKeyRevoked(key.id, of: key.account, in: txn) {
+        where try !key.isActive && !store.sharedAccounts.isAccessKeyRevoked(key.id, of: key.account, in: txn) {
             try save(
                 KeyRevocation(account: key.account, keyID: key.id, id: mutation.id.low, status: .deactivated), in: &txn)
         }
@@ -57,7 +57,7 @@ extension Transition {
         }
         for id in Set(wasActive.keys).union(isActive.keys).sorted() where wasActive[id] != isActive[id] {
             if isActive[id] != nil {
-                for var revocation in try store.activeRevocations(of: id, in: mutation.account, txn) {
+                for var revocation in try store.sharedAccounts.activeRevocations(of: id, in: mutation.account, txn) {
                     revocation.status = .lifted
                     try save(revocation, in: &txn)
                 }
@@ -92,7 +92,7 @@ extension Transition {
     mutating func merge(_ revocations: [KeyRevocation], from region: String, in txn: inout WriteTransaction) throws {
         var keyIDs: Set<String> = []
         for revocation in revocations
-        where try revocation.account == mutation.account && store.lacks(revocation, in: txn) {
+        where try revocation.account == mutation.account && store.sharedAccounts.lacks(revocation, in: txn) {
             try save(revocation, in: &txn)
             if revocation.status != .lifted { keyIDs.insert(revocation.keyID) }
         }
@@ -115,7 +115,8 @@ extension Transition {
     {
         guard var list = UserKeyList(row) else { return row }
         for index in list.keys.indices.reversed() {
-            let revocations = try store.activeRevocations(of: list.keys[index].id, in: mutation.account, txn)
+            let revocations = try store.sharedAccounts.activeRevocations(
+                of: list.keys[index].id, in: mutation.account, txn)
             if revocations.contains(where: { $0.status == .deleted }) {
                 list.keys.remove(at: index)
             } else if !revocations.isEmpty {

@@ -96,7 +96,7 @@ extension ReplacedSecret {
     }
 }
 
-extension StateStore {
+extension ReplicaQueries {
     /// Returns all replaced secrets, ordered by deletion date.
     package func replacedSecrets() throws -> [ReplacedSecret] {
         try replacedSecrets(namePrefix: "", limit: .max).secrets
@@ -107,7 +107,7 @@ extension StateStore {
     package func replacedSecrets(namePrefix: String, limit: Int) throws -> (
         secrets: [ReplacedSecret], omittedCount: Int
     ) {
-        try environment.read { txn in
+        try store.environment.read { txn in
             var secrets: [ReplacedSecret] = []
             var matchCount = 0
             for keyPrefix in ReplacedSecret.keyPrefixes {
@@ -139,8 +139,8 @@ extension StateStore {
         }
         for (_, key) in try regionRows(prefix: ReplacedSecret.indexKeyPrefix(of: secret, in: account), in: txn) {
             // A salvage may have lost the row.
-            guard let row = try open(tables.regions, key: key.span.bytes, in: txn) else { continue }
-            let replaced = try decode(tables.regions) { try ReplacedSecret(decoding: row.span.bytes) }
+            guard let row = try store.open(store.tables.regions, key: key.span.bytes, in: txn) else { continue }
+            let replaced = try store.decode(store.tables.regions) { try ReplacedSecret(decoding: row.span.bytes) }
             if time.map({ replaced.deletionDate <= $0 }) ?? true { matches.append(replaced) }
         }
         return matches
@@ -156,7 +156,9 @@ extension StateStore {
         for keyPrefix in ReplacedSecret.keyPrefixes {
             try forEachReplacedSecret(keyPrefix: keyPrefix, in: txn) { secret in
                 guard expiredARNs.count < limit, secret.deletionDate <= time else { return .stop }
-                if start.map({ secret.deletionDate > $0 }) ?? true { expiredARNs.append(arn(of: secret.record)) }
+                if start.map({ secret.deletionDate > $0 }) ?? true {
+                    expiredARNs.append(store.secrets.arn(of: secret.record))
+                }
                 return .continue
             }
         }
@@ -166,9 +168,9 @@ extension StateStore {
     private func forEachReplacedSecret(
         keyPrefix: ShortBytes, in txn: borrowing some Transaction & ~Copyable, _ body: (ReplacedSecret) -> Step
     ) throws {
-        try tables.regions.raw.forEach(prefix: keyPrefix.span.bytes, in: txn) { key, sealed in
-            let row = try keyring.openRecord(sealed, table: tables.regions.name, key: key)
-            return body(try decode(tables.regions) { try ReplacedSecret(decoding: row.span.bytes) })
+        try store.tables.regions.raw.forEach(prefix: keyPrefix.span.bytes, in: txn) { key, sealed in
+            let row = try store.keyring.openRecord(sealed, table: store.tables.regions.name, key: key)
+            return body(try store.decode(store.tables.regions) { try ReplacedSecret(decoding: row.span.bytes) })
         }
     }
 }

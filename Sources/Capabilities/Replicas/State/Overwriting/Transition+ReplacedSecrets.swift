@@ -13,7 +13,7 @@ extension Transition {
     mutating func retainReplacedSecret(
         _ record: SecretRecord, replacedBy region: String, mayBeLastCopy: Bool = false, in txn: inout WriteTransaction
     ) throws {
-        let policy = try store.accessAttributes(of: record, in: txn).policy
+        let policy = try store.secrets.accessAttributes(of: record, in: txn).policy
         var replaced = ReplacedSecret(record: record, policy: policy, region: region, replacedAt: mutation.at)
         if mutation.level >= .v0_10 {
             replaced.recoveryWindowEnd = try recoveryWindowEnd(of: replaced, mayBeLastCopy: mayBeLastCopy, in: txn)
@@ -35,8 +35,8 @@ extension Transition {
         record.versions[versions.count - 1].labels = [.current]
         try saveVersions(of: &record, in: &txn)
         let replaced = ReplacedSecret(
-            record: record, policy: try store.accessAttributes(of: replica, in: txn).policy,
-            region: try store.replication(of: replica.number, in: txn)?.primaryRegion ?? store.scope.region,
+            record: record, policy: try store.secrets.accessAttributes(of: replica, in: txn).policy,
+            region: try store.replicas.replication(of: replica.number, in: txn)?.primaryRegion ?? store.scope.region,
             replacedAt: mutation.at, recoveryWindowEnd: mutation.at.adding(days: ReplacedSecret.recoveryWindowDays))
         try save(replaced, in: &txn)
     }
@@ -62,7 +62,7 @@ extension Transition {
     private func recoveryWindowEnd(of replaced: ReplacedSecret, mayBeLastCopy: Bool, in txn: borrowing WriteTransaction)
         throws -> Timestamp
     {
-        guard let replication = try store.replication(of: replaced.record.number, in: txn),
+        guard let replication = try store.replicas.replication(of: replaced.record.number, in: txn),
             replication.primaryRegion != nil
         else { return replaced.deletionDate }
         let usesStandbyWindow =
@@ -75,7 +75,8 @@ extension Transition {
     /// Retains a replica whose scheduled deletion is due by this region's clock, instead of letting it be destroyed.
     mutating func retainReplicaIfDue(_ secret: SecretReference, in txn: inout WriteTransaction) throws {
         guard mutation.level >= .v0_10, let record = try find(secret, in: txn), let deletion = record.deletion,
-            deletion.date <= mutation.at, let region = try store.replication(of: record.number, in: txn)?.primaryRegion
+            deletion.date <= mutation.at,
+            let region = try store.replicas.replication(of: record.number, in: txn)?.primaryRegion
         else { return }
         try retainReplacedSecret(record, replacedBy: region, in: &txn)
     }
@@ -86,7 +87,7 @@ extension Transition {
         func order(_ record: SecretRecord) -> (UInt64, UInt64) {
             (mutation.level >= .v0_11 ? record.versions.last?.valueNumber ?? .max : 0, record.number)
         }
-        let newestMatch = try store.replacedSecrets(secret, of: mutation.account, in: txn).max {
+        let newestMatch = try store.replicas.replacedSecrets(secret, of: mutation.account, in: txn).max {
             order($0.record) < order($1.record)
         }
         guard let newestMatch else { throw StoreFailure.secretNotFound }
@@ -106,11 +107,13 @@ extension Transition {
     /// Destroys the replaced secret with that ARN, if its recovery window has ended.
     mutating func purgeReplaced(_ secret: SecretReference, in txn: inout WriteTransaction) throws {
         guard
-            let expiredSecret = try store.replacedSecrets(secret, of: mutation.account, expiredBy: mutation.at, in: txn)
-                .first
+            let expiredSecret = try store.replicas.replacedSecrets(
+                secret, of: mutation.account, expiredBy: mutation.at, in: txn
+            )
+            .first
         else { return }
         var record = expiredSecret.record
-        try store.loadVersions(into: &record, in: txn)
+        try store.secrets.loadVersions(into: &record, in: txn)
         for version in record.versions { try remove(version, in: &txn) }
         try deleteRows(of: expiredSecret, in: &txn)
         auditSecretEvent(SecretsAuditAction.endSecretVersionDelete, on: arn(record))

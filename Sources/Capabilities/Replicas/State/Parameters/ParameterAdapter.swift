@@ -9,7 +9,7 @@ struct ParameterAdapter: ResourceAdapter {
         throws -> [(key: [UInt8], resource: LocalResource)]
     {
         var resources: [(key: [UInt8], resource: LocalResource)] = []
-        for row in try transition.store.parameters(after: key, limit: limit, in: txn) {
+        for row in try transition.store.parameters.list(after: key, limit: limit, in: txn) {
             resources.append((row.key, try transition.localResource(row.id, number: row.number, isNew: false, in: txn)))
         }
         return resources

@@ -76,16 +76,16 @@ extension ReplacedParameter {
     }
 }
 
-extension StateStore {
+extension ReplicaQueries {
     /// Visits the replaced parameters by deletion date, skipping those whose date is not after `start`.
     package func forEachReplacedParameter(after start: Timestamp? = nil, _ body: (ReplacedParameter) -> Step) throws {
         let prefix = ReplacedParameter.Key.prefix
         let from: Start<[UInt8]> =
             start.map { .after(ReplacedParameter.Key(deletionDate: $0, number: .max).bytes.array) } ?? .edge
-        try environment.read { txn in
-            try tables.regions.raw.forEach(prefix: prefix.span.bytes, from: from, in: txn) { key, sealed in
-                let row = try keyring.openRecord(sealed, table: tables.regions.name, key: key)
-                return body(try decode(tables.regions) { try ReplacedParameter(decoding: row.span.bytes) })
+        try store.environment.read { txn in
+            try store.tables.regions.raw.forEach(prefix: prefix.span.bytes, from: from, in: txn) { key, sealed in
+                let row = try store.keyring.openRecord(sealed, table: store.tables.regions.name, key: key)
+                return body(try store.decode(store.tables.regions) { try ReplacedParameter(decoding: row.span.bytes) })
             }
         }
     }
@@ -107,7 +107,7 @@ extension StateStore {
 extension Salvage {
     func salvageReplacedParameters() throws {
         var rows: [ReplacedParameter] = []
-        try store.forEachReplacedParameter { replaced in
+        try store.replicas.forEachReplacedParameter { replaced in
             rows.append(replaced)
             return .continue
         }

@@ -13,26 +13,27 @@ package struct ReplicasParameterObserver: ParameterObserver {
     package func primaryRegion(of number: UInt64, in store: StateStore, _ txn: borrowing some Transaction & ~Copyable)
         throws -> String?
     {
-        try store.replication(of: number, in: txn)?.primaryRegion
+        try store.replicas.replication(of: number, in: txn)?.primaryRegion
     }
 
     package func primaryRegion(ofName id: ParameterID, in store: StateStore, _ txn: borrowing ReadTransaction) throws
         -> String?
     {
-        let home = try store.accountsHome(in: txn)
+        let home = try store.sharedAccounts.home(in: txn)
         let isHome = home?.region == store.scope.region && home?.isSuperseded == false
         func coversName(_ record: StandbyRecord) -> Bool {
             record.rules.contains { $0.covers(.parameter, named: id.name.path, in: id.account) }
         }
         var formerPrimary: String?
-        for region in try store.regions(in: txn).map(\.region.name) {
+        for region in try store.replicas.regions(in: txn).map(\.region.name) {
             // After a takeover, the new primary is the accounts' home and replicates in the other direction.
-            let outgoing = try store.standbyRecord(.outgoing, of: region, in: txn)
-            if coversName(try store.standbyRecord(.incoming, of: region, in: txn)) {
+            let outgoing = try store.standby.record(.outgoing, of: region, in: txn)
+            if coversName(try store.standby.record(.incoming, of: region, in: txn)) {
                 if !(isHome && coversName(outgoing)) { return region }
-            } else if try store.hasKeyReport(.incoming, of: region, in: txn) {
+            } else if try store.replicas.hasKeyReport(.incoming, of: region, in: txn) {
                 // Replicas and key reports outlive their rule, and nothing records which names it covered.
-                let isReversed = try store.hasKeyReport(.outgoing, of: region, in: txn) || !outgoing.rules.isEmpty
+                let isReversed =
+                    try store.replicas.hasKeyReport(.outgoing, of: region, in: txn) || !outgoing.rules.isEmpty
                 if !(isHome && isReversed) { formerPrimary = formerPrimary ?? region }
             }
         }
@@ -42,13 +43,15 @@ package struct ReplicasParameterObserver: ParameterObserver {
     package func replicaRegions(of number: UInt64, in store: StateStore, _ txn: borrowing ReadTransaction) throws
         -> [String]
     {
-        try store.replication(of: number, in: txn)?.replicas.map(\.region) ?? []
+        try store.replicas.replication(of: number, in: txn)?.replicas.map(\.region) ?? []
     }
 
     package func isFenced(_ number: UInt64, in store: StateStore, _ txn: borrowing ReadTransaction) throws -> Bool {
-        guard let switchOver = try store.activeSwitchOver(in: txn), switchOver.phase != .quiescing else { return false }
-        let replication = try store.replication(of: number, in: txn)
-        return try store.movingReplica(of: number, replication, to: switchOver.target, in: txn) != nil
+        guard let switchOver = try store.standby.activeSwitchOver(in: txn), switchOver.phase != .quiescing else {
+            return false
+        }
+        let replication = try store.replicas.replication(of: number, in: txn)
+        return try store.standby.movingReplica(of: number, replication, to: switchOver.target, in: txn) != nil
     }
 
     package func checkChange(
@@ -58,7 +61,7 @@ package struct ReplicasParameterObserver: ParameterObserver {
             let resource = try transition.localResource(id, number: transition.position.nextResourceNumber, in: txn)
             return try transition.checkCreatable(resource.id, in: txn)
         }
-        try transition.checkWritable(number, try transition.store.replication(of: number, in: txn), in: txn)
+        try transition.checkWritable(number, try transition.store.replicas.replication(of: number, in: txn), in: txn)
     }
 
     package func didCreate(
@@ -68,25 +71,25 @@ package struct ReplicasParameterObserver: ParameterObserver {
     }
 
     package func didChange(number: UInt64, in transition: inout Transition, _ txn: inout WriteTransaction) throws {
-        guard let row = try transition.store.replicationRow(of: number, in: txn) else { return }
+        guard let row = try transition.store.replicas.replicationRow(of: number, in: txn) else { return }
         try transition.enqueueDeliveries(
             row.replication.replicas, of: LocalResource(number: number, id: row.resource), in: &txn)
     }
 
     package func didRemove(number: UInt64, in transition: inout Transition, _ txn: inout WriteTransaction) throws {
-        guard let row = try transition.store.replicationRow(of: number, in: txn) else { return }
+        guard let row = try transition.store.replicas.replicationRow(of: number, in: txn) else { return }
         let resource = LocalResource(number: number, id: row.resource)
         try transition.saveTombstone(of: resource, in: &txn)
         try transition.removeReplication(of: resource, in: &txn)
     }
 }
 
-extension StateStore {
+extension ReplicaQueries {
     fileprivate func hasKeyReport(
         _ direction: StandbyRecord.Direction, of region: String, in txn: borrowing ReadTransaction
     ) throws -> Bool {
         let key = KeyReport.rowKey(direction, of: region)
-        return try tables.regions.raw.contains(key.span.bytes, in: txn)
+        return try store.tables.regions.raw.contains(key.span.bytes, in: txn)
     }
 }
 
@@ -98,7 +101,7 @@ extension Transition {
     func localResource(_ id: ParameterID, number: UInt64, isNew: Bool = true, in txn: borrowing WriteTransaction) throws
         -> LocalResource
     {
-        if let row = try store.replicationRow(of: number, in: txn) {
+        if let row = try store.replicas.replicationRow(of: number, in: txn) {
             return LocalResource(number: number, id: row.resource)
         }
         var seed: [UInt8] = []

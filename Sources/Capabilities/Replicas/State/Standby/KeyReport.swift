@@ -103,12 +103,14 @@ extension KeyReport {
     }
 }
 
-extension StateStore {
+extension StandbyQueries {
     package func keyReport(_ direction: StandbyRecord.Direction, of region: String) throws -> KeyReport? {
         let key = KeyReport.rowKey(direction, of: region)
-        return try environment.read { txn -> KeyReport? in
-            guard let row = try open(tables.regions, key: key.span.bytes, in: txn) else { return nil }
-            return try decode(tables.regions) { try ByteReader.decode(row.span.bytes, KeyReport.init(from:)) }
+        return try store.environment.read { txn -> KeyReport? in
+            guard let row = try store.open(store.tables.regions, key: key.span.bytes, in: txn) else { return nil }
+            return try store.decode(store.tables.regions) {
+                try ByteReader.decode(row.span.bytes, KeyReport.init(from:))
+            }
         }
     }
 }

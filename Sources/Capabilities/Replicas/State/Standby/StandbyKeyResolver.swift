@@ -28,11 +28,11 @@ package struct StandbyKeyResolver {
         in txn: borrowing some Transaction & ~Copyable
     ) throws -> StandbyKey {
         let arn = key.arn(in: store.scope)
-        guard try store.key(key, in: txn)?.state == .enabled else {
+        guard try store.kms.key(key, in: txn)?.state == .enabled else {
             return StandbyKey(name: arn, refusal: .primaryKeyUnusable)
         }
         if aliasesByAccount[account] == nil {
-            aliasesByAccount[account] = Dictionary(grouping: try store.aliases(of: account, in: txn), by: \.key)
+            aliasesByAccount[account] = Dictionary(grouping: try store.kms.aliases(of: account, in: txn), by: \.key)
                 .mapValues { $0.map(\.name) }
         }
         let names = aliasesByAccount[account]?[key] ?? []
@@ -46,10 +46,10 @@ package struct StandbyKeyResolver {
     {
         var keys: Set<KeyID?> = []
         for version in record.versions {
-            guard let value = try store.encryptedValue(of: version, in: txn) else { continue }
+            guard let value = try store.secrets.encryptedValue(of: version, in: txn) else { continue }
             keys.insert(KeyGeneration(reference: value.keyReference)?.key)
         }
-        let ownKey = try store.ownKey(of: record, in: txn)
+        let ownKey = try store.standby.ownKey(of: record, in: txn)
         if ownKey != nil || !record.hasOwnKey { keys.insert(ownKey) }
         guard keys.count == 1, let sharedKey = keys.first, sharedKey != nil || !record.hasOwnKey else {
             return StandbyKey(
@@ -61,26 +61,26 @@ package struct StandbyKeyResolver {
     }
 }
 
-extension StateStore {
+extension StandbyQueries {
     /// Returns ``StandbyKey/name`` for a single use of a customer's key.
-    package func standbyKeyName(
+    package func keyName(
         of key: KeyID, named text: String?, for account: AccountID, in txn: borrowing some Transaction & ~Copyable
     ) throws -> String {
-        var resolver = StandbyKeyResolver(store: self)
-        return try resolver.key(matching: key, named: text, for: account, in: txn).name ?? key.arn(in: scope)
+        var resolver = StandbyKeyResolver(store: store)
+        return try resolver.key(matching: key, named: text, for: account, in: txn).name ?? key.arn(in: store.scope)
     }
 
     /// Returns nil for a secret under the default key, and for one whose alias was deleted.
     package func ownKey(of record: SecretRecord, in txn: borrowing some Transaction & ~Copyable) throws -> KeyID? {
         guard record.hasOwnKey, let text = record.kmsKeyID else { return nil }
-        return try keyID(named: text, for: record.account, in: txn)
+        return try store.replicas.keyID(named: text, for: record.account, in: txn)
     }
 
     /// Whether the labelled versions are under the key that the secret's `KmsKeyId` refers to now.
     func isEncryptedUnderOwnKey(_ record: SecretRecord, in txn: borrowing some Transaction & ~Copyable) throws -> Bool {
         let key = try ownKey(of: record, in: txn)
         for version in record.versions where version.isLabelled {
-            if try encryptedValue(of: version, in: txn)?.isEncryptedUnder(key) == false { return false }
+            if try store.secrets.encryptedValue(of: version, in: txn)?.isEncryptedUnder(key) == false { return false }
         }
         return true
     }
@@ -90,8 +90,8 @@ extension StateStore {
         -> Bool
     {
         switch resource {
-        case .secret(let key, _): try record(key, in: txn)?.areValuesWithheld == true
-        case .parameter(let id, _): try hasWithheldVersions(id, in: txn)
+        case .secret(let key, _): try store.secrets.record(key, in: txn)?.areValuesWithheld == true
+        case .parameter(let id, _): try store.parameters.hasWithheldVersions(id, in: txn)
         }
     }
 }

@@ -248,10 +248,10 @@ extension ByteReader {
     }
 }
 
-extension StateStore {
+extension StandbyQueries {
     /// Returns the switch-over that is under way, if any.
     package func activeSwitchOver() throws -> SwitchOver? {
-        try environment.read { txn in try activeSwitchOver(in: txn) }
+        try store.environment.read { txn in try activeSwitchOver(in: txn) }
     }
 
     package func activeSwitchOver(in txn: borrowing some Transaction & ~Copyable) throws -> SwitchOver? {
@@ -259,8 +259,8 @@ extension StateStore {
     }
 
     package func lastSwitchOver(in txn: borrowing some Transaction & ~Copyable) throws -> SwitchOver? {
-        try open(tables.regions, key: SwitchOver.key.span.bytes, in: txn).map { row in
-            try decode(tables.regions) { try SwitchOver(decoding: row.span.bytes) }
+        try store.open(store.tables.regions, key: SwitchOver.key.span.bytes, in: txn).map { row in
+            try store.decode(store.tables.regions) { try SwitchOver(decoding: row.span.bytes) }
         }
     }
 
@@ -272,6 +272,6 @@ extension StateStore {
         in txn: borrowing some Transaction & ~Copyable
     ) throws -> SecretReplication.Replica? {
         guard let replica = replication?.replicas.first(where: { $0.region == target }) else { return nil }
-        return try tables.regions.raw.contains(AccountLink.key(number).span.bytes, in: txn) ? nil : replica
+        return try store.tables.regions.raw.contains(AccountLink.key(number).span.bytes, in: txn) ? nil : replica
     }
 }

@@ -40,12 +40,12 @@ extension TakeoverCheck {
     }
 }
 
-extension StateStore {
+extension StandbyQueries {
     /// The regions that may hold replicas under a rule. Those replicas outlive their rule, and so does the key report.
     package func regionsWithRuleReplicas(in txn: borrowing some Transaction & ~Copyable) throws -> [String] {
-        var names = try standbyRecords(.outgoing, in: txn).map(\.region)
-        for name in try regions(in: txn).map(\.region.name) where !names.contains(name) {
-            if try tables.regions.raw.contains(KeyReport.rowKey(.outgoing, of: name).span.bytes, in: txn) {
+        var names = try records(.outgoing, in: txn).map(\.region)
+        for name in try store.replicas.regions(in: txn).map(\.region.name) where !names.contains(name) {
+            if try store.tables.regions.raw.contains(KeyReport.rowKey(.outgoing, of: name).span.bytes, in: txn) {
                 names.append(name)
             }
         }
@@ -53,15 +53,16 @@ extension StateStore {
     }
 
     package func takeoverCheck(with region: String) throws -> TakeoverCheck {
-        try environment.read { txn in try takeoverCheck(with: region, in: txn) }
+        try store.environment.read { txn in try takeoverCheck(with: region, in: txn) }
     }
 
     package func takeoverCheck(with region: String, in txn: borrowing some Transaction & ~Copyable) throws
         -> TakeoverCheck
     {
-        guard let row = try open(tables.regions, key: TakeoverCheck.key(of: region).span.bytes, in: txn) else {
+        guard let row = try store.open(store.tables.regions, key: TakeoverCheck.key(of: region).span.bytes, in: txn)
+        else {
             return TakeoverCheck()
         }
-        return try decode(tables.regions) { try TakeoverCheck(decoding: row.span.bytes) }
+        return try store.decode(store.tables.regions) { try TakeoverCheck(decoding: row.span.bytes) }
     }
 }

@@ -14,7 +14,7 @@ extension Transition {
         case .addRules(let region, let rules): try addStandbyRules(rules, for: region, in: &txn)
         case .removeRules(let region, let rules):
             _ = try requireRegion(region, in: txn)
-            var record = try store.standbyRecord(.outgoing, of: region, in: txn)
+            var record = try store.standby.record(.outgoing, of: region, in: txn)
             guard !record.rules.isEmpty, rules.allSatisfy(record.rules.contains) else {
                 throw StandbyFailure.ruleNotFound.asFailure
             }
@@ -44,10 +44,12 @@ extension Transition {
         throws
     {
         _ = try requireRegion(region, in: txn)
-        guard try store.level(ofRegion: region, in: txn) ?? .v0_1 >= .v0_10 else {
+        guard try store.replicas.level(ofRegion: region, in: txn) ?? .v0_1 >= .v0_10 else {
             throw StandbyFailure.regionNeedsUpgrade.asFailure
         }
-        guard try store.sharesAccounts(with: region, in: txn) else { throw StandbyFailure.accountsNotShared.asFailure }
+        guard try store.standby.sharesAccounts(with: region, in: txn) else {
+            throw StandbyFailure.accountsNotShared.asFailure
+        }
         try checkNotFenced(in: txn) { $0 == region }
         for case let account? in rules.map(\.account) where try store.accountRevision(of: account, in: txn) == nil {
             throw StoreFailure.accountNotFound
@@ -63,8 +65,8 @@ extension Transition {
     /// Reverses the rules of a region that this one takes over from, so that it becomes the standby when it returns.
     /// Starts no backfill, since only this region's operator may export the resources that it already had.
     package mutating func adoptStandbyRules(of region: String, in txn: inout WriteTransaction) throws {
-        let rules = try store.adoptableRules(of: region, in: txn)
-        let existingRecord = try store.standbyRecord(.outgoing, of: region, in: txn)
+        let rules = try store.standby.adoptableRules(of: region, in: txn)
+        let existingRecord = try store.standby.record(.outgoing, of: region, in: txn)
         var record = try outgoingRecord(of: region, adding: rules, in: txn)
         record.handedOverRules = []
         guard record != existingRecord else { return }
@@ -78,7 +80,7 @@ extension Transition {
     package mutating func handOverStandbyRules(
         to region: String, where isAdopted: (StandbyRule) -> Bool, in txn: inout WriteTransaction
     ) throws {
-        var record = try store.standbyRecord(.outgoing, of: region, in: txn)
+        var record = try store.standby.record(.outgoing, of: region, in: txn)
         guard !record.rules.isEmpty else { return }
         record.handedOverRules = record.rules.filter { record.handedOverRules.contains($0) || isAdopted($0) }
         try save(record, .outgoing, in: &txn)
@@ -87,8 +89,8 @@ extension Transition {
     /// Removes the handed-over rules that `region` no longer has. Only a switch-over does this: before a promotion,
     /// that region may have been lost or restored without announcing the rules that it had adopted.
     package mutating func removeStandbyRules(removedBy region: String, in txn: inout WriteTransaction) throws {
-        var record = try store.standbyRecord(.outgoing, of: region, in: txn)
-        let currentRules = try store.standbyRecord(.incoming, of: region, in: txn).rules
+        var record = try store.standby.record(.outgoing, of: region, in: txn)
+        let currentRules = try store.standby.record(.incoming, of: region, in: txn).rules
         let removedRules = record.handedOverRules.filter { !currentRules.contains($0) }
         guard !removedRules.isEmpty else { return }
         record.rules.removeAll(where: removedRules.contains)
@@ -109,7 +111,7 @@ extension Transition {
     private func outgoingRecord(of region: String, adding rules: [StandbyRule], in txn: borrowing WriteTransaction)
         throws -> StandbyRecord
     {
-        var record = try store.standbyRecord(.outgoing, of: region, in: txn)
+        var record = try store.standby.record(.outgoing, of: region, in: txn)
         for rule in rules where !record.rules.contains(rule) { record.rules.append(rule) }
         return record
     }
@@ -133,13 +135,13 @@ extension Transition {
     {
         guard mutation.level >= .v0_10, case .replica(let origin)? = replication else { return false }
         return try origin.isRuleReplica
-            || store.standbyRecord(.incoming, of: origin.region, in: txn).covers(record.localResource.id)
+            || store.standby.record(.incoming, of: origin.region, in: txn).covers(record.localResource.id)
     }
 
     /// Enrolls a resource that has just been created or restored, or has lost a replica.
     mutating func enroll(_ resource: LocalResource, in txn: inout WriteTransaction) throws {
         guard mutation.level >= .v0_10 else { return }
-        for region in try store.standbyRegions(covering: resource.id, in: txn) {
+        for region in try store.standby.regions(covering: resource.id, in: txn) {
             try enroll(resource, for: region, in: &txn)
         }
     }
@@ -147,17 +149,17 @@ extension Transition {
     /// Deletes the replication row of a removed resource, and queues the removal of its remaining replicas.
     /// These include requested ones if a resource that was scheduled for deletion has been promoted.
     mutating func removeReplication(of resource: LocalResource, in txn: inout WriteTransaction) throws {
-        let replication = try store.replication(of: resource.number, in: txn)
+        let replication = try store.replicas.replication(of: resource.number, in: txn)
         for replica in replication?.replicas ?? [] where mutation.level >= .v0_10 {
             if RegionFaultInjector.isPlanted(.deletionNotQueued) { continue }
             // The removal replaces an undelivered takeover, and so must carry its claim.
             let needsClaim =
                 try replica.conflictPolicy == .takeOver
-                && (replica.isRuleReplica || store.level(ofRegion: replica.region, in: txn) ?? .v0_1 >= .v0_10)
+                && (replica.isRuleReplica || store.replicas.level(ofRegion: replica.region, in: txn) ?? .v0_1 >= .v0_10)
             // A restore can make any replica's region a former primary again, which a plain removal would release.
             let mayBeFormerPrimary =
                 try replication?.promotionEpoch != 0 && replica.isEstablished && replica.status != .failed(.nameTaken)
-                && min(mutation.level, store.level(ofRegion: replica.region, in: txn) ?? .v0_1) >= .v0_11
+                && min(mutation.level, store.replicas.level(ofRegion: replica.region, in: txn) ?? .v0_1) >= .v0_11
             let claim = TakeoverClaim(
                 requestIndex: replica.requestIndex, promotionEpoch: replication?.promotionEpoch ?? 0)
             try enqueueDelivery(
@@ -168,7 +170,7 @@ extension Transition {
     }
 
     private mutating func backfill(_ region: String, in txn: inout WriteTransaction) throws {
-        var record = try store.standbyRecord(.outgoing, of: region, in: txn)
+        var record = try store.standby.record(.outgoing, of: region, in: txn)
         guard var position = record.backfill else { return }
         let adapters = ReplicasState.adapters.drop { $0.kind != position.kind }
         let batch =
@@ -187,13 +189,13 @@ extension Transition {
 
     /// Adds a rule's replica, or retries a failed one. Does nothing if the primary is in another region.
     mutating func enroll(_ resource: LocalResource, for region: String, in txn: inout WriteTransaction) throws {
-        let replication = try store.replication(of: resource.number, in: txn) ?? .primary([], former: nil)
+        let replication = try store.replicas.replication(of: resource.number, in: txn) ?? .primary([], former: nil)
         guard case .primary(var replicas, let formerPrimary) = replication else { return }
         if let replica = replicas.first(where: { $0.region == region }) {
             return try retryIfFailed(replica, of: resource, in: &txn)
         }
         // A former primary must first learn that its replica is independent. Settling that notice enrolls the resource.
-        if case .detached? = try store.deliveryRow(to: region, resource.number, in: txn)?.kind { return }
+        if case .detached? = try store.replicas.deliveryRow(to: region, resource.number, in: txn)?.kind { return }
         guard replicas.count < StateLimits.replicasPerSecretMax else { return }
         replicas.append(
             SecretReplication.Replica(
@@ -223,16 +225,16 @@ extension Transition {
         in txn: borrowing WriteTransaction
     ) throws -> (record: SecretRecord, role: Dormancy.Role)? {
         guard mutation.level >= .v0_10, let key = resource.id.secret?.key,
-            try store.rotation(of: resource.number, in: txn)?.isEnabledOrDormant == true
+            try store.rotations.rotation(of: resource.number, in: txn)?.isEnabledOrDormant == true
         else { return nil }
-        let previous = try store.replication(of: resource.number, in: txn)
+        let previous = try store.replicas.replication(of: resource.number, in: txn)
         let isSuperseded = replication.successor != nil
         guard isSuperseded || isPromotion && (replication.promotionEpoch > 0 || previous?.successor != nil),
             let follower = isSuperseded ? replication : previous, let region = follower.primaryRegion,
             try follower.isRuleReplica || follower.isDemoted(to: region)
-                || store.standbyRecord(.incoming, of: region, in: txn).covers(resource.id)
-                || store.standbyRecord(.outgoing, of: region, in: txn).covers(resource.id),
-            let record = try store.record(key, in: txn)
+                || store.standby.record(.incoming, of: region, in: txn).covers(resource.id)
+                || store.standby.record(.outgoing, of: region, in: txn).covers(resource.id),
+            let record = try store.secrets.record(key, in: txn)
         else { return nil }
         return (record, isSuperseded ? .superseded : .primary)
     }

@@ -112,16 +112,19 @@ package enum SuccessionVerdict: UInt8, Sendable {
     }
 }
 
-extension StateStore {
+extension ReplicaQueries {
     package func succession(ofRegion name: String) throws -> RegionSuccession {
-        try environment.read { txn in try succession(ofRegion: name, in: txn) }
+        try store.environment.read { txn in try succession(ofRegion: name, in: txn) }
     }
 
     func succession(ofRegion name: String, in txn: borrowing some Transaction & ~Copyable) throws -> RegionSuccession {
-        guard let row = try open(tables.regions, key: RegionSuccession.key(of: name).span.bytes, in: txn) else {
+        guard let row = try store.open(store.tables.regions, key: RegionSuccession.key(of: name).span.bytes, in: txn)
+        else {
             return RegionSuccession()
         }
-        return try decode(tables.regions) { try ByteReader.decode(row.span.bytes, RegionSuccession.init(from:)) }
+        return try store.decode(store.tables.regions) {
+            try ByteReader.decode(row.span.bytes, RegionSuccession.init(from:))
+        }
     }
 
     /// Returns the timeline of the cluster that may deliver for a region; nil until both have ``FeatureLevel/v0_11``.
@@ -135,7 +138,7 @@ extension StateStore {
 
     /// Whether the region has accepted this cluster's succession. An original needs none.
     package func isSuccessionAccepted(by region: String) throws -> Bool {
-        let timeline = try timeline()
+        let timeline = try store.timeline()
         return try timeline.role == .original || succession(ofRegion: region).acceptedLocalTimeline == timeline.id
     }
 }

@@ -7,7 +7,7 @@ extension Transition {
     mutating func execute(_ command: SuccessionCommand, in txn: inout WriteTransaction) throws {
         let region = command.region
         var record = try requireRegion(region, in: txn)
-        var succession = try store.succession(ofRegion: region, in: txn)
+        var succession = try store.replicas.succession(ofRegion: region, in: txn)
         switch command {
         case .recordTimeline(_, let timeline):
             guard succession.timeline == nil else { throw StoreFailure.expired }
@@ -51,8 +51,8 @@ extension Transition {
     {
         try stepDown(isSuperseded: verdict == .superseded, rejectedBy: region, in: &txn)
         try resetRegionHistories(isRestored: true, in: &txn)
-        for name in try store.regions(in: txn).map(\.region.name) {
-            var succession = try store.succession(ofRegion: name, in: txn)
+        for name in try store.replicas.regions(in: txn).map(\.region.name) {
+            var succession = try store.replicas.succession(ofRegion: name, in: txn)
             succession.acceptedLocalTimeline = nil
             succession.hasApprovedReturn = false
             try save(succession, ofRegion: name, in: &txn)

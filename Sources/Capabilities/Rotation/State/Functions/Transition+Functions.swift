@@ -14,7 +14,7 @@ extension Transition {
         case .putFunction(let name, let expectedRevision, let function):
             try put(function, as: FunctionKey(account: mutation.account, name: name), expectedRevision, in: &txn)
         case .invoke(let function, let number, let payload, let isSynchronous):
-            guard try store.hasRoomForInvocation(in: mutation.account, txn) else {
+            guard try store.functions.hasRoomForInvocation(in: mutation.account, txn) else {
                 throw StoreFailure.rotation(.tooManyInvocations)
             }
             let key = InvocationKey(account: mutation.account, function: function, number: number)
@@ -24,20 +24,22 @@ extension Transition {
                     deadline: invocationWaitDeadline),
                 in: &txn)
         case .claimInvocation(let key, let claim, let deadline):
-            guard let unclaimed = try store.invocation(key, in: txn), unclaimed.claim == nil else { break }
+            guard let unclaimed = try store.functions.invocation(key, in: txn), unclaimed.claim == nil else { break }
             try remove(unclaimed, in: &txn)
             try add(Invocation(key: key, purpose: unclaimed.purpose, deadline: deadline, claim: claim), in: &txn)
         case .completeInvocation(let key, let nonce, _, let result):
-            guard let invocation = try store.invocation(key, in: txn), invocation.claim?.nonce == nonce else { break }
+            guard let invocation = try store.functions.invocation(key, in: txn), invocation.claim?.nonce == nonce else {
+                break
+            }
             if case .pendingResult = invocation.purpose { break }
             try endInvocation(invocation, with: result, in: &txn)
         case .expireInvocation(let key):
-            guard let invocation = try store.invocation(key, in: txn), let deadline = invocation.deadline,
+            guard let invocation = try store.functions.invocation(key, in: txn), let deadline = invocation.deadline,
                 deadline <= mutation.at
             else { break }
             try endInvocation(invocation, with: nil, in: &txn)
         case .removeInvocation(let key):
-            if let invocation = try store.invocation(key, in: txn) { try remove(invocation, in: &txn) }
+            if let invocation = try store.functions.invocation(key, in: txn) { try remove(invocation, in: &txn) }
         case .resumeAllRotations: try endRestorePause(in: &txn)
         }
         return .done
@@ -48,7 +50,7 @@ extension Transition {
     private mutating func put(
         _ function: StoredFunction?, as key: FunctionKey, _ expectedRevision: VersionID?, in txn: inout WriteTransaction
     ) throws {
-        let existingFunction = try store.function(key, in: txn)
+        let existingFunction = try store.functions.function(key, in: txn)
         guard existingFunction?.revision == expectedRevision else { throw StoreFailure.rotation(.functionChanged) }
         try replace(existingFunction, with: function, at: key.rowKey, in: &txn)
     }
@@ -97,7 +99,7 @@ extension Transition {
     /// - Returns: Whether the invocation no longer exists.
     @discardableResult
     mutating func cancelIfUnclaimed(_ key: InvocationKey, in txn: inout WriteTransaction) throws -> Bool {
-        guard let invocation = try store.invocation(key, in: txn) else { return true }
+        guard let invocation = try store.functions.invocation(key, in: txn) else { return true }
         if invocation.claim == nil { try remove(invocation, in: &txn) }
         return invocation.claim == nil
     }

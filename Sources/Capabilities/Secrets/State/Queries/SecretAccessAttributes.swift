@@ -42,13 +42,13 @@ package struct SecretAccessAttributes: Equatable, Sendable {
     }
 }
 
-extension StateStore {
+extension SecretQueries {
     /// Returns a secret's access-control attributes and its resource policy, or nil if there is no such secret.
     ///
     /// If the secret does not exist, another one is read instead, so that a denied caller cannot tell from the timing
     /// whether it exists.
     package func accessAttributes(of address: SecretAddress) throws -> SecretAccessAttributes? {
-        try environment.read { txn in
+        try store.environment.read { txn in
             let requestedRecord = try record(address.key, in: txn)
             guard
                 let loadedRecord = try requestedRecord
@@ -65,14 +65,14 @@ extension StateStore {
     package func accessAttributes(of record: SecretRecord, in txn: borrowing some Transaction & ~Copyable) throws
         -> SecretAccessAttributes
     {
-        let policy = try open(tables.policies, key: StateKeys.number(record.number).span.bytes, in: txn)
+        let policy = try store.open(store.tables.policies, key: StateKeys.number(record.number).span.bytes, in: txn)
         let primary = try primary(of: record, in: txn)
         var attributes = SecretAccessAttributes(
-            arn: arn(of: record), primaryRegion: primary?.region ?? scope.region,
+            arn: arn(of: record), primaryRegion: primary?.region ?? store.scope.region,
             type: record.type, tags: record.tags ?? [],
             policy: policy.map { String(decoding: $0, as: UTF8.self) }, rotationFunction: nil)
         attributes.isRuleReplica = primary?.isRuleReplica == true
-        for observer in secretObservers { try observer.addPolicyAttributes(&attributes, of: record, in: self, txn) }
+        for observer in observers { try observer.addPolicyAttributes(&attributes, of: record, in: store, txn) }
         return attributes
     }
 
@@ -84,15 +84,15 @@ extension StateStore {
     }
 
     func primary(of record: SecretRecord, in txn: borrowing some Transaction & ~Copyable) throws -> RemotePrimary? {
-        for observer in secretObservers {
-            if let primary = try observer.primary(of: record, in: self, txn) { return primary }
+        for observer in observers {
+            if let primary = try observer.primary(of: record, in: store, txn) { return primary }
         }
         return nil
     }
 
     func firstSecretRow(in txn: borrowing ReadTransaction) throws -> [UInt8]? {
         var row: [UInt8]?
-        try tables.secrets.raw.forEach(in: txn) { key, _ in
+        try store.tables.secrets.raw.forEach(in: txn) { key, _ in
             row = key.withUnsafeBytes { [UInt8]($0) }
             return .stop
         }
@@ -101,7 +101,9 @@ extension StateStore {
 
     /// Whether any secret has a resource policy, as of the returned `appliedIndex`.
     package func hasResourcePolicies() throws -> (exist: Bool, appliedIndex: UInt64) {
-        try environment.read { txn in (try !tables.policies.raw.isEmpty(in: txn), try position(in: txn).appliedIndex) }
+        try store.environment.read { txn in
+            (try !store.tables.policies.raw.isEmpty(in: txn), try store.position(in: txn).appliedIndex)
+        }
     }
 }
 
@@ -109,7 +111,8 @@ extension Transition {
     /// Implements ``StateCommand/resourceFingerprint(in:_:)`` for commands that change a secret of the mutation's
     /// account.
     package func accessFingerprint(ofSecret name: SecretName?, in txn: borrowing WriteTransaction) throws -> Digest? {
-        guard let name, let record = try store.record(SecretKey(account: mutation.account, name: name), in: txn) else {
+        guard let name, let record = try store.secrets.record(SecretKey(account: mutation.account, name: name), in: txn)
+        else {
             return nil
         }
         return try permitFingerprint(of: record, in: txn)
@@ -118,6 +121,6 @@ extension Transition {
     /// Returns the fingerprint that the mutation's permit must have.
     func permitFingerprint(of record: SecretRecord, in txn: borrowing WriteTransaction) throws -> Digest {
         if mutation.isRestoration { return Digest(revisionOf: record.reference, changedAt: record.changedAt) }
-        return try store.accessAttributes(of: record, in: txn).fingerprint
+        return try store.secrets.accessAttributes(of: record, in: txn).fingerprint
     }
 }

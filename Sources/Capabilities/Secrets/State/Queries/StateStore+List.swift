@@ -42,7 +42,7 @@ package struct ListPage: Sendable {
     package var next: ListCursor?
 }
 
-extension StateStore {
+extension SecretQueries {
     /// One page of the secrets of an account.
     ///
     /// Costs the page and not the number of secrets: it walks an index, opens the records of the page and one more (to know
@@ -50,20 +50,20 @@ extension StateStore {
     ///
     /// - Parameter isIncluded: The filters. Runs inside the read transaction: no waiting, no write.
     package func list(_ query: ListQuery, where isIncluded: (SecretRecord) throws -> Bool = { _ in true }) throws -> ListPage {
-        try environment.read { txn in
+        try store.environment.read { txn in
             let prefix = ListKey.prefix(account: query.account, order: query.order)
             var walk = ListWalk(limit: min(max(query.limit, 1), StateLimits.secretsPerPageMax), examinedMax: query.examinedMax)
             // The key of a long name ends in a hash; its first half is the name's.
             let wanted = prefix.array + Array(query.namePrefix.utf8.prefix(query.order == .name ? StateKeys.nameBytesMax / 2 : 0))
             let start: Start<[UInt8]> = query.cursor.map { .after(prefix.array + $0.bytes) } ?? .edge
-            try tables.listing.raw.forEach(
+            try store.tables.listing.raw.forEach(
                 prefix: wanted.span.bytes, from: start, order: query.isDescending ? .backward : .forward, in: txn
             ) { key, value in
-                guard let entry = ListKey.decode(value: value) else { throw StoreError.corrupted(table: tables.listing.name) }
+                guard let entry = ListKey.decode(value: value) else { throw StoreError.corrupted(table: store.tables.listing.name) }
                 if entry.isScheduled, !query.includesScheduled { return walk.skip(key) }
                 guard walk.mayExamine() else { return .stop }
-                guard var record = try record(row: entry.secret, in: txn) else { throw StoreError.corrupted(table: tables.listing.name) }
-                for follower in secretObservers { try follower.attachVisibleState(&record, isListed: true, in: self, txn) }
+                guard var record = try record(row: entry.secret, in: txn) else { throw StoreError.corrupted(table: store.tables.listing.name) }
+                for follower in observers { try follower.attachVisibleState(&record, isListed: true, in: store, txn) }
                 return walk.visit(key, try isIncluded(record) ? record : nil)
             }
             return ListPage(records: walk.records, next: walk.next(behind: prefix.count))
@@ -127,27 +127,27 @@ private struct ListWalk {
     }
 }
 
-extension StateStore {
+extension SecretQueries {
     /// Checks that the listing and the table of due deletions have exactly the rows that the secrets call for.
     func checkListing() throws -> TableCheck {
-        try environment.read { txn in
+        try store.environment.read { txn in
             var (listed, scheduled) = (0, 0)
-            try tables.secrets.raw.forEach(in: txn) { key, _ in
-                guard let record = try record(row: key.array, in: txn) else { throw StoreError.corrupted(table: tables.secrets.name) }
+            try store.tables.secrets.raw.forEach(in: txn) { key, _ in
+                guard let record = try record(row: key.array, in: txn) else { throw StoreError.corrupted(table: store.tables.secrets.name) }
                 let (place, value) = (SecretSortKeys(record), ListKey.value(record).array)
                 for order in SecretOrder.allCases {
-                    guard try tables.listing.raw.get(ListKey.key(record, at: place, order: order).span.bytes, in: txn)?.array == value else {
+                    guard try store.tables.listing.raw.get(ListKey.key(record, at: place, order: order).span.bytes, in: txn)?.array == value else {
                         throw StateDamage(cause: "the listing lacks \(arn(of: record))")
                     }
                     listed += 1
                 }
                 guard let date = place.deletionDate else { return .continue }
-                guard try tables.deletions.raw.get(StateKeys.deletion(date: date, secret: record.number).span.bytes, in: txn)?.array == key.array
+                guard try store.tables.deletions.raw.get(StateKeys.deletion(date: date, secret: record.number).span.bytes, in: txn)?.array == key.array
                 else { throw StateDamage(cause: "the scheduled deletions lack \(arn(of: record))") }
                 scheduled += 1
                 return .continue
             }
-            guard try tables.listing.raw.count(in: txn) == listed, try tables.deletions.raw.count(in: txn) == scheduled else {
+            guard try store.tables.listing.raw.count(in: txn) == listed, try store.tables.deletions.raw.count(in: txn) == scheduled else {
                 throw StateDamage(cause: "the listing names a secret that is missing")
             }
             return TableCheck(rowCount: listed, valueCount: 0, destroyedValueCount: 0)
@@ -155,14 +155,14 @@ extension StateStore {
     }
 }
 
-extension StateStore {
+extension SecretQueries {
     /// The secrets that rows of the table `policies` belong to. It walks over the index by creation, whose keys end with the secret's number.
-    package func secrets(withPolicyRows keys: Set<[UInt8]>) throws -> [[UInt8]: SecretARN] {
-        let prefixes = try accounts().map { ListKey.prefix(account: $0, order: .created) }
+    package func arns(ofPolicyRows keys: Set<[UInt8]>) throws -> [[UInt8]: SecretARN] {
+        let prefixes = try store.accounts().map { ListKey.prefix(account: $0, order: .created) }
         var found: [[UInt8]: SecretARN] = [:]
-        try environment.read { txn in
+        try store.environment.read { txn in
             for prefix in prefixes {
-                try tables.listing.raw.forEach(prefix: prefix.span.bytes, in: txn) { key, value in
+                try store.tables.listing.raw.forEach(prefix: prefix.span.bytes, in: txn) { key, value in
                     let number = key.withUnsafeBytes { Array($0.suffix(MemoryLayout<UInt64>.size)) }
                     guard keys.contains(number), let row = ListKey.decode(value: value)?.secret else { return .continue }
                     found[number] = try record(row: row, in: txn).map(arn(of:))

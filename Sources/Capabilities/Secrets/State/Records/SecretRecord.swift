@@ -6,7 +6,7 @@ package import State
 /// Everything about one secret but its values, its resource policy and the versions that have lost their last label: one sealed row.
 ///
 /// Lists, `DescribeSecret` and reads show what is in it, and a write changes it. So it costs what the secret has labels, not what it has versions.
-/// Whoever needs another version loads it (``StateStore/load(_:into:in:)``).
+/// Whoever needs another version loads it (``SecretQueries/load(_:into:in:)``).
 ///
 /// A value, without any I/O: `apply` loads it, changes it by the rules in its extensions, and stores it.
 package struct SecretRecord: Equatable, Sendable {

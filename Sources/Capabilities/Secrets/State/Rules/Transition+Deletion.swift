@@ -26,7 +26,7 @@ extension Transition {
     }
 
     private func checkDeletion(of record: SecretRecord) throws(StoreFailure) {
-        for follower in store.secretObservers { try follower.checkDeletion(of: record, in: self) }
+        for follower in store.secrets.observers { try follower.checkDeletion(of: record, in: self) }
     }
 
     /// Succeeds also for a secret that is not scheduled, whose `LastChangedDate` moves all the same (reference, section 3.11). In
@@ -44,7 +44,7 @@ extension Transition {
     /// Checks again: the secret may have been restored, or its deletion put off, since the proposer looked.
     mutating func purgeDeletedSecret(_ secret: SecretReference, in txn: inout WriteTransaction) throws -> Outcome {
         try pruneExpiredTombstones(in: &txn)
-        for follower in store.secretObservers { try follower.purge(secret, in: &self, &txn) }
+        for follower in store.secrets.observers { try follower.purge(secret, in: &self, &txn) }
         guard let record = try find(secret, in: txn), let deletion = record.deletion, deletion.date <= mutation.at else { return .done }
         auditSecretEvent(SecretsAuditAction.endSecretVersionDelete, on: arn(record))
         try remove(record, in: &txn)

@@ -5,7 +5,7 @@ package import State
 /// UpdateSecretVersionStage, TagResource, UntagResource, PutResourcePolicy, DeleteResourcePolicy, and reads that are remembered.
 extension Transition {
     mutating func updateSecretVersionStage(_ command: UpdateSecretVersionStage, in txn: inout WriteTransaction) throws -> Outcome {
-        for follower in store.secretObservers {
+        for follower in store.secrets.observers {
             if let outcome = try follower.apply(command, in: &self, &txn) { return outcome }
         }
         let level = mutation.level
@@ -79,7 +79,7 @@ extension Transition {
     mutating func recordAccess(_ marks: [AccessMark], on day: UTCDay, in txn: inout WriteTransaction) throws -> Outcome {
         for mark in marks {
             guard var record = try find(mark.secret, in: txn) else { continue }
-            try store.load(mark.version, into: &record, in: txn)
+            try store.secrets.load(mark.version, into: &record, in: txn)
             guard let index = record.index(of: mark.version) else { continue }
             let days = (record.lastAccessedDay, record.versions[index].lastAccessedDay)
             let place = SecretSortKeys(record)
@@ -88,7 +88,7 @@ extension Transition {
             guard (record.lastAccessedDay, record.versions[index].lastAccessedDay) != days else { continue }
             try save(&record, replacing: place, in: &txn)
             guard record.lastAccessedDay != days.0 else { continue }
-            for follower in store.secretObservers { try follower.wasRead(record, on: day, in: &self, &txn) }
+            for follower in store.secrets.observers { try follower.wasRead(record, on: day, in: &self, &txn) }
         }
         return .done
     }

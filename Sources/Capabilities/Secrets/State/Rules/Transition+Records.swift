@@ -28,12 +28,12 @@ extension Transition {
     /// - Throws: The refusal of a ``SecretObserver``.
     mutating func checkChangeAllowed(of record: inout SecretRecord, in txn: borrowing WriteTransaction) throws {
         try attachAnnexes(to: &record, in: txn)
-        for observer in store.secretObservers { try observer.checkChange(of: record, in: self, txn) }
+        for observer in store.secrets.observers { try observer.checkChange(of: record, in: self, txn) }
     }
 
     /// Lets the observers attach their state to a record that is about to be changed and stored.
     package mutating func attachAnnexes(to record: inout SecretRecord, in txn: borrowing WriteTransaction) throws {
-        for observer in store.secretObservers { try observer.attach(to: &record, in: &self, txn) }
+        for observer in store.secrets.observers { try observer.attach(to: &record, in: &self, txn) }
         record.annexes.areAttached = true
     }
 
@@ -52,7 +52,7 @@ extension Transition {
         _ reference: SecretReference, with version: VersionID?, in txn: borrowing WriteTransaction
     ) throws -> SecretRecord {
         var record = try requireLiveSecret(reference, in: txn)
-        if let version { try store.load(version, into: &record, in: txn) }
+        if let version { try store.secrets.load(version, into: &record, in: txn) }
         return record
     }
 
@@ -67,7 +67,7 @@ extension Transition {
     }
 
     package mutating func find(_ key: SecretKey, in txn: borrowing WriteTransaction) throws -> SecretRecord? {
-        try store.record(key, in: txn, opening: &buffers.decryptedRecord)
+        try store.secrets.record(key, in: txn, opening: &buffers.decryptedRecord)
     }
 
     package func arn(_ record: SecretRecord) -> SecretARN { store.scope.arn(account: record.account, record.reference) }
@@ -90,7 +90,7 @@ extension Transition {
         try updateListing(record, at: newSortKeys, replacing: oldSortKeys, in: &txn)
         try updateDeletionIndex(of: record, from: oldSortKeys?.deletionDate, to: newSortKeys.deletionDate, in: &txn)
         guard let oldSortKeys, oldSortKeys.changedAt != newSortKeys.changedAt else { return }
-        for observer in store.secretObservers { try observer.didChange(record, in: &self, &txn) }
+        for observer in store.secrets.observers { try observer.didChange(record, in: &self, &txn) }
     }
 
     /// Updates the listing rows whose key or content changed. After most changes that is only the row sorted by time of
@@ -132,7 +132,7 @@ extension Transition {
         }
         try updateDeletionIndex(of: record, from: sortKeys.deletionDate, to: nil, in: &txn)
         try delete(tables.policies, key: StateKeys.number(record.number).span.bytes, in: &txn)
-        for observer in store.secretObservers.reversed() { try observer.didRemove(record, in: &self, &txn) }
+        for observer in store.secrets.observers.reversed() { try observer.didRemove(record, in: &self, &txn) }
         guard !keepingVersions else { return }
         for version in record.versions { try remove(version, in: &txn) }
         switch record.others {

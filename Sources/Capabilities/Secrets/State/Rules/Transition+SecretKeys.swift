@@ -10,7 +10,7 @@ extension Transition {
     package func resolveKey(of record: inout SecretRecord, in txn: borrowing WriteTransaction) throws {
         record.hasOwnKey = false
         guard let id = try configuredKeyID(of: record, in: txn), !id.isDefault else { return }
-        record.hasOwnKey = try store.key(id, in: txn) != nil
+        record.hasOwnKey = try store.kms.key(id, in: txn) != nil
     }
 
     /// Refuses a value that was encrypted under a different key than the secret has now.
@@ -29,7 +29,7 @@ extension Transition {
         throws
     {
         guard let newVersion, let existingVersion = record.version(newVersion.id),
-            let value = try store.encryptedValue(of: existingVersion, in: txn),
+            let value = try store.secrets.encryptedValue(of: existingVersion, in: txn),
             let key = KeyGeneration(reference: value.keyReference)?.key,
             key != KeyGeneration(reference: newVersion.value.keyReference)?.key
         else { return }
@@ -41,7 +41,7 @@ extension Transition {
         guard let text = record.kmsKeyID, let name = try? KeyName(text, for: record.account, in: store.scope) else {
             return nil
         }
-        return try store.keyID(name, in: txn)
+        return try store.kms.keyID(name, in: txn)
     }
 
     mutating func changeSecretKey(_ command: ChangeSecretKey, in txn: inout WriteTransaction) throws -> Outcome {
@@ -72,18 +72,18 @@ extension Transition {
     private mutating func replaceDataKey(
         _ rewrappedKey: ChangeSecretKey.RewrappedKey, of version: SecretVersion, in txn: inout WriteTransaction
     ) throws {
-        guard var value = try store.encryptedValue(of: version, in: txn) else { return }
+        guard var value = try store.secrets.encryptedValue(of: version, in: txn) else { return }
         value.keyReference = rewrappedKey.keyReference
         value.wrappedDataKey = rewrappedKey.wrappedDataKey[...]
         try replaceValue(of: version, by: value, in: &txn)
     }
 }
 
-extension StateStore {
+extension SecretQueries {
     /// Returns the key that a version is encrypted under; nil for the default key, and for a version that no longer
     /// exists.
     package func keyID(of version: SecretVersion) throws -> KeyID? {
-        try environment.read { txn in
+        try store.environment.read { txn in
             try encryptedValue(of: version, in: txn).flatMap { KeyGeneration(reference: $0.keyReference)?.key }
         }
     }
@@ -91,9 +91,10 @@ extension StateStore {
     package func encryptedValue(of version: SecretVersion, in txn: borrowing some Transaction & ~Copyable) throws
         -> EncryptedValue?
     {
-        guard let row = try tables.values.raw.get(StateKeys.number(version.valueNumber).span.bytes, in: txn) else {
+        guard let row = try store.tables.values.raw.get(StateKeys.number(version.valueNumber).span.bytes, in: txn)
+        else {
             return nil
         }
-        return try decode(tables.values) { try ValueRow.value(decoding: row) }
+        return try store.decode(store.tables.values) { try ValueRow.value(decoding: row) }
     }
 }

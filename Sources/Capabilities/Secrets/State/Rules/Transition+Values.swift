@@ -7,7 +7,9 @@ package import State
 extension Transition {
     package mutating func createSecret(_ command: CreateSecret, in txn: inout WriteTransaction) throws -> Outcome {
         if var existingRecord = try find(command.secret.name, in: txn) {
-            if let newVersion = command.version { try store.load(newVersion.id, into: &existingRecord, in: txn) }
+            if let newVersion = command.version {
+                try store.secrets.load(newVersion.id, into: &existingRecord, in: txn)
+            }
             return try outcomeOfRepeatedCreate(command, existingRecord, in: txn)
         }
         var record = SecretRecord(
@@ -17,7 +19,7 @@ extension Transition {
             description: command.description?.nonEmpty,
             kmsKeyID: command.kmsKeyID?.nonEmpty, type: command.type?.nonEmpty, tags: nil, versions: [],
             others: try store.level(in: txn) >= .v0_3 ? .separateRows(VersionIndex()) : .inRecord([]))
-        for observer in store.secretObservers { try observer.checkCreation(of: record, in: self, txn) }
+        for observer in store.secrets.observers { try observer.checkCreation(of: record, in: self, txn) }
         _ = try record.add(command.tags)
         try resolveKey(of: &record, in: txn)
         guard let version = command.version else {
@@ -36,7 +38,7 @@ extension Transition {
         var record = newRecord
         _ = takeResourceNumber()
         try save(&record, replacing: nil, in: &txn)
-        for observer in store.secretObservers { try observer.didCreate(record, in: &self, &txn) }
+        for observer in store.secrets.observers { try observer.didCreate(record, in: &self, &txn) }
     }
 
     /// Handles CreateSecret for a name that already exists: either a retry of the request that created one of its
@@ -65,7 +67,7 @@ extension Transition {
         guard record.suffix == command.secret.suffix else { throw StoreFailure.secretNotFound }
         try checkChangeAllowed(of: &record, in: txn)
         guard record.deletion == nil else { throw StoreFailure.secretMarkedForDeletion }
-        try store.load(command.version.id, into: &record, in: txn)
+        try store.secrets.load(command.version.id, into: &record, in: txn)
         if let originalVersion = try record.version(madeBy: command.version, in: store.scope) {
             return .version(arn(record), originalVersion.id, stages: originalVersion.labels)
         }
@@ -138,7 +140,7 @@ extension Transition {
     {
         var evictedVersions: [SecretVersion] = []
         while record.versions.count + record.others.count >= StateLimits.versionsPerSecretMax {
-            try store.loadOldest(removableAt: mutation.at, into: &record, in: txn)
+            try store.secrets.loadOldest(removableAt: mutation.at, into: &record, in: txn)
             guard
                 let oldestIndex = record.versions.firstIndex(where: {
                     !$0.isLabelled && $0.createdAt.isOldEnoughToEvict(at: mutation.at)

@@ -28,7 +28,7 @@ enum VersionRow {
 }
 
 /// Loads unlabelled versions, from either layout.
-extension StateStore {
+extension SecretQueries {
     /// Loads the version with that ID into the record, if it is an unlabelled one.
     package func load(_ id: VersionID, into record: inout SecretRecord, in txn: borrowing some Transaction & ~Copyable)
         throws
@@ -86,11 +86,15 @@ extension StateStore {
     private func version(_ entry: VersionIndex.Entry, in txn: borrowing some Transaction & ~Copyable) throws
         -> SecretVersion
     {
-        guard let row = try open(tables.versions, key: StateKeys.number(entry.rowNumber).span.bytes, in: txn) else {
-            throw StoreError.corrupted(table: tables.versions.name)
+        guard
+            let row = try store.open(store.tables.versions, key: StateKeys.number(entry.rowNumber).span.bytes, in: txn)
+        else {
+            throw StoreError.corrupted(table: store.tables.versions.name)
         }
-        var version = try decode(tables.versions) { try VersionRow.decode(row.span.bytes) }
-        guard version.valueNumber == entry.valueNumber else { throw StoreError.corrupted(table: tables.versions.name) }
+        var version = try store.decode(store.tables.versions) { try VersionRow.decode(row.span.bytes) }
+        guard version.valueNumber == entry.valueNumber else {
+            throw StoreError.corrupted(table: store.tables.versions.name)
+        }
         version.rowNumber = entry.rowNumber
         return version
     }
@@ -98,11 +102,14 @@ extension StateStore {
     private func version(_ deprecated: DeprecatedVersion, in txn: borrowing some Transaction & ~Copyable) throws
         -> SecretVersion
     {
-        guard let row = try tables.values.raw.get(StateKeys.number(deprecated.valueNumber).span.bytes, in: txn) else {
-            throw StoreError.corrupted(table: tables.values.name)
+        guard let row = try store.tables.values.raw.get(StateKeys.number(deprecated.valueNumber).span.bytes, in: txn)
+        else {
+            throw StoreError.corrupted(table: store.tables.values.name)
         }
-        let version = try decode(tables.values) { try ValueRow.version(deprecated, decoding: row) }
-        guard DeprecatedVersion(version) == deprecated else { throw StoreError.corrupted(table: tables.values.name) }
+        let version = try store.decode(store.tables.values) { try ValueRow.version(deprecated, decoding: row) }
+        guard DeprecatedVersion(version) == deprecated else {
+            throw StoreError.corrupted(table: store.tables.values.name)
+        }
         return version
     }
 }
@@ -163,8 +170,8 @@ extension Transition {
 
     /// Migrates a secret's row and its versions to the layout of ``FeatureLevel/v0_3``.
     mutating func migrateVersions(ofSecretAt row: [UInt8], in txn: inout WriteTransaction) throws {
-        guard var record = try store.record(row: row, in: txn), case .inRecord = record.others else { return }
-        try store.loadVersions(into: &record, in: txn)
+        guard var record = try store.secrets.record(row: row, in: txn), case .inRecord = record.others else { return }
+        try store.secrets.loadVersions(into: &record, in: txn)
         record.others = .separateRows(VersionIndex())
         try saveVersions(of: &record, in: &txn)
         try seal(tables.secrets, key: row.span.bytes, in: &txn) { record.encode(to: &$0) }

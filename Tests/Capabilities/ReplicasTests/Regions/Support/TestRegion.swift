@@ -162,7 +162,9 @@ final class TestRegion: Sendable {
         let account = secrets.account(try #require(Self.account), at: Self.now, on: loop)
         let version = account.newVersion(
             VersionID(Keyring.randomIdentifier()), (.string, SecretBytes(copying: text.utf8.span.bytes)), of: secret)
-        if try store.reference(at: SecretAddress(key: SecretKey(account: account.account, name: secret.name))) == nil {
+        if try store.secrets.reference(at: SecretAddress(key: SecretKey(account: account.account, name: secret.name)))
+            == nil
+        {
             try await propose(.createSecret(CreateSecret(secret: secret, tags: [], version: version)), at: account.now)
         } else {
             try await propose(.putSecretValue(PutSecretValue(secret: secret, version: version)), at: account.now)
@@ -176,16 +178,17 @@ final class TestRegion: Sendable {
     }
 
     func record(_ secret: SecretReference) throws -> SecretRecord? {
-        try store.record(at: SecretAddress(key: SecretKey(account: try #require(Self.account), name: secret.name)))
+        try store.secrets.record(
+            at: SecretAddress(key: SecretKey(account: try #require(Self.account), name: secret.name)))
     }
 
     /// Returns the current value, or nil if the secret does not exist.
     func read(_ secret: SecretReference) throws -> String? {
         let account = secrets.account(try #require(Self.account), at: Self.now, on: loop)
         let address = SecretAddress(key: SecretKey(account: account.account, name: secret.name), suffix: secret.suffix)
-        guard case .success(let stored) = try store.value(at: address, VersionSelector()) else { return nil }
+        guard case .success(let stored) = try store.secrets.value(at: address, VersionSelector()) else { return nil }
         secrets.accessRecorder.record(stored.version, at: Self.now)
-        return try store.valueCipher.plaintext(of: stored, under: nil).withUnsafeBytes {
+        return try store.secrets.valueCipher.plaintext(of: stored, under: nil).withUnsafeBytes {
             String(decoding: $0, as: UTF8.self)
         }
     }

@@ -67,8 +67,10 @@ struct ClusterContents: Equatable {
         let revision = try store.environment.read { txn in
             for name in Self.secretNames { try updateSecret(name, from: store, txn) }
             for name in Self.parameterNames { try updateParameter(name, from: store, txn) }
-            home = try store.accountsHome(in: txn)
-            fenceTarget = try store.activeSwitchOver(in: txn).flatMap { $0.phase == .quiescing ? nil : $0.target }
+            home = try store.sharedAccounts.home(in: txn)
+            fenceTarget = try store.standby.activeSwitchOver(in: txn).flatMap {
+                $0.phase == .quiescing ? nil : $0.target
+            }
             return try store.accountRevision(of: StoreFixture.account, in: txn)
         }
         guard exchange(&accountRevision, with: revision) != revision else { return }
@@ -79,11 +81,11 @@ struct ClusterContents: Equatable {
 
     private mutating func updateSecret(_ name: String, from store: StateStore, _ txn: borrowing ReadTransaction) throws
     {
-        let record = try store.record(SecretAddress.of(name).key, in: txn)
+        let record = try store.secrets.record(SecretAddress.of(name).key, in: txn)
         defer { secrets[name] = record }
         guard let record else { return items[name] = nil }
         if record != secrets[name] {
-            let secret = try store.loadWholeSecret(record, in: txn)
+            let secret = try store.secrets.loadWholeSecret(record, in: txn)
             let values = try store.values(of: secret)
             var parts = zip(secret.record.versions, values).filter(\.0.isLabelled).map { version, value in
                 let labels = version.labels.map(\.rawValue).joined(separator: "+")
@@ -98,15 +100,15 @@ struct ClusterContents: Equatable {
                 // A version's ID is its value.
                 currentValue: record.version(labelled: .current)?.id.rawValue)
         }
-        items[name]?.replication = try store.replication(of: record.number, in: txn)
+        items[name]?.replication = try store.replicas.replication(of: record.number, in: txn)
     }
 
     private mutating func updateParameter(_ name: String, from store: StateStore, _ txn: borrowing ReadTransaction)
         throws
     {
-        guard let record = try store.parameter(try .of(name), in: txn) else { return items[name] = nil }
+        guard let record = try store.parameters.parameter(try .of(name), in: txn) else { return items[name] = nil }
         if record != parameters[name] || record.retainedVersions.count != items[name]?.values.count,
-            let parameter = try store.wholeParameter(record.id, in: txn)
+            let parameter = try store.parameters.wholeParameter(record.id, in: txn)
         {
             let values = try parameter.versions.map { try store.value(of: $0, in: record.id) }
             let parts =
@@ -119,7 +121,7 @@ struct ClusterContents: Equatable {
                 content: parts.joined(separator: " "), values: Set(values), currentValue: values.last)
             parameters[name] = record
         }
-        items[name]?.replication = try store.replication(of: record.parameterNumber, in: txn)
+        items[name]?.replication = try store.replicas.replication(of: record.parameterNumber, in: txn)
     }
 }
 
@@ -139,18 +141,22 @@ extension StateStore {
 
     /// The values that `conclave region replaced restore` can bring back.
     func replacedValues() throws -> Set<String> {
-        let secrets = try replacedSecrets()
+        let secrets = try replicas.replacedSecrets()
         var parameters: [ArchivedParameter] = []
-        try forEachReplacedParameter {
+        try replicas.forEachReplacedParameter {
             parameters.append($0.parameter)
             return .continue
         }
         return try environment.read { txn in
             var found: Set<String> = []
-            for secret in secrets { found.formUnion(try values(of: try loadWholeSecret(secret.record, in: txn))) }
+            for secret in secrets {
+                found.formUnion(try values(of: try self.secrets.loadWholeSecret(secret.record, in: txn)))
+            }
             for parameter in parameters {
                 for number in parameter.retainedVersions {
-                    guard let version = try olderVersion(number, of: parameter.number, in: txn) else { continue }
+                    guard let version = try parameters.olderVersion(number, of: parameter.number, in: txn) else {
+                        continue
+                    }
                     found.insert(try value(of: version, in: parameter.id))
                 }
             }
@@ -160,8 +166,8 @@ extension StateStore {
 
     func values(ofSecret name: String) throws -> [String] {
         try environment.read { txn in
-            guard let record = try record(SecretAddress.of(name).key, in: txn) else { return [] }
-            return try values(of: try loadWholeSecret(record, in: txn))
+            guard let record = try secrets.record(SecretAddress.of(name).key, in: txn) else { return [] }
+            return try values(of: try secrets.loadWholeSecret(record, in: txn))
         }
     }
 

@@ -43,7 +43,7 @@ extension Ledger {
         var problems = try cluster.findings().map(\.code).filter {
             !(Self.orphanCodes + Self.conflictCodes).contains($0)
         }.sorted()
-        if try cluster.store.activeSwitchOver() != nil { problems.append("a switch-over") }
+        if try cluster.store.standby.activeSwitchOver() != nil { problems.append("a switch-over") }
         if cluster.view.home == nil { problems.append("accounts without a home") }
         if cluster.view.items.values.contains(where: { [.ahead, .behind].contains($0.origin?.orphanState) }) {
             problems.append("a replica of its own replica")
@@ -58,7 +58,7 @@ extension Ledger {
         let items = ClusterContents.names.compactMap { cluster.view.items[$0] }.filter {
             $0.name.contains("ruled") && !cluster.knowledge.followedItems.contains($0.id)
         }
-        return try cluster.store.standbyRecords(.outgoing).filter { !$0.hasSkippedBackfill }.flatMap { record in
+        return try cluster.store.standby.records(.outgoing).filter { !$0.hasSkippedBackfill }.flatMap { record in
             items.filter { $0.replica(in: record.region) == nil }.map {
                 Violation(
                     rule: .progress, text: "\(cluster.name) has \($0.summary), despite its rule for \(record.region)")

@@ -200,7 +200,7 @@ final class Ledger {
             guard let item = entry.cluster.view.items[name], entry.cause.deliveredNumbers.contains(item.number),
                 item.replica(in: region) != nil,
                 storedContents[region]?.contains([item.id, item.content]) != true,
-                try store.environment.read({ try store.deliveryRow(to: region, item.number, in: $0) }) == nil
+                try store.environment.read({ try store.replicas.deliveryRow(to: region, item.number, in: $0) }) == nil
             else { continue }
             report(.queue, "\(entry.cluster.name) no longer queues \(item.summary), which \(region) has never stored")
         }
@@ -214,7 +214,9 @@ final class Ledger {
         else { return }
         for item in ClusterContents.names.compactMap({ cluster.view.items[$0] }) {
             guard item.replica(in: region)?.status == .inSync, other.view[item]?.content != item.content,
-                try cluster.store.environment.read({ try cluster.store.deliveryRow(to: region, item.number, in: $0) })
+                try cluster.store.environment.read({
+                    try cluster.store.replicas.deliveryRow(to: region, item.number, in: $0)
+                })
                     == nil
             else { continue }
             report(.equalRegions, "\(cluster.name) does not queue \(item.id), which differs in \(other.name)")
@@ -255,7 +257,7 @@ final class Ledger {
         coverage.insert(entry.cause.kind.rawValue)
         recordFork(of: successor)
         // A successor can repeat only the handover during which its snapshot was saved.
-        let epoch = try successor.store.activeSwitchOver().flatMap { $0.hasBegunHandover ? $0.epoch : nil }
+        let epoch = try successor.store.standby.activeSwitchOver().flatMap { $0.hasBegunHandover ? $0.epoch : nil }
         cluster.acceptedHandovers.removeAll {
             guard case .takeOver(let source, _, let handover)? = $0.value as? SwitchOverCommand else { return false }
             return source == successor.region && handover.epoch != epoch
@@ -266,7 +268,8 @@ final class Ledger {
         }
         guard successor.isPracticeCopy, let original = network[successor.region],
             try original.store.timeline().isActive,
-            try cluster.store.succession(ofRegion: original.region).predecessors.last?.timeline == original.timeline,
+            try cluster.store.replicas.succession(ofRegion: original.region).predecessors.last?.timeline
+                == original.timeline,
             network.wasReliable(between: cluster, and: original)
         else { return }
         report(.succession, "\(cluster.name) accepts \(successor.name) while \(original.name) answers")

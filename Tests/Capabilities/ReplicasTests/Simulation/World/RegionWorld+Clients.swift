@@ -38,9 +38,9 @@ extension RegionWorld {
 
     private func secretChange(_ name: String, in cluster: SimulatedCluster) throws -> Command {
         let number = nextNumber()
-        let record = try cluster.store.record(at: .of(name), withDeprecated: true)
+        let record = try cluster.store.secrets.record(at: .of(name), withDeprecated: true)
         let secret = record?.reference ?? .of(name, suffix: "\(100_000 + number)")
-        let version = cluster.store.valueCipher.newVersion(
+        let version = cluster.store.secrets.valueCipher.newVersion(
             VersionID("v\(number)"), (.string, bytes("v\(number)")),
             of: cluster.store.scope.arn(account: StoreFixture.account, secret), at: cluster.context.clock())
         var request = ReplicaRequest([.init(region: otherRegion(than: cluster))], isForced: scheduler.chance(30))

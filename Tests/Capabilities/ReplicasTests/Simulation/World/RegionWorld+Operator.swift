@@ -73,7 +73,7 @@ extension RegionWorld {
     private func raceFence(of source: SimulatedCluster, to target: String) {
         run("write until the fence for", target, in: source) { _ in
             for _ in 0..<120 where source.view.fenceTarget == nil {
-                if try source.store.activeSwitchOver()?.report != nil { try self.callAsClient() }
+                if try source.store.standby.activeSwitchOver()?.report != nil { try self.callAsClient() }
                 try await self.scheduler.sleep(milliseconds: 25)
             }
         }
@@ -91,7 +91,7 @@ extension RegionWorld {
         guard !cluster.acceptedHandovers.isEmpty,
             case .takeOver(let source, _, let handover)? = scheduler.pick(cluster.acceptedHandovers).value
                 as? SwitchOverCommand,
-            let session = try cluster.store.region(source)?.session
+            let session = try cluster.store.replicas.region(source)?.session
         else { return }
         record("repeatedHandover", "of epoch \(handover.epoch) in \(cluster.name)")
         let before = cluster.view
@@ -136,7 +136,7 @@ extension RegionWorld {
             // A version's ID is its value.
             var named = plan.secrets.flatMap(\.removedVersions).map(\.rawValue)
             for parameter in plan.parameters where !keepsHistory {
-                let versions = try cluster.store.wholeParameter(parameter.id)?.versions ?? []
+                let versions = try cluster.store.parameters.wholeParameter(parameter.id)?.versions ?? []
                 named += try versions.filter { parameter.undeliveredVersions.contains($0.number) }.map {
                     try cluster.store.value(of: $0, in: parameter.id)
                 }

@@ -234,8 +234,8 @@ final class RegionWorld: @unchecked Sendable {
         var violations: [Violation] = []
         for cluster in network.production {
             for other in network.production where other !== cluster {
-                let history = try cluster.store.region(other.region)?.remoteHistoryID
-                var count = try cluster.store.pendingAccounts(for: other.region).count
+                let history = try cluster.store.replicas.region(other.region)?.remoteHistoryID
+                var count = try cluster.store.sharedAccounts.pending(for: other.region).count
                 try cluster.store.environment.read { txn in
                     try cluster.store.tables.deliveries.raw.forEach(
                         prefix: StateKeys.deliveries(to: other.region).span.bytes, in: txn
@@ -244,7 +244,7 @@ final class RegionWorld: @unchecked Sendable {
                         return .continue
                     }
                 }
-                if try history == 0 || history != other.store.region(cluster.region)?.localHistoryID {
+                if try history == 0 || history != other.store.replicas.region(cluster.region)?.localHistoryID {
                     violations.append(
                         Violation(rule: .progress, text: "\(cluster.name) has no session with \(other.name)"))
                 } else if count > 0 {

@@ -10,7 +10,7 @@ extension LogGenerator {
         let newKey = KeyRecord(id: id, createdAt: now, policy: "{}")
         try submit(.changeKeys(ChangeKeys(basis: accountRevision(), changes: newKey.withNewMaterial(keyring))))
 
-        guard let key = try pickIfAny(store.keys { $0.id.account == account })?.id else { return }
+        guard let key = try pickIfAny(store.kms.keys { $0.id.account == account })?.id else { return }
         let alias = KeyAlias(name: "alias/" + commonName(), key: key, createdAt: now, changedAt: now)
         var grant = KeyGrant(
             key: key, issuer: account, createdAt: now, grantee: commonName(),
@@ -31,18 +31,18 @@ extension LogGenerator {
 
     /// Returns the name of an enabled customer key, or mostly nil for the default key.
     func kmsKeyName() throws -> String? {
-        guard chance(30), let key = try pickIfAny(store.keys { $0.id.account == account && $0.state == .enabled })
+        guard chance(30), let key = try pickIfAny(store.kms.keys { $0.id.account == account && $0.state == .enabled })
         else { return nil }
-        return try store.aliases(of: account).first { $0.key == key.id }?.name ?? key.id.arn(in: store.scope)
+        return try store.kms.aliases(of: account).first { $0.key == key.id }?.name ?? key.id.arn(in: store.scope)
     }
 
     /// Returns nil for the default key, and for a key that has become unusable.
     func keyMaterial(_ name: String?) throws -> KeyMaterial? {
-        do { return try store.material(ofKeyNamed: name, for: account) } catch is KeyFailure { return nil }
+        do { return try store.kms.material(ofKeyNamed: name, for: account) } catch is KeyFailure { return nil }
     }
 
     private func change(_ id: KeyID, _ percent: Int, _ changes: (KeyRecord) throws -> [KeyChange]) throws {
-        guard chance(percent), let key = try store.key(.key(id)) else { return }
+        guard chance(percent), let key = try store.kms.key(.key(id)) else { return }
         try submit(.changeKeys(ChangeKeys(basis: key.basis, changes: changes(key.record))))
     }
 }

@@ -10,7 +10,7 @@ extension LogGenerator {
             let id = try parameterID(commonName())
             try propose(80, .enforcePolicies(id))
             for _ in 0..<number(1...2) { try putParameter(id) }
-            let record = try store.parameter(id)
+            let record = try store.parameters.parameter(id)
             let version = record?.currentVersion.number ?? 0
             let restore = ParameterRestore(
                 id: id, expectedChangeIndex: record?.changeIndex, versions: [try parameterVersion(version + 1, of: id)],
@@ -32,7 +32,8 @@ extension LogGenerator {
     func putParameter(_ id: ParameterID) throws {
         let version = try parameterVersion(1, of: id)
         let put = ParameterCommand.Put(
-            id: id, overwrites: chance(90), previousSettings: try store.parameter(id)?.currentVersion.settings,
+            id: id, overwrites: chance(90),
+            previousSettings: try store.parameters.parameter(id)?.currentVersion.settings,
             settings: version.settings, value: version.value, author: version.author, description: version.description,
             policies: chance(80) ? version.policies : nil, tags: tags())
         try submit(.parameters(.put(put)))

@@ -72,7 +72,7 @@ extension LogGenerator {
             var content = try copiedContent()
             (content.conflictPolicy, content.promotionEpoch) = (.takeOver, number(1...5))
             try deliver(90, .stored(content), of: secret, from: peer)
-            let plan = try store.rejoinPlan(peer, keepingHistory: chance(50))
+            let plan = try store.replicas.rejoinPlan(peer, keepingHistory: chance(50))
             let rejoins: [Command] = [
                 .region(.rejoin(region: peer)),
                 .region(.rejoinAsPlanned(region: peer, plan: plan.stateDigest, keepsHistory: plan.keepsHistory)),
@@ -114,10 +114,10 @@ extension LogGenerator {
         try propose(95, .create(CreateSecret(secret: replica.reference, kmsKeyID: kmsKeyName()), primary: primary))
         account = primary.account
         try propose(95, .associate(primary.reference, replica: replica, role: maybe(commonName())))
-        for pending in try store.pendingCopies(after: 0, skipping: DeliveryBackoff(), limit: 5) {
+        for pending in try store.accountReplicas.pendingCopies(after: 0, skipping: DeliveryBackoff(), limit: 5) {
             account = pending.primary.account
             // A copy under an unusable key cannot be made.
-            do { try propose(40, store.copyCommand(for: pending)) } catch is DeliveryResult {}
+            do { try propose(40, store.accountReplicas.copyCommand(for: pending)) } catch is DeliveryResult {}
             try propose(90, .recordFailure(pending.primary.reference, logIndex: pending.delivery.logIndex, .keyDenied))
         }
         account = primary.account
@@ -131,12 +131,12 @@ extension LogGenerator {
     /// Returns a peer, after proposing what it lacks to be paired, resumed and to share the accounts.
     func connectedPeer(_ name: String? = nil) throws -> String {
         let peer = name ?? pick(Self.peerRegions)
-        let record = try store.region(peer)
+        let record = try store.replicas.region(peer)
         if record == nil { try submit(.region(.pair(region(peer), token: nil))) }
         if record?.isPaused == true { try submit(.region(.setPaused(false, region: peer))) }
-        if try store.level(ofRegion: peer) == nil { try submit(.region(.setLevel(.newest, region: peer))) }
-        if try !store.environment.read({ txn in try store.isAccount(account, sharedWith: peer, in: txn) }) {
-            if try store.accountsHome()?.region != store.scope.region { try submit(.region(.accounts(.leave))) }
+        if try store.replicas.level(ofRegion: peer) == nil { try submit(.region(.setLevel(.newest, region: peer))) }
+        if try !store.environment.read({ txn in try store.standby.isAccount(account, sharedWith: peer, in: txn) }) {
+            if try store.sharedAccounts.home()?.region != store.scope.region { try submit(.region(.accounts(.leave))) }
             try submit(.region(.accounts(.share(with: peer))))
         }
         return peer
@@ -144,8 +144,8 @@ extension LogGenerator {
 
     /// Returns the peer's session, and begins one if it has none.
     func session(of peer: String) throws -> UInt64 {
-        if try store.region(peer)?.session == 0 { try submit(.region(.beginSession(from: peer))) }
-        return try store.region(peer)?.session ?? 0
+        if try store.replicas.region(peer)?.session == 0 { try submit(.region(.beginSession(from: peer))) }
+        return try store.replicas.region(peer)?.session ?? 0
     }
 
     func deliver(
@@ -153,17 +153,17 @@ extension LogGenerator {
     ) throws {
         let copy = SecretCopy(account: account, secret: secret, change: change)
         try proposer(of: RegionCommand.self)(
-            percent, .deliver(from: peer, session: session(of: peer), [store.encryptedReplica(of: copy)]))
+            percent, .deliver(from: peer, session: session(of: peer), [store.replicas.encryptedReplica(of: copy)]))
     }
 
     /// Answers everything that waits for the peer, `percent` of it with a failure.
     func settleDeliveries(to peer: String, failing percent: Int) throws {
         let failures: [DeliveryResult] = [.nameTaken, .keyNotFound, .noAccount, .incomplete, .detached, .takenOver]
         func result() -> DeliveryResult { chance(percent) ? pick(failures) : .done }
-        var settlements = try store.pendingDeliveries(to: peer, after: 0).map { Settlement($0, result()) }
+        var settlements = try store.replicas.pendingDeliveries(to: peer, after: 0).map { Settlement($0, result()) }
         try store.environment.read { txn in
-            try store.forEachDelivery(to: peer, of: .parameter, in: txn) { number, row in
-                let replica = try store.replication(of: number, in: txn)?.replicas.first { $0.region == peer }
+            try store.replicas.forEachDelivery(to: peer, of: .parameter, in: txn) { number, row in
+                let replica = try store.replicas.replication(of: number, in: txn)?.replicas.first { $0.region == peer }
                 settlements.append(
                     Settlement(
                         resourceNumber: number, logIndex: row.logIndex, isFinalPart: true,
@@ -173,7 +173,7 @@ extension LogGenerator {
         }
         try submit(
             .region(.settleDeliveries(region: peer, Array(settlements.prefix(StateLimits.deliveriesPerBatchMax)))))
-        try submit(.region(.settleAccounts(region: peer, store.pendingAccounts(for: peer))))
+        try submit(.region(.settleAccounts(region: peer, store.sharedAccounts.pending(for: peer))))
     }
 
     func copiedContent() throws -> SecretCopy<SecretBytes>.Content {
@@ -196,7 +196,7 @@ extension LogGenerator {
     }
 
     private func region(_ name: String) throws -> Region {
-        try store.region(name)?.region
+        try store.replicas.region(name)?.region
             ?? Region(name: name, clusterID: uniqueName(), caPEM: "CA", endpoints: endpoints())
     }
 

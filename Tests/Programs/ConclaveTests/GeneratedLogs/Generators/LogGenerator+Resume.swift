@@ -28,7 +28,7 @@ extension LogGenerator {
                 olderVersions: [])
             let key = SecretKey(account: account, name: secret.name)
             let items = [
-                try? store.encrypt(
+                try? store.recovery.encrypt(
                     RecoveredItem(source: source, content: .secret(key, secret.suffix, copiedContent()))),
                 RecoveredItem(source: source, content: .parameter(id, secret.suffix, parameter)),
             ]

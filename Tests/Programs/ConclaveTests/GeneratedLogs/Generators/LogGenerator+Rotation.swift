@@ -12,13 +12,14 @@ extension LogGenerator {
         try propose(90, .putCode(code, part: 0, bytes()))
         try propose(40, .dropUpload(code))
         let function = chance(90) ? storedFunction(key, code: maybe(code)) : nil
-        try propose(90, .putFunction(name: key.name, expectedRevision: store.function(key)?.revision, function))
+        try propose(
+            90, .putFunction(name: key.name, expectedRevision: store.functions.function(key)?.revision, function))
 
         let call = InvocationKey(account: account, function: key.name, number: random.next())
         try propose(90, .invoke(function: key.name, number: call.number, payload: "{}", isSynchronous: chance(70)))
         try runInvocation(call, of: nil)
         try propose(70, .removeInvocation(call))
-        for invocation in try store.claimedInvocations(of: account) {
+        for invocation in try store.functions.claimedInvocations(of: account) {
             try propose(70, .expireInvocation(invocation.key))
         }
         try propose(50, .resumeAllRotations)
@@ -65,7 +66,8 @@ extension LogGenerator {
     /// Acts as the runner and the function for a secret's waiting steps.
     private func runSteps(of secret: SecretReference) throws {
         for _ in 0..<4 {
-            guard let record = try record(of: secret), let invocation = try store.rotationReport(of: record).invocation,
+            guard let record = try record(of: secret),
+                let invocation = try store.rotations.report(of: record).invocation,
                 invocation.claim == nil, case .rotationStep(let step, _, let token, _) = invocation.purpose
             else { return }
             if step == .createSecret {

@@ -30,7 +30,7 @@ extension LogGenerator {
         try propose(60, .restoreSecret(secret))
         try propose(80, .deleteSecret(existingSecret(), .immediately))
         try propose(50, .purgeDeletedSecret(secret))
-        for due in try store.dueDeletions(by: now, limit: 5) where due.account == account {
+        for due in try store.secrets.dueDeletions(by: now, limit: 5) where due.account == account {
             try propose(70, .purgeDeletedSecret(due.reference))
         }
     }
@@ -45,14 +45,14 @@ extension LogGenerator {
     func arn(of secret: SecretReference) -> SecretARN { store.scope.arn(account: account, secret) }
 
     func record(of secret: SecretReference) throws -> SecretRecord? {
-        try store.record(at: SecretAddress(key: SecretKey(account: account, name: secret.name)))
+        try store.secrets.record(at: SecretAddress(key: SecretKey(account: account, name: secret.name)))
     }
 
     /// Returns any secret of the account, whichever generator created it.
     func existingSecret() throws -> SecretReference {
         let prefix = StateKeys.account(account).array
         let row = pickIfAny(try rowKeys(of: store.tables.secrets).filter { $0.starts(with: prefix) })
-        return try store.environment.read { txn in try store.record(row: row ?? prefix, in: txn) }?.reference
+        return try store.environment.read { txn in try store.secrets.record(row: row ?? prefix, in: txn) }?.reference
             ?? .of("a")
     }
 
@@ -71,7 +71,7 @@ extension LogGenerator {
 
     /// Encrypts a value for the next proposal, by default under the secret's own key.
     func newVersion(of secret: SecretReference, id: VersionID? = nil, key: String? = nil) throws -> NewVersion {
-        store.valueCipher.newVersion(
+        store.secrets.valueCipher.newVersion(
             id ?? VersionID(uniqueName()), (.binary, plaintext()), of: arn(of: secret), at: now,
             under: try keyMaterial(key ?? record(of: secret)?.kmsKeyID), by: maybe(commonName()))
     }
@@ -99,10 +99,10 @@ extension LogGenerator {
             UpdateSecret(secret: secret, kmsKeyID: key, version: maybe(try newVersion(of: secret, key: key))),
             expectedChangedAt: try record(of: secret)?.changedAt)
         let address = SecretAddress(key: SecretKey(account: account, name: secret.name))
-        guard case .success(let stored) = try store.value(at: address, VersionSelector()) else { return change }
+        guard case .success(let stored) = try store.secrets.value(at: address, VersionSelector()) else { return change }
         do {
-            let value = try store.valueCipher.rewrapped(
-                stored, from: store.material(of: stored.value), to: keyMaterial(key))
+            let value = try store.secrets.valueCipher.rewrapped(
+                stored, from: store.kms.material(of: stored.value), to: keyMaterial(key))
             change.rewrappedKeys = [.init(stored.version.versionID, to: value)]
         } catch is KeyFailure {
             // A version whose key is unusable keeps it.

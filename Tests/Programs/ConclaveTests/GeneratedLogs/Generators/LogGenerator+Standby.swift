@@ -70,7 +70,8 @@ extension LogGenerator {
         let propose = proposer(of: StandbyRotationCommand.self)
         let peer = try connectedPeer()
         try propose(80, .requestTakeoverCheck)
-        try propose(80, .confirmNoTakeover(region: peer, upToIndex: store.takeoverCheck(with: peer).requestedIndex))
+        try propose(
+            80, .confirmNoTakeover(region: peer, upToIndex: store.standby.takeoverCheck(with: peer).requestedIndex))
         try propose(50, .recordTakeover(region: peer))
 
         let session = try session(of: peer)
@@ -113,7 +114,7 @@ extension LogGenerator {
             try propose(50, .detach(id))
             try propose(70, .takeOver(from: peer, [id]))
         }
-        let replaced = try store.expiredReplacedParameters(by: now.adding(days: 99), limit: 99)
+        let replaced = try store.replicas.expiredReplacedParameters(by: now.adding(days: 99), limit: 99)
         try propose(90, .purgeReplaced(replaced.map(\.key)))
         if let last = replaced.last { try propose(50, .restoreReplaced(last.parameter.id, last.key)) }
     }
@@ -126,9 +127,9 @@ extension LogGenerator {
         _ = try connectedPeer(peer)
         try submit(.region(.createSecret(creation(of: .of(uniqueName())), replicaRequest(peer))))
         try propose(95, .begin(target: peer))
-        let id = try store.activeSwitchOver()?.id ?? 0
+        let id = try store.standby.activeSwitchOver()?.id ?? 0
         let report = SwitchOver.TargetReport(
-            historyID: try store.region(peer)?.remoteHistoryID ?? 0, highestEpoch: number(0...5))
+            historyID: try store.replicas.region(peer)?.remoteHistoryID ?? 0, highestEpoch: number(0...5))
         try propose(95, .storeReport(id: id, phase: .quiescing, report))
         try propose(95, .fence(id: id))
         try settleDeliveries(to: peer, failing: 0)
@@ -142,7 +143,8 @@ extension LogGenerator {
         // The peer hands the same resources back.
         try propose(80, .setIncoming(chance(80), source: peer, session: session(of: peer)))
         let handover = Handover(
-            epoch: try store.promotionPlan(from: peer).epoch, historyID: try store.region(peer)?.localHistoryID ?? 0,
+            epoch: try store.replicas.promotionPlan(from: peer).epoch,
+            historyID: try store.replicas.region(peer)?.localHistoryID ?? 0,
             movesHome: chance(70), resources: moving.map(\.id))
         try propose(70, .takeOver(source: peer, session: session(of: peer), handover))
         try propose(70, .endForPromotion(from: peer))
@@ -158,14 +160,14 @@ extension LogGenerator {
     }
 
     private func replicationRow(of id: ParameterID) throws -> ReplicationRow? {
-        guard let number = try store.parameter(id)?.parameterNumber else { return nil }
-        return try store.environment.read { txn in try store.replicationRow(of: number, in: txn) }
+        guard let number = try store.parameters.parameter(id)?.parameterNumber else { return nil }
+        return try store.environment.read { txn in try store.replicas.replicationRow(of: number, in: txn) }
     }
 
     private func resources(replicatedTo peer: String) throws -> [LocalResource] {
         var resources: [LocalResource] = []
         try store.environment.read { txn in
-            try store.scanReplication(after: 0, in: txn) { resource, replication in
+            try store.replicas.scanReplication(after: 0, in: txn) { resource, replication in
                 if replication.replicas.contains(where: { $0.region == peer }) { resources.append(resource) }
                 return resources.count < StateLimits.deliveriesPerBatchMax ? .continue : .stop
             }

@@ -15,7 +15,7 @@ extension LogGenerator {
         try propose(
             50,
             .acceptSuccessor(
-                region: region, maybe(successor), replacing: store.timeline(ofRegion: region)?.id,
+                region: region, maybe(successor), replacing: store.replicas.timeline(ofRegion: region)?.id,
                 members: RegionMembership(lastRemovalAt: now), endpoints: []))
         try proposer(of: TimelineCommand.self)(40, .forkAfterRecovery(commitIndex: store.committedIndex()))
         try propose(

@@ -1,12 +1,18 @@
 internal import ByteCodec
 internal import Keyring
 internal import LMDB
-internal import State
+package import State
+
+extension StateStore {
+    package var parameters: ParameterQueries { ParameterQueries(store: self) }
+}
 
 /// Queries for parameters.
-extension StateStore {
+package struct ParameterQueries: Sendable {
+    package let store: StateStore
+
     func parameter(_ id: ParameterID) throws -> ParameterRecord? {
-        try environment.read { txn in try parameter(id, in: txn) }
+        try store.environment.read { txn in try parameter(id, in: txn) }
     }
 
     func parameter(_ id: ParameterID, in txn: borrowing some Transaction & ~Copyable) throws -> ParameterRecord? {
@@ -14,14 +20,14 @@ extension StateStore {
     }
 
     func parameter(at key: RawSpan, in txn: borrowing some Transaction & ~Copyable) throws -> ParameterRecord? {
-        guard let sealed = try tables.parameters.raw.get(key, in: txn) else { return nil }
+        guard let sealed = try store.tables.parameters.raw.get(key, in: txn) else { return nil }
         return try parameter(sealed: sealed, at: key)
     }
 
     func parameter(sealed: RawSpan, at key: RawSpan) throws -> ParameterRecord {
-        let table = tables.parameters
-        let row = try keyring.openRecord(sealed, table: table.name, key: key)
-        return try decode(table) { try ParameterRecord(decoding: row.span.bytes) }
+        let table = store.tables.parameters
+        let row = try store.keyring.openRecord(sealed, table: table.name, key: key)
+        return try store.decode(table) { try ParameterRecord(decoding: row.span.bytes) }
     }
 
     /// - Returns: Nil for a number that is not among the record's ``ParameterRecord/retainedVersions``, and for a lost
@@ -39,33 +45,34 @@ extension StateStore {
         throws
         -> ParameterVersion?
     {
-        let table = tables.parameterVersions
-        guard let row = try open(table, key: OlderVersion.key(of: parameterNumber, number).span.bytes, in: txn)
+        let table = store.tables.parameterVersions
+        guard let row = try store.open(table, key: OlderVersion.key(of: parameterNumber, number).span.bytes, in: txn)
         else {
             throw StoreError.corrupted(table: table.name)
         }
         guard row != OlderVersion.lostRow else { return nil }
-        return try decode(table) { try OlderVersion(decoding: row.span.bytes).version }
+        return try store.decode(table) { try OlderVersion(decoding: row.span.bytes).version }
     }
 
-    func parameterCounts(of account: AccountID, in txn: borrowing some Transaction & ~Copyable) throws
+    func counts(of account: AccountID, in txn: borrowing some Transaction & ~Copyable) throws
         -> ParameterCounts
     {
-        guard let row = try tables.parameterCounts.raw.get(StateKeys.account(account).span.bytes, in: txn) else {
+        guard let row = try store.tables.parameterCounts.raw.get(StateKeys.account(account).span.bytes, in: txn) else {
             return ParameterCounts()
         }
-        return try decode(tables.parameterCounts) { try ParameterCounts(decoding: row) }
+        return try store.decode(store.tables.parameterCounts) { try ParameterCounts(decoding: row) }
     }
 
     /// Returns the counts of every account that has ever had a parameter.
-    func parameterCounts() throws -> [(account: AccountID, counts: ParameterCounts)] {
+    func counts() throws -> [(account: AccountID, counts: ParameterCounts)] {
         var results: [(account: AccountID, counts: ParameterCounts)] = []
-        try environment.read { txn in
-            try tables.parameterCounts.raw.forEach(in: txn) { key, row in
+        try store.environment.read { txn in
+            try store.tables.parameterCounts.raw.forEach(in: txn) { key, row in
                 guard let account = StateKeys.number(decoding: key).flatMap(AccountID.init(rawValue:)) else {
-                    throw StoreError.corrupted(table: tables.parameterCounts.name)
+                    throw StoreError.corrupted(table: store.tables.parameterCounts.name)
                 }
-                results.append((account, try decode(tables.parameterCounts) { try ParameterCounts(decoding: row) }))
+                results.append(
+                    (account, try store.decode(store.tables.parameterCounts) { try ParameterCounts(decoding: row) }))
                 return .continue
             }
         }

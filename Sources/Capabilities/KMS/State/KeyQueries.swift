@@ -11,15 +11,21 @@ package struct KeyReadResult: Sendable {
     package let appliedIndex: UInt64
 }
 
-/// Queries for KMS keys, their aliases, grants and material.
 extension StateStore {
+    package var kms: KeyQueries { KeyQueries(store: self) }
+}
+
+/// Queries for KMS keys, their aliases, grants and material.
+package struct KeyQueries: Sendable {
+    package let store: StateStore
+
     package func key(_ name: KeyName) throws -> KeyReadResult? {
-        try environment.read { txn in
+        try store.environment.read { txn in
             guard let record = try keyIncludingSSMDefault(name, in: txn),
-                let revision = try accountRevision(of: name.account, in: txn)
+                let revision = try store.accountRevision(of: name.account, in: txn)
             else { return nil }
             let basis = AuthorizationRevision(account: name.account, revision: revision)
-            return KeyReadResult(record: record, basis: basis, appliedIndex: try position(in: txn).appliedIndex)
+            return KeyReadResult(record: record, basis: basis, appliedIndex: try store.position(in: txn).appliedIndex)
         }
     }
 
@@ -42,9 +48,9 @@ extension StateStore {
     /// - Parameter cursor: Only entries after this one are returned. The other list queries use it in the same way.
     package func keyUUIDs(of account: AccountID, after cursor: String = "", limit: Int = .max) throws -> [String] {
         var uuids: [String] = []
-        try environment.read { txn in
+        try store.environment.read { txn in
             let prefix = KeyRowKind.key.rowKey(account)
-            try tables.keys.raw.forEach(
+            try store.tables.keys.raw.forEach(
                 prefix: prefix.span.bytes, from: .after(KeyRowKind.key.rowKey(account, cursor)), in: txn
             ) { key, _ in
                 uuids.append(key.withUnsafeBytes { String(decoding: $0.dropFirst(prefix.count), as: UTF8.self) })
@@ -60,7 +66,7 @@ extension StateStore {
 
     /// Returns the matching keys of all accounts.
     package func keys(where isIncluded: (KeyRecord) -> Bool) throws -> [KeyRecord] {
-        try environment.read { txn in
+        try store.environment.read { txn in
             try keyRows([KeyRowKind.key.rawValue], in: txn) { reader throws(DecodingFailure) in
                 let key = try reader.keyRecord()
                 return isIncluded(key) ? key : nil
@@ -70,7 +76,7 @@ extension StateStore {
 
     /// Returns an account's aliases sorted by name, including those of the default keys.
     package func aliases(of account: AccountID, after cursor: String = "", limit: Int = .max) throws -> [KeyAlias] {
-        try environment.read { txn -> [KeyAlias] in
+        try store.environment.read { txn -> [KeyAlias] in
             var results: [KeyAlias] = try keyRows(
                 KeyRowKind.alias.rowKey(account), after: cursor, limit: limit, in: txn
             ) {
@@ -86,7 +92,7 @@ extension StateStore {
     }
 
     package func alias(_ name: String, of account: AccountID) throws -> KeyAlias? {
-        try environment.read { txn in try aliasIncludingSSMDefault(name, of: account, in: txn) }
+        try store.environment.read { txn in try aliasIncludingSSMDefault(name, of: account, in: txn) }
     }
 
     private func aliasIncludingSSMDefault(
@@ -105,7 +111,7 @@ extension StateStore {
         on key: KeyID, after cursor: String = "", limit: Int = .max,
         where isIncluded: (KeyGrant) -> Bool = { _ in true }
     ) throws -> [KeyGrant] {
-        try environment.read { txn in
+        try store.environment.read { txn in
             try keyRows(KeyRowKind.grant.rowKey(key), after: cursor, limit: limit, in: txn) {
                 reader throws(DecodingFailure) in
                 let grant = try reader.keyGrant()
@@ -115,7 +121,7 @@ extension StateStore {
     }
 
     package func grant(_ id: String, on key: KeyID) throws -> KeyGrant? {
-        try environment.read { txn in try grant(id, on: key, in: txn) }
+        try store.environment.read { txn in try grant(id, on: key, in: txn) }
     }
 
     /// Returns the changes that bring an account's keys, aliases and grants from `revision` up to date. They are
@@ -125,9 +131,10 @@ extension StateStore {
     package func keyChanges(of account: AccountID, after revision: UInt64) throws -> (
         revision: UInt64, changes: [KeyChange]
     )? {
-        try environment.read { txn -> (revision: UInt64, changes: [KeyChange])? in
-            guard let currentRevision = try accountRevision(of: account, in: txn),
-                let rows = journal.rows(KeyJournalRow.self, of: account, after: revision, through: currentRevision)
+        try store.environment.read { txn -> (revision: UInt64, changes: [KeyChange])? in
+            guard let currentRevision = try store.accountRevision(of: account, in: txn),
+                let rows = store.journal.rows(
+                    KeyJournalRow.self, of: account, after: revision, through: currentRevision)
             else { return nil }
             var changes: [KeyChange] = []
             for row in rows {
@@ -145,7 +152,7 @@ extension StateStore {
 
     /// Returns the grants with this retiring principal, on the keys of all accounts.
     package func grants(retirableBy principal: String) throws -> [KeyGrant] {
-        try environment.read { txn in
+        try store.environment.read { txn in
             try keyRows([KeyRowKind.grant.rawValue], in: txn) { reader throws(DecodingFailure) in
                 let grant = try reader.keyGrant()
                 return grant.retiringPrincipal == principal ? grant : nil
@@ -157,7 +164,7 @@ extension StateStore {
 
     /// Returns the material regardless of the key's state, or nil if the key was deleted.
     package func material(_ generation: KeyGeneration) throws -> KeyMaterial? {
-        try environment.read { txn in try material(generation, in: txn) }
+        try store.environment.read { txn in try material(generation, in: txn) }
     }
 
     /// Returns the material that encrypts under a `KmsKeyId`, or nil for the default key. No policy is checked.
@@ -165,7 +172,7 @@ extension StateStore {
     /// - Throws: ``KeyFailure``.
     package func material(ofKeyNamed text: String?, for account: AccountID) throws -> KeyMaterial? {
         guard let text, !DefaultKey.isIdentified(by: text) else { return nil }
-        return try usableMaterial(of: try KeyName(text, for: account, in: scope), nil)
+        return try usableMaterial(of: try KeyName(text, for: account, in: store.scope), nil)
     }
 
     /// Returns the material that decrypts a value, or nil for the default key. No policy is checked.
@@ -175,11 +182,18 @@ extension StateStore {
         try KeyGeneration(reference: value.keyReference).map { try usableMaterial(of: .key($0.key), $0) }
     }
 
+    /// Returns the material for new values under the key.
+    ///
+    /// - Throws: ``KeyFailure`` if the key is disabled, pending deletion or deleted.
+    package func material(of key: KeyID) throws -> KeyMaterial? {
+        try material(ofKeyNamed: key.arn(in: store.scope), for: key.account)
+    }
+
     private func usableMaterial(of name: KeyName, _ generation: KeyGeneration?) throws -> KeyMaterial {
         guard let key = try key(name)?.record, let material = try material(generation ?? key.newestGeneration) else {
-            throw name.notFound(in: scope)
+            throw name.notFound(in: store.scope)
         }
-        if let failure = key.failure(in: scope) { throw failure }
+        if let failure = key.failure(in: store.scope) { throw failure }
         return material
     }
 
@@ -189,8 +203,10 @@ extension StateStore {
         -> KeyMaterial?
     {
         let reference = generation.reference
-        guard let wrapped = try open(tables.keyMaterial, key: reference.utf8.span.bytes, in: txn) else { return nil }
-        return try KeyMaterial(wrapped: wrapped, reference: reference, keyring: keyring)
+        guard let wrapped = try store.open(store.tables.keyMaterial, key: reference.utf8.span.bytes, in: txn) else {
+            return nil
+        }
+        return try KeyMaterial(wrapped: wrapped, reference: reference, keyring: store.keyring)
     }
 
     /// Resolves a name to a key ID, or returns nil for an unknown alias. It does not check that the key exists.
@@ -210,7 +226,8 @@ extension StateStore {
             return KeyAlias(name: name, key: key.id, createdAt: key.createdAt, changedAt: key.createdAt)
         }
         let rowKey = KeyRowKind.alias.rowKey(account, name)
-        guard name.utf8.count <= KeyAlias.nameBytesMax, let row = try open(tables.keys, key: rowKey.span.bytes, in: txn)
+        guard name.utf8.count <= KeyAlias.nameBytesMax,
+            let row = try store.open(store.tables.keys, key: rowKey.span.bytes, in: txn)
         else { return nil }
         return try decode(keyRow: row) { reader throws(DecodingFailure) in try reader.keyAlias() }
     }
@@ -218,7 +235,8 @@ extension StateStore {
     private func grant(_ id: String, on key: KeyID, in txn: borrowing some Transaction & ~Copyable) throws -> KeyGrant?
     {
         let rowKey = KeyRowKind.grant.rowKey(key, id)
-        guard id.utf8.count <= KeyGrant.idBytesMax, let row = try open(tables.keys, key: rowKey.span.bytes, in: txn)
+        guard id.utf8.count <= KeyGrant.idBytesMax,
+            let row = try store.open(store.tables.keys, key: rowKey.span.bytes, in: txn)
         else { return nil }
         return try decode(keyRow: row) { reader throws(DecodingFailure) in try reader.keyGrant() }
     }
@@ -229,11 +247,12 @@ extension StateStore {
                 try reader.keyRecord()
             }.first
         }
-        guard let row = try open(tables.accounts, key: StateKeys.account(id.account).span.bytes, in: txn) else {
+        guard let row = try store.open(store.tables.accounts, key: StateKeys.account(id.account).span.bytes, in: txn)
+        else {
             return nil
         }
-        let account = try decode(tables.accounts) { try AccountRecord(decoding: row.span.bytes) }
-        return DefaultKey.record(id, createdAt: account.createdAt, in: scope)
+        let account = try store.decode(store.tables.accounts) { try AccountRecord(decoding: row.span.bytes) }
+        return DefaultKey.record(id, createdAt: account.createdAt, in: store.scope)
     }
 
     package func aliases(of account: AccountID, in txn: borrowing some Transaction & ~Copyable) throws -> [KeyAlias] {
@@ -247,7 +266,8 @@ extension StateStore {
 
     /// Decodes the key stored in a row. Returns nil for an alias or grant row.
     package func key(inRow row: [UInt8], _ txn: borrowing ReadTransaction) throws -> KeyRecord? {
-        guard row.first == KeyRowKind.key.rawValue, let plaintext = try open(tables.keys, key: row.span.bytes, in: txn)
+        guard row.first == KeyRowKind.key.rawValue,
+            let plaintext = try store.open(store.tables.keys, key: row.span.bytes, in: txn)
         else { return nil }
         return try decode(keyRow: plaintext) { reader throws(DecodingFailure) in try reader.keyRecord() }
     }
@@ -266,7 +286,8 @@ extension StateStore {
 
     /// Returns the KMS key that an alias or grant row refers to, or nil for the row of a KMS key itself.
     func kmsKeyID(referencedByRow row: [UInt8], in txn: borrowing WriteTransaction) throws -> KeyID? {
-        guard row.first != KeyRowKind.key.rawValue, let plaintext = try open(tables.keys, key: row.span.bytes, in: txn)
+        guard row.first != KeyRowKind.key.rawValue,
+            let plaintext = try store.open(store.tables.keys, key: row.span.bytes, in: txn)
         else { return nil }
         return try decode(keyRow: plaintext) { reader throws(DecodingFailure) in
             row.first == KeyRowKind.alias.rawValue ? try reader.keyAlias().key : try reader.keyGrant().key
@@ -279,8 +300,10 @@ extension StateStore {
     ) throws -> [Row] {
         var rows: [Row] = []
         let start: Start<[UInt8]> = cursor.isEmpty ? .edge : .after(prefix + Array(cursor.utf8))
-        try tables.keys.raw.forEach(prefix: prefix.span.bytes, from: start, in: txn) { key, sealed in
-            if let row = try decode(keyRow: try keyring.openRecord(sealed, table: tables.keys.name, key: key), read) {
+        try store.tables.keys.raw.forEach(prefix: prefix.span.bytes, from: start, in: txn) { key, sealed in
+            if let row = try decode(
+                keyRow: try store.keyring.openRecord(sealed, table: store.tables.keys.name, key: key), read)
+            {
                 rows.append(row)
             }
             return rows.count < limit ? .continue : .stop
@@ -291,6 +314,6 @@ extension StateStore {
     private func decode<Row>(keyRow row: [UInt8], _ read: (inout ByteReader) throws(DecodingFailure) -> Row) throws
         -> Row
     {
-        try decode(tables.keys) { try ByteReader.decode(row.span.bytes, read) }
+        try store.decode(store.tables.keys) { try ByteReader.decode(row.span.bytes, read) }
     }
 }

@@ -3,24 +3,24 @@ internal import Crypto
 internal import LMDB
 internal import ParameterStore
 internal import Secrets
-package import State
+internal import State
 
-extension StateStore {
+extension ComparisonQueries {
     /// Answers a request of a ``RegionComparison``. It only reads, and describes only what is shared with `region`,
     /// or what has become of the items and access keys that the request lists.
     package func answerComparison(_ bytes: [UInt8], from region: String) throws -> [UInt8] {
         let request = try ByteReader.decode(bytes.span.bytes, InventoryRequest.read)
         let digestKey = HMACKey(request.digestKey.span.bytes)
-        let primary = request.purpose == .rejoin ? scope.region : region
+        let primary = request.purpose == .rejoin ? store.scope.region : region
         let listedRows = Dictionary(request.rows.map { ($0.key, $0) }) { first, _ in first }
         let unseenKeys = try keysNeverSeenDeleted(among: request.rows)
-        return try environment.read { txn in
-            var inventory = Inventory(request.section, of: self, sharedWith: region, for: request.purpose)
+        return try store.environment.read { txn in
+            var inventory = Inventory(request.section, of: store, sharedWith: region, for: request.purpose)
             let page = try inventory.keys(after: request.start, through: request.end, in: txn)
             var keys = page.keys
             let missingKeys = Set(listedRows.keys).subtracting(keys)
             if !missingKeys.isEmpty { keys = (keys + missingKeys).sorted { $0.lexicographicallyPrecedes($1) } }
-            var standbyKeys = StandbyKeyResolver(store: self)
+            var standbyKeys = StandbyKeyResolver(store: store)
             var response = InventoryResponse(end: page.end)
             var encodedRows: [UInt8] = []
             for key in keys where page.end?.lexicographicallyPrecedes(key) != true {
@@ -56,12 +56,14 @@ extension StateStore {
                     if answer.revokedKeyIDs.isEmpty { continue }
                 } else {
                     guard try inventory.home(of: account, in: txn) == primary,
-                        try !includes(request.accountVersions[account], of: account, in: txn)
+                        try !store.sharedAccounts.includes(request.accountVersions[account], of: account, in: txn)
                     else { continue }
                     answer.accountVersion =
                         try request.purpose == .rejoin
-                        ? receivedAccountVersion(of: account, in: txn) : accountVersion(of: account, in: txn)
-                    for id in listed?.accessKeyIDs ?? [] where try isAccessKeyRevoked(id, of: account, in: txn) {
+                        ? store.sharedAccounts.receivedAccountVersion(of: account, in: txn)
+                        : store.sharedAccounts.accountVersion(of: account, in: txn)
+                    for id in listed?.accessKeyIDs ?? []
+                    where try store.sharedAccounts.isAccessKeyRevoked(id, of: account, in: txn) {
                         answer.revokedKeyIDs.append(id)
                     }
                 }
@@ -77,43 +79,48 @@ extension StateStore {
     }
 
     private func contains(_ resource: ReplicatedResource, in txn: borrowing ReadTransaction) throws -> Bool {
-        if case .secret(let key, let suffix) = resource { return try record(key, in: txn)?.suffix == suffix }
-        guard let number = try lastChange(of: resource, in: txn)?.number else { return false }
-        return try replicationRow(of: number, in: txn)?.resource == resource
+        if case .secret(let key, let suffix) = resource {
+            return try store.secrets.record(key, in: txn)?.suffix == suffix
+        }
+        guard let number = try store.recovery.lastChange(of: resource, in: txn)?.number else { return false }
+        return try store.replicas.replicationRow(of: number, in: txn)?.resource == resource
     }
 
     /// False once this region has left the shared accounts, until it follows the account again.
     private func sharesRevocations(of account: AccountID, with region: String, in txn: borrowing ReadTransaction) throws
         -> Bool
     {
-        guard let home = try accountsHome(in: txn), home.includes(region) else { return false }
-        return try home.region != region || home.isSuperseded || accountSyncState(of: account, in: txn) == .follows
+        guard let home = try store.sharedAccounts.home(in: txn), home.includes(region) else { return false }
+        return try home.region != region || home.isSuperseded
+            || store.sharedAccounts.syncState(of: account, in: txn) == .follows
     }
 
     private func isRevokedHere(_ keyID: String, of account: AccountID, in txn: borrowing ReadTransaction) throws -> Bool
     {
         guard !keyID.isEmpty else { return false }
-        if let rootKey = try accessKey(keyID, in: txn), rootKey.account == account { return !rootKey.isActive }
-        return try isAccessKeyRevoked(keyID, of: account, in: txn)
-            || hasRecoveryRow(LocalRevocation(account: account, keyID: keyID).key, in: txn)
+        if let rootKey = try store.accessKey(keyID, in: txn), rootKey.account == account { return !rootKey.isActive }
+        return try store.sharedAccounts.isAccessKeyRevoked(keyID, of: account, in: txn)
+            || store.sharedAccounts.hasRecoveryRow(LocalRevocation(account: account, keyID: keyID).key, in: txn)
     }
 
     /// Returns the keys of the unconfirmed items that this region has neither as replaced nor as a tombstone.
     private func keysNeverSeenDeleted(among rows: [InventoryRequest.Row]) throws -> Set<[UInt8]> {
         var secretKeys: Set<[UInt8]> = []
         var parameterKeys: [ParameterID: [UInt8]] = [:]
-        try environment.read { txn in
+        try store.environment.read { txn in
             for row in rows where row.isUnconfirmed {
-                guard let resource = row.resource, try tombstone(of: resource, in: txn) == nil else { continue }
+                guard let resource = row.resource, try store.replicas.tombstone(of: resource, in: txn) == nil else {
+                    continue
+                }
                 if case .parameter(let id, _) = resource { parameterKeys[id] = row.key }
                 if let (key, reference) = resource.secret,
-                    try replacedSecrets(reference, of: key.account, in: txn).isEmpty
+                    try store.replicas.replacedSecrets(reference, of: key.account, in: txn).isEmpty
                 {
                     secretKeys.insert(row.key)
                 }
             }
         }
-        try forEachReplacedParameter { replaced in
+        try store.replicas.forEachReplacedParameter { replaced in
             parameterKeys[replaced.parameter.id] = nil
             return parameterKeys.isEmpty ? .stop : .continue
         }

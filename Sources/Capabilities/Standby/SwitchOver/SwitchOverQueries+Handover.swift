@@ -20,22 +20,25 @@ struct HandoverBatch {
 }
 
 /// Builds and evaluates the messages of the ``SwitchOverChannel``.
-extension StateStore {
+extension SwitchOverQueries {
     /// Returns nil unless the handover has begun and may proceed.
     func handoverBatch(of switchOver: SwitchOver, after cursor: UInt64) throws -> HandoverBatch? {
-        try environment.read { txn in
+        try store.environment.read { txn in
             let target = switchOver.target
-            guard let stored = try activeSwitchOver(in: txn), stored.id == switchOver.id, stored.phase == .handover,
+            guard let stored = try store.standby.activeSwitchOver(in: txn), stored.id == switchOver.id,
+                stored.phase == .handover,
                 try blocker(of: stored, in: txn) == nil
             else { return nil }
             var batch = HandoverBatch()
-            try scanReplication(after: cursor, in: txn) { resource, replication in
+            try store.replicas.scanReplication(after: cursor, in: txn) { resource, replication in
                 if case .replica(let origin) = replication, origin.region == target,
                     origin.isDemoted,
                     origin.promotionEpoch == stored.epoch
                 {
                     batch.demoted.append(resource.id)
-                } else if let replica = try movingReplica(of: resource.number, replication, to: target, in: txn) {
+                } else if let replica = try store.standby.movingReplica(
+                    of: resource.number, replication, to: target, in: txn)
+                {
                     if try isUpToDate(replica, of: resource.number, in: txn) {
                         batch.primaries.append(resource)
                     } else if replica.status != .failed(.nameTaken) {
@@ -55,11 +58,12 @@ extension StateStore {
 
     /// Whether this region still has a role that a switch-over to `target` would move.
     package func hasPrimariesOrHome(toMoveTo target: String) throws -> Bool {
-        try environment.read { txn in
-            guard try accountsHome(in: txn)?.region != scope.region else { return true }
+        try store.environment.read { txn in
+            guard try store.sharedAccounts.home(in: txn)?.region != store.scope.region else { return true }
             var hasPrimary = false
-            try scanReplication(after: 0, in: txn) { resource, replication in
-                hasPrimary = try movingReplica(of: resource.number, replication, to: target, in: txn) != nil
+            try store.replicas.scanReplication(after: 0, in: txn) { resource, replication in
+                hasPrimary =
+                    try store.standby.movingReplica(of: resource.number, replication, to: target, in: txn) != nil
                 return hasPrimary ? .stop : .continue
             }
             return hasPrimary
@@ -67,37 +71,41 @@ extension StateStore {
     }
 
     /// Describes this region as the target of a switch-over from `source`.
-    func switchOverTargetState(for source: RegionRecord, needing functions: [FunctionRequest.Entry], withAccounts: Bool)
+    func targetState(for source: RegionRecord, needing functions: [FunctionRequest.Entry], withAccounts: Bool)
         throws
         -> SwitchOverTargetState
     {
-        var state = try environment.read { txn in
-            let home = try accountsHome(in: txn)
+        var state = try store.environment.read { txn in
+            let home = try store.sharedAccounts.home(in: txn)
             var report = SwitchOver.TargetReport(
                 historyID: source.localHistoryID, highestEpoch: try highestRegionEpoch(in: txn))
-            if try activeSwitchOver(in: txn) != nil {
+            if try store.standby.activeSwitchOver(in: txn) != nil {
                 report.refusalReason = .hasOwnSwitchOver
             } else if source.isPaused {
                 report.refusalReason = .isPaused
-            } else if try !sharesAccounts(with: source.region.name, in: txn) {
+            } else if try !store.standby.sharesAccounts(with: source.region.name, in: txn) {
                 report.refusalReason = .accountsNotShared
-            } else if let contested = try accountSyncStates(in: txn).first(where: { $0.syncState == .contested }) {
+            } else if let contested = try store.sharedAccounts.syncStates(in: txn).first(where: {
+                $0.syncState == .contested
+            }) {
                 report.refusalReason = .contestedAccount(contested.account)
             }
             return SwitchOverTargetState(
-                report: report, homeRegion: home?.region, pairedRegions: try regions(in: txn).map(\.region.name),
+                report: report, homeRegion: home?.region,
+                pairedRegions: try store.replicas.regions(in: txn).map(\.region.name),
                 accounts: [])
         }
         if withAccounts {
-            state.accounts = try accountSummaries()
-            let followingAccounts = try accountSyncStates().filter { $0.syncState == .follows }.map(\.account)
+            state.accounts = try store.accountSummaries()
+            let followingAccounts = try store.sharedAccounts.syncStates().filter { $0.syncState == .follows }.map(
+                \.account)
             state.remainingAccountsDigest = try digest(
                 ofAccounts: Array(followingAccounts.dropFirst(state.accounts.count)))
         }
         // Checks in the order in which functions are copied, so that the reported one changes and shows progress.
         for function in functions.reversed() where state.report.refusalReason == nil {
             let copy = RegionalFunctionKey(region: source.region.name, key: function.key)
-            if try !isFunctionCopyCurrent(copy, version: function.version) {
+            if try !store.functions.isFunctionCopyCurrent(copy, version: function.version) {
                 state.report.refusalReason = .functionBehind(function.key)
             }
         }
@@ -109,23 +117,23 @@ extension StateStore {
         var report = target.report
         // A change to the function's role may still be on its way.
         if case .functionUnusable(let key, _)? = report.refusalReason,
-            try pendingAccounts(for: switchOver.target).contains(where: { $0.account == key.account })
+            try store.sharedAccounts.pending(for: switchOver.target).contains(where: { $0.account == key.account })
         {
             report.refusalReason = .accountBehind(key.account)
         }
         guard report.refusalReason == nil else { return report }
-        let homeRegion = try accountsHome()?.region
+        let homeRegion = try store.sharedAccounts.home()?.region
         if homeRegion != target.homeRegion {
             report.refusalReason = .accountsNotShared
         } else if let region = switchOver.scope.followingRegions.first(where: { !target.pairedRegions.contains($0) }) {
             report.refusalReason = .notPaired(with: region)
-        } else if homeRegion == scope.region, switchOver.phase == .fenced {
+        } else if homeRegion == store.scope.region, switchOver.phase == .fenced {
             // Compares digests, since an account that could not be delivered also stops being pending.
             let digests = Dictionary(target.accounts.map { ($0.account, $0.digest) }) { first, _ in first }
-            var accountBehind = try accounts().first { account in
-                try digests[account].map { try [RowDigest](of: account, in: self).digest != $0 } ?? false
+            var accountBehind = try store.accounts().first { account in
+                try digests[account].map { try [RowDigest](of: account, in: store).digest != $0 } ?? false
             }
-            let remainingAccounts = try accounts().filter { digests[$0] == nil }
+            let remainingAccounts = try store.accounts().filter { digests[$0] == nil }
             if accountBehind == nil, try digest(ofAccounts: remainingAccounts) != target.remainingAccountsDigest {
                 accountBehind = remainingAccounts.first
             }
@@ -140,7 +148,7 @@ extension StateStore {
         var bytes: [UInt8] = []
         for account in accounts {
             bytes.write(account)
-            bytes.write(raw: try [RowDigest](of: account, in: self).digest.bytes)
+            bytes.write(raw: try [RowDigest](of: account, in: store).digest.bytes)
         }
         return SHA256.hash(bytes.span.bytes)
     }

@@ -96,7 +96,7 @@ enum ListFunctions: RESTOperation {
         return try call.readOffloaded { store in
             let storedFunctions =
                 input.isForEdgeReplicas
-                ? [] : try store.functions(of: call.account, after: input.marker, limit: count + 1)
+                ? [] : try store.functions.list(of: call.account, after: input.marker, limit: count + 1)
             let page = try storedFunctions.prefix(count).map {
                 try LambdaFunction($0, of: call.account, in: store.scope).withEnvironmentVisible(to: call)
             }

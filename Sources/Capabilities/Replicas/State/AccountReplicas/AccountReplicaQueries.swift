@@ -3,7 +3,7 @@ import KMS
 import Keyring
 import LMDB
 package import Secrets
-import State
+package import State
 
 /// A primary and a replica in different accounts whose links point at each other.
 struct AccountPair {
@@ -27,9 +27,16 @@ package struct PendingCopy: Sendable {
 }
 
 extension StateStore {
+    package var accountReplicas: AccountReplicaQueries { AccountReplicaQueries(store: self) }
+}
+
+/// Reads the replicas of secrets in other accounts.
+package struct AccountReplicaQueries: Sendable {
+    package let store: StateStore
+
     /// Returns nil if the secret has no link to another account.
     package func accountReplication(of record: SecretRecord) throws -> AccountReplication? {
-        try environment.read { txn in
+        try store.environment.read { txn in
             guard let link = try accountLink(of: record, in: txn) else { return nil }
             var replication =
                 switch link {
@@ -41,7 +48,8 @@ extension StateStore {
                         isPrimary: false, linkedARN: link.linkedARN, status: wasAssociated ? .detached : .pending)
                 }
             guard let pair = try accountPair(of: record, in: txn) else { return replication }
-            let isPending = try deliveryRow(to: AccountLink.queueName, pair.primary.number, in: txn) != nil
+            let isPending =
+                try store.replicas.deliveryRow(to: AccountLink.queueName, pair.primary.number, in: txn) != nil
             replication.status =
                 pair.association.result != .done ? .failed(pair.association.result) : isPending ? .inProgress : .inSync
             replication.kmsKeyID = pair.replica.kmsKeyID
@@ -50,9 +58,9 @@ extension StateStore {
     }
 
     package func hasAccountReplicas() throws -> Bool {
-        try environment.read { txn in
+        try store.environment.read { txn in
             var hasLink = false
-            try tables.regions.raw.forEach(prefix: AccountLink.keyPrefix.span.bytes, in: txn) { _, _ in
+            try store.tables.regions.raw.forEach(prefix: AccountLink.keyPrefix.span.bytes, in: txn) { _, _ in
                 hasLink = true
                 return .stop
             }
@@ -64,14 +72,14 @@ extension StateStore {
     package func pendingCopies(after number: UInt64, skipping backoff: DeliveryBackoff, limit: Int) throws
         -> [PendingCopy]
     {
-        try environment.read { txn in
+        try store.environment.read { txn in
             var copies: [PendingCopy] = []
-            try forEachDelivery(to: AccountLink.queueName, after: number, in: txn) { number, row in
+            try store.replicas.forEachDelivery(to: AccountLink.queueName, after: number, in: txn) { number, row in
                 if backoff.isBackingOff(number, at: row.logIndex) { return .continue }
-                guard let key = row.resource.secret?.key, let record = try record(key, in: txn),
+                guard let key = row.resource.secret?.key, let record = try store.secrets.record(key, in: txn),
                     let pair = try accountPair(of: record, in: txn)
                 else {
-                    throw StoreError.corrupted(table: tables.deliveries.name)
+                    throw StoreError.corrupted(table: store.tables.deliveries.name)
                 }
                 let copy = SecretCopy(
                     account: record.account, secret: record.reference, change: try pendingChange(for: pair, in: txn))
@@ -94,14 +102,16 @@ extension StateStore {
     package func copyCommand(for pending: PendingCopy) throws -> AccountReplicaCommand {
         let material: KeyMaterial?
         do {
-            material = try self.material(ofKeyNamed: pending.replica.kmsKeyID, for: pending.replica.account)
+            material = try store.kms.material(ofKeyNamed: pending.replica.kmsKeyID, for: pending.replica.account)
         } catch let failure as KeyFailure {
             throw DeliveryResult(failure)
         }
-        guard var copy = try? decryptDelivery(pending.delivery) else { throw DeliveryResult.unreadable }
+        guard var copy = try? store.replicas.decryptDelivery(pending.delivery) else { throw DeliveryResult.unreadable }
         copy.account = pending.replica.account
         copy.secret = pending.replica.reference
-        return .copy(pending.primary.reference, logIndex: pending.delivery.logIndex, encrypt(copy, under: material))
+        return .copy(
+            pending.primary.reference, logIndex: pending.delivery.logIndex,
+            store.replicas.encrypt(copy, under: material))
     }
 
     // MARK: Within a transaction
@@ -109,16 +119,18 @@ extension StateStore {
     private func pendingChange(for pair: AccountPair, in txn: borrowing ReadTransaction) throws
         -> SecretCopy<EncryptedValue>.Change
     {
-        var content = try copyContent(of: pair.primary, in: txn) { _ in true }
+        var content = try store.replicas.copyContent(of: pair.primary, in: txn) { _ in true }
         content.kmsKeyID = nil
         content.tags = nil
         content.policy = nil
         content.rotation = nil
         var replica = pair.replica
-        try loadVersions(into: &replica, in: txn)
-        if case .usable(let key) = try replicaKey(of: replica, in: txn) {
+        try store.secrets.loadVersions(into: &replica, in: txn)
+        if case .usable(let key) = try store.replicas.replicaKey(of: replica, in: txn) {
             for index in content.versions.indices
-            where try matchingVersion(of: replica, sameAs: content.versions[index], under: key, in: txn) != nil {
+            where try store.replicas.matchingVersion(of: replica, sameAs: content.versions[index], under: key, in: txn)
+                != nil
+            {
                 content.versions[index].value = nil
             }
         }
@@ -128,17 +140,19 @@ extension StateStore {
     }
 
     func accountLink(of record: SecretRecord, in txn: borrowing some Transaction & ~Copyable) throws -> AccountLink? {
-        guard let row = try open(tables.regions, key: AccountLink.key(record.number).span.bytes, in: txn) else {
+        guard let row = try store.open(store.tables.regions, key: AccountLink.key(record.number).span.bytes, in: txn)
+        else {
             return nil
         }
-        return try decode(tables.regions) { try AccountLink(decoding: row.span.bytes) }
+        return try store.decode(store.tables.regions) { try AccountLink(decoding: row.span.bytes) }
     }
 
     /// - Parameter secret: Either the primary or the replica.
     func accountPair(of secret: SecretRecord, in txn: borrowing some Transaction & ~Copyable) throws -> AccountPair? {
         guard let link = try accountLink(of: secret, in: txn),
             let linkedRecord = try record(of: link.linkedARN, in: txn),
-            let reverseLink = try accountLink(of: linkedRecord, in: txn), reverseLink.linkedARN == arn(of: secret)
+            let reverseLink = try accountLink(of: linkedRecord, in: txn),
+            reverseLink.linkedARN == store.secrets.arn(of: secret)
         else { return nil }
         switch (link, reverseLink) {
         case (.primary(let association), .replica):
@@ -150,6 +164,6 @@ extension StateStore {
     }
 
     func record(of arn: SecretARN, in txn: borrowing some Transaction & ~Copyable) throws -> SecretRecord? {
-        try record(arn.secretKey, in: txn).flatMap { $0.suffix == arn.suffix ? $0 : nil }
+        try store.secrets.record(arn.secretKey, in: txn).flatMap { $0.suffix == arn.suffix ? $0 : nil }
     }
 }

@@ -3,7 +3,7 @@ internal import CommandLine
 package import LMDB
 package import Replicas
 internal import Rotation
-internal import State
+package import State
 
 /// What keeps a switch-over from taking its next step.
 package struct SwitchOverBlocker: Equatable, Sendable {
@@ -38,12 +38,18 @@ package struct SwitchOverScanResult {
     package var blocker: SwitchOverBlocker?
 }
 
-/// Queries about switch-overs. `apply` decides by the same functions that tell the operator what is missing.
 extension StateStore {
+    package var switchOver: SwitchOverQueries { SwitchOverQueries(store: self) }
+}
+
+/// Queries about switch-overs. `apply` decides by the same functions that tell the operator what is missing.
+package struct SwitchOverQueries: Sendable {
+    package let store: StateStore
+
     func incomingSwitchOvers() throws -> [IncomingSwitchOver] {
-        try environment.read { txn in
-            try regionRows(prefix: IncomingSwitchOver.keyPrefix, in: txn).map { _, row in
-                try decode(tables.regions) { try IncomingSwitchOver(decoding: row.span.bytes) }
+        try store.environment.read { txn in
+            try store.replicas.regionRows(prefix: IncomingSwitchOver.keyPrefix, in: txn).map { _, row in
+                try store.decode(store.tables.regions) { try IncomingSwitchOver(decoding: row.span.bytes) }
             }
         }
     }
@@ -53,9 +59,9 @@ extension StateStore {
     func movesRotation(
         of number: UInt64, _ row: ReplicationRow, to target: String, in txn: borrowing some Transaction & ~Copyable
     ) throws -> Bool {
-        guard try isAccount(row.resource.account, sharedWith: target, in: txn) else { return false }
+        guard try store.standby.isAccount(row.resource.account, sharedWith: target, in: txn) else { return false }
         return try row.replication.isDemoted(to: target)
-            || movingReplica(of: number, row.replication, to: target, in: txn) != nil
+            || store.standby.movingReplica(of: number, row.replication, to: target, in: txn) != nil
     }
 
     /// Whether the replica has confirmed every change of its primary.
@@ -63,12 +69,13 @@ extension StateStore {
         _ replica: SecretReplication.Replica, of number: UInt64, in txn: borrowing some Transaction & ~Copyable
     ) throws -> Bool {
         if RegionFaultInjector.isPlanted(.handoverBeforeDrain) { return true }
-        return try replica.status == .inSync && deliveryRow(to: replica.region, number, in: txn)?.changedSince == nil
+        return try replica.status == .inSync
+            && store.replicas.deliveryRow(to: replica.region, number, in: txn)?.changedSince == nil
     }
 
     /// The highest epoch of the accounts' home and of this region's promotions.
     func highestRegionEpoch(in txn: borrowing some Transaction & ~Copyable) throws -> UInt32 {
-        try regions(in: txn).reduce(try accountsHome(in: txn)?.promotionEpoch ?? 0) {
+        try store.replicas.regions(in: txn).reduce(try store.sharedAccounts.home(in: txn)?.promotionEpoch ?? 0) {
             max($0, $1.lastPromotion?.epoch ?? 0)
         }
     }
@@ -76,17 +83,18 @@ extension StateStore {
     /// Reads every replication row, which takes about 0.4 s per 100,000 (40 ms measured for 10,000). The steps `begin`,
     /// `fence` and `beginHandover` each block `apply` for one scan, and `fence` also reads every rotation. The steps
     /// that change resources are batched.
-    package func scanSwitchOver(to target: String, in txn: borrowing some Transaction & ~Copyable) throws
+    package func scan(to target: String, in txn: borrowing some Transaction & ~Copyable) throws
         -> SwitchOverScanResult
     {
         var scan = SwitchOverScanResult(highestEpoch: try highestRegionEpoch(in: txn))
         var regions: Set<String> = []
-        if let home = try accountsHome(in: txn), home.region == scope.region {
+        if let home = try store.sharedAccounts.home(in: txn), home.region == store.scope.region {
             scan.scope.movesHome = true
             regions.formUnion(home.sharedWithRegions)
         }
-        try scanReplication(after: 0, in: txn) { resource, replication in
-            guard let replica = try movingReplica(of: resource.number, replication, to: target, in: txn) else {
+        try store.replicas.scanReplication(after: 0, in: txn) { resource, replication in
+            guard let replica = try store.standby.movingReplica(of: resource.number, replication, to: target, in: txn)
+            else {
                 return .continue
             }
             if resource.id.kind == .secret { scan.scope.secretCount += 1 } else { scan.scope.parameterCount += 1 }
@@ -95,8 +103,8 @@ extension StateStore {
             guard scan.blocker == nil, case .failed(let result) = replica.status else { return .continue }
             scan.blocker = SwitchOverBlocker(
                 text: result == .superseded
-                    ? "region \(target) has not rejoined; run there: conclave region rejoin \(scope.region)"
-                    : "the replica of \(resource.id.arn(in: scope)) in \(target) has failed (\(result)); "
+                    ? "region \(target) has not rejoined; run there: conclave region rejoin \(store.scope.region)"
+                    : "the replica of \(resource.id.arn(in: store.scope)) in \(target) has failed (\(result)); "
                         + "'conclave status' shows the fix")
             return .continue
         }
@@ -111,13 +119,13 @@ extension StateStore {
         -> SwitchOverBlocker?
     {
         let text: String
-        if try level(ofRegion: target, in: txn) ?? .v0_1 < .v0_10 {
+        if try store.replicas.level(ofRegion: target, in: txn) ?? .v0_1 < .v0_10 {
             text = "region \(target) has not reported that it runs release 0.10.0; finish its upgrade"
-        } else if try region(target, in: txn)?.isPaused != false {
+        } else if try store.replicas.region(target, in: txn)?.isPaused != false {
             text = "region \(target) is paused; run: conclave region resume \(target)"
-        } else if let home = try accountsHome(in: txn), home.isSuperseded {
+        } else if let home = try store.sharedAccounts.home(in: txn), home.isSuperseded {
             text = "region \(home.region) has taken over; run: conclave region rejoin \(home.region)"
-        } else if try !sharesAccounts(with: target, in: txn) {
+        } else if try !store.standby.sharesAccounts(with: target, in: txn) {
             text = "the regions do not share their accounts; see 'conclave region accounts show'"
         } else {
             return nil
@@ -130,10 +138,11 @@ extension StateStore {
         -> SwitchOverBlocker?
     {
         let target = switchOver.target
-        let historyID = try region(target, in: txn)?.remoteHistoryID ?? 0
+        let historyID = try store.replicas.region(target, in: txn)?.remoteHistoryID ?? 0
         if switchOver.hasBegunHandover {
             guard try isTargetRestored(during: switchOver, in: txn) else {
-                return try region(target, in: txn)?.isPaused == true ? try pairingBlocker(to: target, in: txn) : nil
+                return try store.replicas.region(target, in: txn)?.isPaused == true
+                    ? try pairingBlocker(to: target, in: txn) : nil
             }
             return SwitchOverBlocker(
                 text: "region \(target) was restored or recovered meanwhile, and may have lost changes; "
@@ -144,9 +153,9 @@ extension StateStore {
             return .waiting(for: "an answer from region \(target)")
         }
         if let refusalReason = report.refusalReason {
-            return refusalReason.blocker(target: target, source: scope.region)
+            return refusalReason.blocker(target: target, source: store.scope.region)
         }
-        if let backfill = try standbyRecord(.outgoing, of: target, in: txn).backfill {
+        if let backfill = try store.standby.record(.outgoing, of: target, in: txn).backfill {
             return .waiting(
                 for: "the rules to cover existing secrets and parameters (\(backfill.visitedCount) checked)")
         }
@@ -156,7 +165,7 @@ extension StateStore {
     /// Whether the target has been restored or recovered since the handover began, so that it cannot be finished.
     func isTargetRestored(during switchOver: SwitchOver, in txn: borrowing some Transaction & ~Copyable) throws -> Bool
     {
-        let historyID = try region(switchOver.target, in: txn)?.remoteHistoryID ?? 0
+        let historyID = try store.replicas.region(switchOver.target, in: txn)?.remoteHistoryID ?? 0
         return switchOver.hasBegunHandover && historyID != 0 && historyID != switchOver.report?.historyID
     }
 
@@ -166,11 +175,11 @@ extension StateStore {
         -> SwitchOverBlocker?
     {
         var arns: [RotationActivity: [String]] = [:]
-        for (number, activity) in try activeOrHeldRotations(in: txn) {
-            guard let row = try replicationRow(of: number, in: txn),
-                try movingReplica(of: number, row.replication, to: target, in: txn) != nil
+        for (number, activity) in try store.rotations.activeOrHeld(in: txn) {
+            guard let row = try store.replicas.replicationRow(of: number, in: txn),
+                try store.standby.movingReplica(of: number, row.replication, to: target, in: txn) != nil
             else { continue }
-            arns[activity, default: []].append(row.resource.arn(in: scope))
+            arns[activity, default: []].append(row.resource.arn(in: store.scope))
         }
         if let failing = arns[.failing] { return .failingRotations(failing) }
         if let arn = arns[.held]?.first {
@@ -185,9 +194,12 @@ extension StateStore {
         -> SwitchOverBlocker?
     {
         if RegionFaultInjector.isPlanted(.handoverBeforeDrain) { return nil }
-        var count = try regionRows(prefix: PendingAccount.keyPrefix(of: target), in: txn).count
-        try tables.deliveries.raw.forEach(prefix: StateKeys.deliveries(to: target).span.bytes, in: txn) { _, row in
-            if try decode(tables.deliveries, { try DeliveryRow(decoding: row) }).changedSince != nil { count += 1 }
+        var count = try store.replicas.regionRows(prefix: PendingAccount.keyPrefix(of: target), in: txn).count
+        try store.tables.deliveries.raw.forEach(prefix: StateKeys.deliveries(to: target).span.bytes, in: txn) {
+            _, row in
+            if try store.decode(store.tables.deliveries, { try DeliveryRow(decoding: row) }).changedSince != nil {
+                count += 1
+            }
             return .continue
         }
         return count == 0 ? nil : .waiting(for: "region \(target) to confirm the last changes (\(count) left)")

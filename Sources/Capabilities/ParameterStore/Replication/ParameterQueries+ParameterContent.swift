@@ -5,19 +5,19 @@ package import LMDB
 package import State
 
 /// Reads and encrypts the content that travels between a primary and its replica.
-extension StateStore {
+extension ParameterQueries {
     /// Returns the resource number of a parameter, or nil if it does not exist.
-    package func parameterNumber(of id: ParameterID, in txn: borrowing some Transaction & ~Copyable) throws -> UInt64? {
+    package func number(of id: ParameterID, in txn: borrowing some Transaction & ~Copyable) throws -> UInt64? {
         try parameter(id, in: txn)?.parameterNumber
     }
 
     /// Returns up to `limit` parameters in the order of their row keys, starting after `key`.
-    package func parameters(after key: [UInt8]?, limit: Int, in txn: borrowing some Transaction & ~Copyable) throws
+    package func list(after key: [UInt8]?, limit: Int, in txn: borrowing some Transaction & ~Copyable) throws
         -> [(key: [UInt8], id: ParameterID, number: UInt64)]
     {
         var rows: [(key: [UInt8], id: ParameterID, number: UInt64)] = []
         let start: Start<[UInt8]> = key.map { .after($0) } ?? .edge
-        try tables.parameters.raw.forEach(prefix: RawSpan(), from: start, in: txn) { key, sealed in
+        try store.tables.parameters.raw.forEach(prefix: RawSpan(), from: start, in: txn) { key, sealed in
             let record = try parameter(sealed: sealed, at: key)
             rows.append((key.withUnsafeBytes { [UInt8]($0) }, record.id, record.parameterNumber))
             return rows.count < limit ? .continue : .stop
@@ -45,21 +45,23 @@ extension StateStore {
     /// Decrypts a parameter's current version, and as many of `requestedVersions` as fit, but at least one.
     ///
     /// - Parameter keyName: Returns the replica's name for a customer's key, given the key and the version's `KeyId`.
-    package func exportParameter(
+    package func export(
         _ id: ParameterID, requestedVersions: [Int64], byteCountMax: Int, in txn: borrowing ReadTransaction,
         keyName: (KeyID, String?) throws -> String
     ) throws -> ExportedParameter? {
         guard let record = try parameter(id, in: txn) else { return nil }
-        let arn = id.arn(in: scope)
+        let arn = id.arn(in: store.scope)
         func decrypt(_ version: ParameterVersion) throws -> GenericParameterVersion<SecretBytes>? {
             var material: KeyMaterial?
             var keyID = version.settings.keyID.map { _ in ParameterSettings.defaultKeyID }
             if let generation = version.value.generation {
-                guard let key = try key(generation.key, in: txn), key.failure(in: scope) == nil else { return nil }
-                material = try self.material(generation, in: txn)
+                guard let key = try store.kms.key(generation.key, in: txn), key.failure(in: store.scope) == nil else {
+                    return nil
+                }
+                material = try store.kms.material(generation, in: txn)
                 keyID = try keyName(generation.key, version.settings.keyID)
             }
-            var copy = version.with(value: try version.plaintext(of: arn, under: material, keyring))
+            var copy = version.with(value: try version.plaintext(of: arn, under: material, store.keyring))
             copy.settings.keyID = keyID
             return copy
         }
@@ -69,7 +71,7 @@ extension StateStore {
         for number in record.retainedVersions.dropLast() {
             guard let version = try version(number, of: record, in: txn) else { continue }
             // A version whose key was destroyed can never be sent.
-            if let generation = version.value.generation, try key(generation.key, in: txn) == nil { continue }
+            if let generation = version.value.generation, try store.kms.key(generation.key, in: txn) == nil { continue }
             versions.append(version)
         }
         var content = ParameterContent(
@@ -100,16 +102,18 @@ extension StateStore {
     package func encrypt(_ content: ParameterContent<SecretBytes>, for id: ParameterID) throws
         -> (content: ParameterContent<ParameterValue>?, keyFailure: KeyFailure?)
     {
-        let arn = id.arn(in: scope)
+        let arn = id.arn(in: store.scope)
         var keyFailure: KeyFailure?
         func encrypt(_ version: GenericParameterVersion<SecretBytes>) throws -> ParameterVersion? {
             var material: KeyMaterial?
             if let keyID = version.settings.keyID, keyID != ParameterSettings.defaultKeyID {
                 do throws(any Error) {
                     // The caller is unknown in this region, so no policy can grant it another account's key.
-                    let name = try KeyName(keyID, for: id.account, in: scope)
-                    if name.account == id.account { material = try self.material(ofKeyNamed: keyID, for: id.account) }
-                    guard material != nil else { throw name.notFound(in: scope) }
+                    let name = try KeyName(keyID, for: id.account, in: store.scope)
+                    if name.account == id.account {
+                        material = try store.kms.material(ofKeyNamed: keyID, for: id.account)
+                    }
+                    guard material != nil else { throw name.notFound(in: store.scope) }
                 } catch let failure as KeyFailure {
                     keyFailure = keyFailure ?? failure
                     return nil
@@ -117,7 +121,7 @@ extension StateStore {
             }
             return version.with(
                 value: ParameterValue(
-                    encrypting: version.value, for: arn, at: version.createdAt, under: material, keyring))
+                    encrypting: version.value, for: arn, at: version.createdAt, under: material, store.keyring))
         }
         guard let currentVersion = try encrypt(content.currentVersion) else { return (nil, keyFailure) }
         let encrypted = ParameterContent(
@@ -132,7 +136,7 @@ extension StateStore {
         -> [Int64]
     {
         guard !content.history.isEmpty else { return [] }
-        return try environment.read { txn in
+        return try store.environment.read { txn in
             guard let record = try parameter(id, in: txn) else { return [] }
             return try content.history.filter {
                 try version($0.number, of: record, in: txn)?.createdAt != $0.createdAt
@@ -142,7 +146,7 @@ extension StateStore {
     }
 }
 
-extension StateStore {
+extension ParameterQueries {
     /// Returns the versions that are encrypted with a customer's key, oldest first, each with its `KeyId`.
     package func customerKeyVersions(of id: ParameterID, in txn: borrowing some Transaction & ~Copyable) throws
         -> [(number: Int64, key: KeyID, keyName: String?)]

@@ -4,7 +4,7 @@ package import Replicas
 internal import Secrets
 internal import State
 
-extension StateStore {
+extension StandbyQueries {
     private struct NameGroup: Hashable {
         let account: AccountID
         let prefix: String
@@ -24,10 +24,11 @@ extension StateStore {
         for kind in [ReplicatedResource.Kind.secret, .parameter] {
             var cursor: [UInt8]?
             repeat {
-                cursor = try environment.read { txn in
+                cursor = try store.environment.read { txn in
                     let page = try namePage(of: kind, after: cursor, in: txn)
                     for row in page.rows where !enrolledRules.contains(where: row.isCovered) {
-                        let replication = try replication(of: row.number, in: txn) ?? .primary([], former: nil)
+                        let replication =
+                            try store.replicas.replication(of: row.number, in: txn) ?? .primary([], former: nil)
                         let isReplicated = replication.replicas.contains { $0.region == record.region }
                         guard replication.primaryRegion == nil, !isReplicated else { continue }
                         counts[NameGroup(account: row.account, prefix: Self.firstSegment(of: row.name)), default: 0] +=
@@ -50,7 +51,7 @@ extension StateStore {
         for kind in [ReplicatedResource.Kind.secret, .parameter] where !unmatched.isEmpty {
             var cursor: [UInt8]?
             repeat {
-                let page = try environment.read { txn in try namePage(of: kind, after: cursor, in: txn) }
+                let page = try store.environment.read { txn in try namePage(of: kind, after: cursor, in: txn) }
                 for row in page.rows { unmatched.removeAll(where: row.isCovered) }
                 cursor = page.next
             } while cursor != nil && !unmatched.isEmpty
@@ -72,16 +73,16 @@ extension StateStore {
         throws -> (rows: [NameRow], next: [UInt8]?)
     {
         guard kind == .secret else {
-            let page = try parameters(after: key, limit: Self.scanPageSize, in: txn)
+            let page = try store.parameters.list(after: key, limit: Self.scanPageSize, in: txn)
             return (
                 page.map { NameRow(kind: kind, account: $0.id.account, name: $0.id.name.path, number: $0.number) },
                 page.count == Self.scanPageSize ? page.last?.key : nil
             )
         }
-        let keys = try secretRowKeys(after: key, limit: Self.scanPageSize, in: txn)
+        let keys = try store.replicas.secretRowKeys(after: key, limit: Self.scanPageSize, in: txn)
         var rows: [NameRow] = []
         for key in keys {
-            guard let secret = try record(row: key, in: txn), secret.deletion == nil else { continue }
+            guard let secret = try store.secrets.record(row: key, in: txn), secret.deletion == nil else { continue }
             rows.append(
                 NameRow(kind: kind, account: secret.account, name: secret.key.name.rawValue, number: secret.number))
         }

@@ -6,23 +6,29 @@ import Rotation
 package import Secrets
 package import State
 
-/// Region queries. Like queries of secrets, each reads one snapshot of the last commit, and can run on any thread.
 extension StateStore {
+    package var replicas: ReplicaQueries { ReplicaQueries(store: self) }
+}
+
+/// Region queries. Like queries of secrets, each reads one snapshot of the last commit, and can run on any thread.
+package struct ReplicaQueries: Sendable {
+    package let store: StateStore
+
     /// All paired regions, ordered by name.
-    package func regions() throws -> [RegionRecord] { try environment.read { txn in try regions(in: txn) } }
+    package func regions() throws -> [RegionRecord] { try store.environment.read { txn in try regions(in: txn) } }
 
     package func region(_ name: String) throws -> RegionRecord? {
-        try environment.read { txn in try region(name, in: txn) }
+        try store.environment.read { txn in try region(name, in: txn) }
     }
 
     /// The keys of all stored pairing tokens, including used ones.
     package func regionTokenKeys() throws -> [Digest] {
-        try environment.read { txn in try regionTokens(in: txn).map(\.record.key) }
+        try store.environment.read { txn in try regionTokens(in: txn).map(\.record.key) }
     }
 
     /// The number of secrets with changes pending for a region, and the time of the oldest change.
     package func backlog(of region: String) throws -> (count: Int, since: Timestamp?) {
-        try withIndex(DeliveryGroup.self) { index, _ in
+        try store.withIndex(DeliveryGroup.self) { index, _ in
             let entries = index.entries[.pendingDelivery(for: region)] ?? []
             return (entries.count, entries.first?.time)
         }
@@ -36,14 +42,14 @@ extension StateStore {
     package func pendingDeliveries(
         to region: String, after number: UInt64, skipping backoff: DeliveryBackoff = DeliveryBackoff()
     ) throws -> [PendingDelivery] {
-        try environment.read { txn in
+        try store.environment.read { txn in
             // Read the pause flag in the same transaction as the changes, so that no change made after a pause is sent.
             guard try self.region(region, in: txn)?.isPaused != true else { return [] }
             var deliveries: [PendingDelivery] = []
             var byteCount: Int = 0
             var buffer: [UInt8] = []
-            var keys = StandbyKeyResolver(store: self)
-            let headers = try CopyHeaderBuilder(to: region, of: self, in: txn)
+            var keys = StandbyKeyResolver(store: store)
+            let headers = try CopyHeaderBuilder(to: region, of: store, in: txn)
             try forEachDelivery(to: region, after: number, in: txn) { number, row in
                 if backoff.isBackingOff(number, at: row.logIndex) { return .continue }
                 if !deliveries.isEmpty { deliveries[deliveries.count - 1].isLast = false }
@@ -70,10 +76,10 @@ extension StateStore {
 
     /// Lists what this region would take over from `region`.
     package func promotionPlan(from region: String) throws -> PromotionPlan {
-        try environment.read { txn in
+        try store.environment.read { txn in
             let pairedRegions = try regions(in: txn)
-            let home = try accountsHome(in: txn)
-            var plan = PromotionPlan(movesHome: home?.region == region && region != scope.region)
+            let home = try store.sharedAccounts.home(in: txn)
+            var plan = PromotionPlan(movesHome: home?.region == region && region != store.scope.region)
             var highestEpoch = pairedRegions.reduce(home?.promotionEpoch ?? 0) { max($0, $1.lastPromotion?.epoch ?? 0) }
             var otherRegions = Set(plan.movesHome ? home?.sharedWithRegions ?? [] : [])
             try forEachReplication(in: txn) { row in
@@ -81,14 +87,16 @@ extension StateStore {
                 highestEpoch = max(highestEpoch, origin.promotionEpoch)
                 if let (key, reference) = row.resource.secret { plan.replicas.append((key.account, reference)) }
                 if case .parameter(let id, _) = row.resource { plan.parameters.append(id) }
-                if origin.isOrphaned { plan.orphans.append(row.resource.arn(in: scope)) }
+                if origin.isOrphaned { plan.orphans.append(row.resource.arn(in: store.scope)) }
                 otherRegions.formUnion(origin.otherReplicas.map(\.region))
             }
-            if plan.hasResources || plan.movesHome { plan.adoptedRules = try adoptableRules(of: region, in: txn) }
+            if plan.hasResources || plan.movesHome {
+                plan.adoptedRules = try store.standby.adoptableRules(of: region, in: txn)
+            }
             plan.endsSwitchOver =
-                try activeSwitchOver(in: txn)?.target == region
-                || tables.regions.raw.contains(IncomingSwitchOver.key(of: region).span.bytes, in: txn)
-            otherRegions.remove(scope.region)
+                try store.standby.activeSwitchOver(in: txn)?.target == region
+                || store.tables.regions.raw.contains(IncomingSwitchOver.key(of: region).span.bytes, in: txn)
+            otherRegions.remove(store.scope.region)
             plan.epoch = PromotionRank(promotionEpoch: highestEpoch, region: region).nextPromotionEpoch
             plan.followingRegions = otherRegions.intersection(pairedRegions.map(\.region.name)).sorted()
             plan.unpairedRegions = otherRegions.subtracting(plan.followingRegions).sorted()
@@ -101,9 +109,9 @@ extension StateStore {
     )
         throws
     {
-        try tables.replication.raw.forEach(in: txn) { key, sealed in
-            let plaintext = try keyring.openRecord(sealed, table: tables.replication.name, key: key)
-            try body(try decode(tables.replication) { try ReplicationRow(decoding: plaintext.span.bytes) })
+        try store.tables.replication.raw.forEach(in: txn) { key, sealed in
+            let plaintext = try store.keyring.openRecord(sealed, table: store.tables.replication.name, key: key)
+            try body(try store.decode(store.tables.replication) { try ReplicationRow(decoding: plaintext.span.bytes) })
             return .continue
         }
     }
@@ -113,15 +121,16 @@ extension StateStore {
     package func region(_ name: String, in txn: borrowing some Transaction & ~Copyable) throws -> RegionRecord? {
         // The name comes from a request. No row has a name that exceeds the limit.
         guard name.utf8.count <= StateLimits.regionBytesMax else { return nil }
-        guard let plaintext = try open(tables.regions, key: StateKeys.region(name).span.bytes, in: txn) else {
+        guard let plaintext = try store.open(store.tables.regions, key: StateKeys.region(name).span.bytes, in: txn)
+        else {
             return nil
         }
-        return try decode(tables.regions) { try RegionRecord(decoding: plaintext.span.bytes) }
+        return try store.decode(store.tables.regions) { try RegionRecord(decoding: plaintext.span.bytes) }
     }
 
     package func regions(in txn: borrowing some Transaction & ~Copyable) throws -> [RegionRecord] {
         try regionRows(prefix: StateKeys.region(""), in: txn).map { row in
-            try decode(tables.regions) { try RegionRecord(decoding: row.plaintext.span.bytes) }
+            try store.decode(store.tables.regions) { try RegionRecord(decoding: row.plaintext.span.bytes) }
         }
     }
 
@@ -129,7 +138,10 @@ extension StateStore {
         key: [UInt8], record: RegionTokenRecord
     )] {
         try regionRows(prefix: StateKeys.regionTokens, in: txn).map { row in
-            (row.key, try decode(tables.regions) { try RegionTokenRecord(decoding: row.plaintext.span.bytes) })
+            (
+                row.key,
+                try store.decode(store.tables.regions) { try RegionTokenRecord(decoding: row.plaintext.span.bytes) }
+            )
         }
     }
 
@@ -137,11 +149,11 @@ extension StateStore {
         prefix: ShortBytes, in txn: borrowing some Transaction & ~Copyable
     ) throws -> [(key: [UInt8], plaintext: [UInt8])] {
         var rows: [(key: [UInt8], plaintext: [UInt8])] = []
-        try tables.regions.raw.forEach(prefix: prefix.span.bytes, in: txn) { key, sealed in
+        try store.tables.regions.raw.forEach(prefix: prefix.span.bytes, in: txn) { key, sealed in
             rows.append(
                 (
                     key.withUnsafeBytes { [UInt8]($0) },
-                    try keyring.openRecord(sealed, table: tables.regions.name, key: key)
+                    try store.keyring.openRecord(sealed, table: store.tables.regions.name, key: key)
                 ))
             return .continue
         }
@@ -160,10 +172,11 @@ extension StateStore {
     package func replicationRow(of number: UInt64, in txn: borrowing some Transaction & ~Copyable) throws
         -> ReplicationRow?
     {
-        guard let row = try open(tables.replication, key: StateKeys.number(number).span.bytes, in: txn) else {
+        guard let row = try store.open(store.tables.replication, key: StateKeys.number(number).span.bytes, in: txn)
+        else {
             return nil
         }
-        return try decode(tables.replication) { try ReplicationRow(decoding: row.span.bytes) }
+        return try store.decode(store.tables.replication) { try ReplicationRow(decoding: row.span.bytes) }
     }
 
     package func replicationRow(at key: [UInt8], in txn: borrowing some Transaction & ~Copyable) throws
@@ -180,10 +193,12 @@ extension StateStore {
         throws -> SecretReplication?
     {
         let key = StateKeys.number(resourceNumber)
-        guard let sealed = try tables.replication.raw.get(key.span.bytes, in: txn) else { return nil }
-        try keyring.openRecord(sealed, table: tables.replication.name, key: key.span.bytes, into: &buffer)
+        guard let sealed = try store.tables.replication.raw.get(key.span.bytes, in: txn) else { return nil }
+        try store.keyring.openRecord(sealed, table: store.tables.replication.name, key: key.span.bytes, into: &buffer)
         let plaintext = buffer
-        return try decode(tables.replication) { try ReplicationRow.replication(decoding: plaintext.span.bytes) }
+        return try store.decode(store.tables.replication) {
+            try ReplicationRow.replication(decoding: plaintext.span.bytes)
+        }
     }
 
     /// Like ``replication(of:in:)``, but also fills in each replica's `pendingSince`.
@@ -206,10 +221,10 @@ extension StateStore {
         -> DeliveryRow?
     {
         guard
-            let row = try tables.deliveries.raw.get(
+            let row = try store.tables.deliveries.raw.get(
                 StateKeys.delivery(to: region, resource: resourceNumber).span.bytes, in: txn)
         else { return nil }
-        return try decode(tables.deliveries) { try DeliveryRow(decoding: row) }
+        return try store.decode(store.tables.deliveries) { try DeliveryRow(decoding: row) }
     }
 
     /// Visits the pending changes of one kind of resource. Rows of other kinds are skipped without being decoded.
@@ -220,16 +235,17 @@ extension StateStore {
     ) throws {
         let prefix = StateKeys.deliveries(to: region)
         let start = StateKeys.delivery(to: region, resource: number)
-        try tables.deliveries.raw.forEach(prefix: prefix.span.bytes, from: .after(start.array), in: txn) { key, row in
+        try store.tables.deliveries.raw.forEach(prefix: prefix.span.bytes, from: .after(start.array), in: txn) {
+            key, row in
             guard let number = StateKeys.number(decoding: key.extracting(droppingFirst: prefix.count)) else {
-                throw StoreError.corrupted(table: tables.deliveries.name)
+                throw StoreError.corrupted(table: store.tables.deliveries.name)
             }
             if !row.isEmpty, let rowKind = ReplicatedResource.Kind(rawValue: row.unsafeLoad(as: UInt8.self)),
                 rowKind != kind
             {
                 return .continue
             }
-            return try body(number, try decode(tables.deliveries) { try DeliveryRow(decoding: row) })
+            return try body(number, try store.decode(store.tables.deliveries) { try DeliveryRow(decoding: row) })
         }
     }
 
@@ -238,10 +254,10 @@ extension StateStore {
         after number: UInt64, in txn: borrowing some Transaction & ~Copyable,
         _ body: (LocalResource, SecretReplication) throws -> Step
     ) throws {
-        let table = tables.replication
+        let table = store.tables.replication
         try table.raw.forEach(prefix: RawSpan(), from: .after(StateKeys.number(number).array), in: txn) { key, sealed in
-            let plaintext = try keyring.openRecord(sealed, table: table.name, key: key)
-            let row = try decode(table) { try ReplicationRow(decoding: plaintext.span.bytes) }
+            let plaintext = try store.keyring.openRecord(sealed, table: table.name, key: key)
+            let row = try store.decode(table) { try ReplicationRow(decoding: plaintext.span.bytes) }
             guard let number = StateKeys.number(decoding: key) else { throw StoreError.corrupted(table: table.name) }
             return try body(LocalResource(number: number, id: row.resource), row.replication)
         }
@@ -250,7 +266,7 @@ extension StateStore {
 
 // MARK: Building deliveries
 
-extension StateStore {
+extension ReplicaQueries {
     private func delivery(
         of row: DeliveryRow, _ secretNumber: UInt64, to region: String, in txn: borrowing ReadTransaction,
         opening buffer: inout [UInt8], keys: inout StandbyKeyResolver, headers: CopyHeaderBuilder
@@ -272,9 +288,9 @@ extension StateStore {
         case .resendRequested: return makeDelivery(.resendRequested)
         case .read(let day): return makeDelivery(.read(day))
         case .changed, .behind:
-            guard let record = try record(key, in: txn, opening: &buffer), record.number == secretNumber,
+            guard let record = try store.secrets.record(key, in: txn, opening: &buffer), record.number == secretNumber,
                 let replication, var replica = replication.replica(in: region)
-            else { throw StoreError.corrupted(table: tables.deliveries.name) }
+            else { throw StoreError.corrupted(table: store.tables.deliveries.name) }
             if case .behind(let deliveredUpToValueNumber) = row.kind {
                 replica.deliveredUpToValueNumber = deliveredUpToValueNumber
             }
@@ -305,7 +321,7 @@ extension StateStore {
                 replica.deliveredUpToValueNumber ?? 0, record.versions.last?.valueNumber ?? 0)
             delivery.requester = replica.requester
             delivery.isRuleReplica = replica.isRuleReplica
-            delivery.isAccountUnshared = try isAccountUnshared(key.account, for: replica, in: txn)
+            delivery.isAccountUnshared = try store.standby.isAccountUnshared(key.account, for: replica, in: txn)
             delivery.keyRefusal = standbyKey?.refusal
             delivery.deletion = content.deletion
             delivery.accessAttributes = content.accessAttributes
@@ -321,7 +337,7 @@ extension StateStore {
     package func copyContent(
         of record: SecretRecord, in txn: borrowing ReadTransaction, withValue includesValue: (SecretVersion) -> Bool
     ) throws -> SecretCopy<EncryptedValue>.Content {
-        let policy = try open(tables.policies, key: StateKeys.number(record.number).span.bytes, in: txn)
+        let policy = try store.open(store.tables.policies, key: StateKeys.number(record.number).span.bytes, in: txn)
         let versions = try record.versions.map { version in
             SecretCopy<EncryptedValue>.Version(
                 id: version.id, kind: version.kind, createdAt: version.createdAt, labels: version.labels,
@@ -332,7 +348,8 @@ extension StateStore {
             type: record.type,
             tags: record.tags,
             policy: policy.map { String(decoding: $0, as: UTF8.self) }, versions: versions,
-            rotation: try rotation(of: record.number, in: txn)?.replicatedRotation, deletion: record.deletion
+            rotation: try store.rotations.rotation(of: record.number, in: txn)?.replicatedRotation,
+            deletion: record.deletion
         )
     }
 
@@ -368,10 +385,11 @@ extension StateStore {
     }
 
     private func value(_ version: SecretVersion, in txn: borrowing ReadTransaction) throws -> EncryptedValue {
-        guard let row = try tables.values.raw.get(StateKeys.number(version.valueNumber).span.bytes, in: txn) else {
-            throw StoreError.corrupted(table: tables.values.name)
+        guard let row = try store.tables.values.raw.get(StateKeys.number(version.valueNumber).span.bytes, in: txn)
+        else {
+            throw StoreError.corrupted(table: store.tables.values.name)
         }
-        return try decode(tables.values) { try ValueRow.value(decoding: row) }
+        return try store.decode(store.tables.values) { try ValueRow.value(decoding: row) }
     }
 }
 

@@ -22,21 +22,28 @@ package struct RotationProblemCounts: Sendable {
 }
 
 extension StateStore {
-    package func rotationReport(of record: SecretRecord) throws -> RotationReport {
-        try environment.read { txn in
+    package var rotations: RotationQueries { RotationQueries(store: self) }
+}
+
+/// Reads secrets' rotations and their alarms.
+package struct RotationQueries: Sendable {
+    package let store: StateStore
+
+    package func report(of record: SecretRecord) throws -> RotationReport {
+        try store.environment.read { txn in
             let rotation = try rotation(of: record, in: txn)
             var currentInvocation: Invocation?
             if let key = rotation.invocation ?? rotation.check?.invocation {
-                currentInvocation = try invocation(key, in: txn)
+                currentInvocation = try store.functions.invocation(key, in: txn)
             }
             return RotationReport(
                 record: record, rotation: rotation, invocation: currentInvocation,
-                isClusterPaused: try areRotationsPaused(in: txn))
+                isClusterPaused: try store.areRotationsPaused(in: txn))
         }
     }
 
-    package func rotationProblemCounts(at now: Timestamp) throws -> RotationProblemCounts {
-        try withIndex(RotationGroup.self) { index, _ in
+    package func problemCounts(at now: Timestamp) throws -> RotationProblemCounts {
+        try store.withIndex(RotationGroup.self) { index, _ in
             var counts = RotationProblemCounts()
             let stuckCutoff = now.adding(milliseconds: -StateLimits.invocationWaitMilliseconds)
             for (group, entries) in index.entries {
@@ -56,10 +63,10 @@ extension StateStore {
     ///
     /// - Returns: The secrets, and whether any were left out. A secret is left out if it exceeds `limit`, or if its
     ///   rotation has neither an alarm nor an invocation from which to resolve the ARN.
-    func secretsWithRotationProblems(of account: AccountID, at now: Timestamp, limit: Int) throws -> (
+    func secretsWithProblems(of account: AccountID, at now: Timestamp, limit: Int) throws -> (
         secrets: [SecretARN], hasMore: Bool
     ) {
-        try withIndex(RotationGroup.self) { index, txn in
+        try store.withIndex(RotationGroup.self) { index, txn in
             let stuckCutoff = now.adding(milliseconds: -StateLimits.invocationWaitMilliseconds)
             let groups = [
                 (index.entries[RotationGroup(kind: .failing, account: account)] ?? [])[...],
@@ -79,7 +86,8 @@ extension StateStore {
     package func rotation(of secretNumber: UInt64, in txn: borrowing some Transaction & ~Copyable) throws
         -> SecretRotation?
     {
-        try open(tables.rotations, key: StateKeys.number(secretNumber).span.bytes, in: txn).map(decodeRotation(in:))
+        try store.open(store.tables.rotations, key: StateKeys.number(secretNumber).span.bytes, in: txn).map(
+            decodeRotation(in:))
     }
 
     /// Returns the secret's rotation, or an empty one if none is stored.
@@ -89,7 +97,7 @@ extension StateStore {
     }
 
     func decodeRotation(in row: [UInt8]) throws -> SecretRotation {
-        try decode(tables.rotations) {
+        try store.decode(store.tables.rotations) {
             try ByteReader.decode(row.span.bytes) { reader throws(DecodingFailure) in try reader.rotation() }
         }
     }

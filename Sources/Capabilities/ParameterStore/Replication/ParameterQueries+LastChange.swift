@@ -1,7 +1,7 @@
 package import LMDB
-package import State
+internal import State
 
-extension StateStore {
+extension ParameterQueries {
     /// Returns a parameter's resource number and the log index of its last change; nil if it does not exist.
     package func lastChange(ofParameter id: ParameterID, in txn: borrowing some Transaction & ~Copyable) throws
         -> (number: UInt64, changeIndex: UInt64)?

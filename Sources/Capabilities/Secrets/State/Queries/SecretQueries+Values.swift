@@ -46,7 +46,7 @@ enum ValueLookup<Output, Denial> {
     }
 }
 
-extension StateStore {
+extension SecretQueries {
     /// Returns the value of a version for the server's own use, without authorization.
     ///
     /// - Returns: The value or a failure. The checks run in this order: the secret's existence, its state, the version.
@@ -75,7 +75,7 @@ extension StateStore {
         authorize: (SecretAccessAttributes?) -> Denial?,
         then body: (StoredVersion, LentValue) -> Output
     ) throws -> ValueLookup<Output, Denial> {
-        try environment.read { txn in
+        try store.environment.read { txn in
             guard
                 let selectedVersion = try selection(
                     row: StateKeys.secret(address.key).span.bytes, selector, expecting: address.key.name, in: txn)
@@ -92,7 +92,8 @@ extension StateStore {
                 selectedVersion.head.key == address.key
                 && (address.suffix == nil || address.suffix == selectedVersion.head.suffix)
             if isRequestedSecret, isForOwner,
-                try !tables.policies.raw.contains(StateKeys.number(selectedVersion.head.number).span.bytes, in: txn)
+                try !store.tables.policies.raw.contains(
+                    StateKeys.number(selectedVersion.head.number).span.bytes, in: txn)
             {
                 // The policy of the primary's key binds the owner too. Only an older version of a secret without a
                 // key of its own can be under a customer's key.
@@ -114,11 +115,11 @@ extension StateStore {
     private func selection(
         row key: RawSpan, _ selector: VersionSelector, expecting name: SecretName?, in txn: borrowing ReadTransaction
     ) throws -> VersionSelection? {
-        let table = tables.secrets
+        let table = store.tables.secrets
         guard let sealedRow = try table.raw.get(key, in: txn) else { return nil }
         var selection: VersionSelection?
-        try keyring.withOpenRecord(sealedRow, table: table.name, key: key) { row in
-            selection = try decode(table) { try VersionSelection(decoding: row, selector, expecting: name) }
+        try store.keyring.withOpenRecord(sealedRow, table: table.name, key: key) { row in
+            selection = try store.decode(table) { try VersionSelection(decoding: row, selector, expecting: name) }
         }
         return selection
     }
@@ -129,7 +130,7 @@ extension StateStore {
         _ body: (StoredVersion, LentValue) -> Output
     ) throws -> Result<Output, StoreFailure> {
         let head = selection.head
-        let table = tables.values
+        let table = store.tables.values
         guard head.deletion == nil else { return .failure(.secretMarkedForDeletion) }
         guard let version = try selection.version ?? deprecatedVersion(selector.id, of: head, in: txn) else {
             return .failure(selector.id.map { .versionNotFound($0) } ?? .labelNotFound(selector.label ?? .current))
@@ -138,7 +139,7 @@ extension StateStore {
         guard let row = try table.raw.get(StateKeys.number(version.valueNumber).span.bytes, in: txn) else {
             throw StoreError.corrupted(table: table.name)
         }
-        return try decode(table) {
+        return try store.decode(table) {
             try ValueRow.withValue(in: row) { value in
                 let storedVersion = StoredVersion(
                     arn: arn(of: head), versionID: version.id, labels: version.labels, createdAt: version.createdAt,

@@ -23,28 +23,29 @@ extension RowSummary {
 }
 
 /// The summaries of secrets, identities and KMS keys.
-extension StateStore {
+extension ComparisonQueries {
     /// Includes only what a replica has in common with its primary.
     func summary(of record: SecretRecord, withHistory: Bool, in txn: borrowing ReadTransaction) throws -> RowSummary {
-        var summary = RowSummary(type: "secret", name: arn(of: record).description, uniqueID: record.suffix.rawValue)
+        var summary = RowSummary(
+            type: "secret", name: store.secrets.arn(of: record).description, uniqueID: record.suffix.rawValue)
         let labelled = record.versions.filter(\.isLabelled)
         summary.liveVersions = labelled.map { .init(id: $0.id.rawValue, createdAt: $0.createdAt) }
         summary.set(
             "labels", to: labelled.flatMap { version in version.labels.map { "\(version.id.rawValue) \($0.rawValue)" } }
         )
         summary.setTags(record.tags ?? [])
-        summary.attributes["policy"] = try open(
-            tables.policies, key: StateKeys.number(record.number).span.bytes, in: txn)
+        summary.attributes["policy"] = try store.open(
+            store.tables.policies, key: StateKeys.number(record.number).span.bytes, in: txn)
         summary.attributes["description"] = record.description.map { Array($0.utf8) }
         summary.attributes["type"] = record.type.map { Array($0.utf8) }
         summary.attributes["deletion"] = record.deletion.map { Array("\($0.date.millisecondsSince1970)".utf8) }
-        if var rotation = try rotation(of: record.number, in: txn)?.replicatedRotation {
+        if var rotation = try store.rotations.rotation(of: record.number, in: txn)?.replicatedRotation {
             rotation.isDormant = false
             summary.attributes["rotation", default: []].write(rotation)
         }
         guard withHistory else { return summary }
         var whole = record
-        try loadVersions(into: &whole, in: txn)
+        try store.secrets.loadVersions(into: &whole, in: txn)
         summary.history = whole.versions.sorted { $0.valueNumber < $1.valueNumber }.map {
             .init(id: $0.id.rawValue, createdAt: $0.createdAt)
         }
@@ -52,14 +53,14 @@ extension StateStore {
     }
 
     func summary(ofIdentity content: [UInt8]?, at key: [UInt8]) throws -> RowSummary? {
-        let account = try account(inKey: key, of: tables.identities.name)
+        let account = try account(inKey: key, of: store.tables.identities.name)
         let identity: IdentityRowSummary?
         do throws(UnreadableRow) {
             identity = try IdentityRowSummary(
                 key: Array(key.dropFirst(MemoryLayout<UInt64>.size)), content: content, account: "\(account)",
-                partition: scope.partition)
+                partition: store.scope.partition)
         } catch {
-            return content.map { RowSummary(unknownRow: $0, at: key, of: tables.identities.name) }
+            return content.map { RowSummary(unknownRow: $0, at: key, of: store.tables.identities.name) }
         }
         guard let identity else { return nil }
         var summary = RowSummary(type: identity.type, name: identity.arn, uniqueID: identity.uniqueID)
@@ -77,27 +78,27 @@ extension StateStore {
 
     func summary(ofKMSRow content: [UInt8], at rowKey: [UInt8]) throws -> RowSummary {
         var summary = RowSummary(unknownRow: content, at: rowKey, of: TableDescription.keys.name)
-        switch try keyChange(rowKey: rowKey, content: content) {
+        switch try store.kms.keyChange(rowKey: rowKey, content: content) {
         case .key(let key):
-            summary = RowSummary(type: "key", name: key.id.arn(in: scope))
+            summary = RowSummary(type: "key", name: key.id.arn(in: store.scope))
             summary.set("policy", to: [key.policy])
             summary.set("state", to: ["\(key.state)"])
             summary.set("key material", to: ["\(key.rotations.count)"])
             summary.set("rotation schedule", to: ["\(key.schedule?.days ?? 0)"])
             summary.setTags(key.tags)
         case .alias(let alias):
-            summary = RowSummary(type: "alias", name: scope.kmsARN(account: alias.key.account, alias.name))
+            summary = RowSummary(type: "alias", name: store.scope.kmsARN(account: alias.key.account, alias.name))
             summary.set("key", to: [alias.key.uuid])
         // A grant never changes.
         case .grant(let grant):
             summary = RowSummary(type: "grant", name: grant.id)
-            summary.owner = grant.key.arn(in: scope)
+            summary.owner = grant.key.arn(in: store.scope)
         default: break
         }
         return summary
     }
 
-    func rootARN(of account: AccountID) -> String { "arn:\(scope.partition):iam::\(account):root" }
+    func rootARN(of account: AccountID) -> String { "arn:\(store.scope.partition):iam::\(account):root" }
 
     /// Returns the account that a row key starts with.
     func account(inKey key: [UInt8], of table: String) throws -> AccountID {

@@ -2,38 +2,44 @@ internal import ByteCodec
 package import LMDB
 package import State
 
-/// Queries about standby rules.
 extension StateStore {
-    package func standbyRecords(_ direction: StandbyRecord.Direction) throws -> [StandbyRecord] {
-        try environment.read { txn in try standbyRecords(direction, in: txn) }
+    package var standby: StandbyQueries { StandbyQueries(store: self) }
+}
+
+/// Queries about standby rules.
+package struct StandbyQueries: Sendable {
+    package let store: StateStore
+
+    package func records(_ direction: StandbyRecord.Direction) throws -> [StandbyRecord] {
+        try store.environment.read { txn in try records(direction, in: txn) }
     }
 
-    package func standbyRecords(_ direction: StandbyRecord.Direction, in txn: borrowing some Transaction & ~Copyable)
+    package func records(_ direction: StandbyRecord.Direction, in txn: borrowing some Transaction & ~Copyable)
         throws
         -> [StandbyRecord]
     {
-        try regionRows(prefix: direction.keyPrefix, in: txn).map { _, row in
-            try decode(tables.regions) { try StandbyRecord(decoding: row.span.bytes) }
+        try store.replicas.regionRows(prefix: direction.keyPrefix, in: txn).map { _, row in
+            try store.decode(store.tables.regions) { try StandbyRecord(decoding: row.span.bytes) }
         }
     }
 
     /// Returns a record without rules if none is stored.
-    package func standbyRecord(
+    package func record(
         _ direction: StandbyRecord.Direction, of region: String, in txn: borrowing some Transaction & ~Copyable
     ) throws -> StandbyRecord {
-        try standbyRecords(direction, in: txn).first { $0.region == region } ?? StandbyRecord(region: region)
+        try records(direction, in: txn).first { $0.region == region } ?? StandbyRecord(region: region)
     }
 
     /// The regions to which a rule replicates the resource.
-    func standbyRegions(covering resource: ReplicatedResource, in txn: borrowing some Transaction & ~Copyable) throws
+    func regions(covering resource: ReplicatedResource, in txn: borrowing some Transaction & ~Copyable) throws
         -> [String]
     {
-        try standbyRecords(.outgoing, in: txn).filter { $0.covers(resource) }.map(\.region)
+        try records(.outgoing, in: txn).filter { $0.covers(resource) }.map(\.region)
     }
 
     /// Whether this region's operator has agreed to have the same accounts as `region`.
     package func sharesAccounts(with region: String, in txn: borrowing some Transaction & ~Copyable) throws -> Bool {
-        guard let home = try accountsHome(in: txn), !home.isSuperseded else { return false }
+        guard let home = try store.sharedAccounts.home(in: txn), !home.isSuperseded else { return false }
         return home.region == region || home.sharedWithRegions.contains(region)
     }
 
@@ -44,8 +50,8 @@ extension StateStore {
         throws -> Bool
     {
         guard try sharesAccounts(with: region, in: txn) else { return false }
-        if try accountsHome(in: txn)?.region == scope.region { return true }
-        return try accountSyncState(of: account, in: txn) == .follows
+        if try store.sharedAccounts.home(in: txn)?.region == store.scope.region { return true }
+        return try store.sharedAccounts.syncState(of: account, in: txn) == .follows
     }
 
     /// Whether a rule must not send a new replica, because the account is not shared with the replica's region. Existing
@@ -61,6 +67,6 @@ extension StateStore {
 
     /// The rules of `region` that this region reverses when it takes over.
     func adoptableRules(of region: String, in txn: borrowing some Transaction & ~Copyable) throws -> [StandbyRule] {
-        try sharesAccounts(with: region, in: txn) ? standbyRecord(.incoming, of: region, in: txn).rules : []
+        try sharesAccounts(with: region, in: txn) ? record(.incoming, of: region, in: txn).rules : []
     }
 }

@@ -4,22 +4,29 @@ import LMDB
 import Secrets
 package import State
 
-/// Queries for functions, their code and their invocations.
 extension StateStore {
+    package var functions: FunctionQueries { FunctionQueries(store: self) }
+}
+
+/// Queries for functions, their code and their invocations.
+package struct FunctionQueries: Sendable {
+    package let store: StateStore
+
     package func function(_ key: FunctionKey) throws -> StoredFunction? {
-        try environment.read { txn in try function(key, in: txn) }
+        try store.environment.read { txn in try function(key, in: txn) }
     }
 
     /// Returns an account's functions, sorted by name.
-    package func functions(of account: AccountID, after name: String = "", limit: Int = .max) throws -> [StoredFunction]
-    {
-        try environment.read { txn in
+    package func list(of account: AccountID, after name: String = "", limit: Int = .max) throws -> [StoredFunction] {
+        try store.environment.read { txn in
             var storedFunctions: [StoredFunction] = []
             let prefix = StateKeys.account(account)
             let start = FunctionKey(account: account, name: name).rowKey.array
-            try tables.functions.raw.forEach(prefix: prefix.span.bytes, from: .after(start), in: txn) { key, sealed in
+            try store.tables.functions.raw.forEach(prefix: prefix.span.bytes, from: .after(start), in: txn) {
+                key, sealed in
                 storedFunctions.append(
-                    try decodeFunction(in: try keyring.openRecord(sealed, table: tables.functions.name, key: key)))
+                    try decodeFunction(
+                        in: try store.keyring.openRecord(sealed, table: store.tables.functions.name, key: key)))
                 return storedFunctions.count < limit ? .continue : .stop
             }
             return storedFunctions
@@ -34,7 +41,7 @@ extension StateStore {
     package func hasRoom(for key: FunctionKey, codeByteCount: Int, functionsMax: Int, codeByteCountMax: Int) throws
         -> Bool
     {
-        try environment.read { txn in
+        try store.environment.read { txn in
             try hasRoom(
                 at: key.rowKey, among: StateKeys.account(key.account), codeByteCount: codeByteCount,
                 functionsMax: functionsMax, codeByteCountMax: codeByteCountMax, in: txn)
@@ -49,31 +56,35 @@ extension StateStore {
     ) throws -> Bool {
         let targetRowKey = rowKey.array
         let partCountMax = (codeByteCountMax - codeByteCount) / StateLimits.functionPayloadBytesMax
-        let mustCountCode = try tables.code.raw.count(in: txn) > partCountMax
+        let mustCountCode = try store.tables.code.raw.count(in: txn) > partCountMax
         var count = 0
         var partCount = 0
-        try tables.functions.raw.forEach(prefix: prefix.span.bytes, in: txn) { row, sealed in
+        try store.tables.functions.raw.forEach(prefix: prefix.span.bytes, in: txn) { row, sealed in
             guard !row.withUnsafeBytes({ $0.elementsEqual(targetRowKey) }) else { return .continue }
             count += 1
             guard mustCountCode else { return .continue }
             partCount += Int(
-                try decodeFunction(in: try keyring.openRecord(sealed, table: tables.functions.name, key: row)).code?
-                    .partCount ?? 0)
+                try decodeFunction(
+                    in: try store.keyring.openRecord(sealed, table: store.tables.functions.name, key: row)
+                ).code?
+                .partCount ?? 0)
             return .continue
         }
         return count < functionsMax && partCount <= partCountMax
     }
 
     package func code(_ id: CodeID, part: UInt16) throws -> [UInt8]? {
-        try environment.read { txn in try open(tables.code, key: id.rowKey(part: part).span.bytes, in: txn) }
+        try store.environment.read { txn in
+            try store.open(store.tables.code, key: id.rowKey(part: part).span.bytes, in: txn)
+        }
     }
 
     func function(_ key: FunctionKey, in txn: borrowing some Transaction & ~Copyable) throws -> StoredFunction? {
-        try open(tables.functions, key: key.rowKey.span.bytes, in: txn).map(decodeFunction(in:))
+        try store.open(store.tables.functions, key: key.rowKey.span.bytes, in: txn).map(decodeFunction(in:))
     }
 
     func decodeFunction(in row: [UInt8]) throws -> StoredFunction {
-        try decode(tables.functions) {
+        try store.decode(store.tables.functions) {
             try ByteReader.decode(row.span.bytes) { reader throws(DecodingFailure) in try reader.function() }
         }
     }
@@ -81,21 +92,22 @@ extension StateStore {
     // MARK: Invocations
 
     package func invocation(_ key: InvocationKey) throws -> Invocation? {
-        try environment.read { txn in try invocation(key, in: txn) }
+        try store.environment.read { txn in try invocation(key, in: txn) }
     }
 
     package func claimedInvocation(of account: AccountID, number: UInt64) throws -> Invocation? {
-        try environment.read { txn in try invocation(row: InvocationKey.claimedRowKey(account, number), in: txn) }
+        try store.environment.read { txn in try invocation(row: InvocationKey.claimedRowKey(account, number), in: txn) }
     }
 
     /// Returns the invocations that runners are executing or have just finished.
     package func claimedInvocations(of account: AccountID) throws -> [Invocation] {
-        try environment.read { txn in
+        try store.environment.read { txn in
             var invocations: [Invocation] = []
             let prefix = InvocationKey.prefix(account, isClaimed: true)
-            try tables.invocations.raw.forEach(prefix: prefix.span.bytes, in: txn) { key, sealed in
+            try store.tables.invocations.raw.forEach(prefix: prefix.span.bytes, in: txn) { key, sealed in
                 invocations.append(
-                    try decodeInvocation(in: try keyring.openRecord(sealed, table: tables.invocations.name, key: key)))
+                    try decodeInvocation(
+                        in: try store.keyring.openRecord(sealed, table: store.tables.invocations.name, key: key)))
                 return .continue
             }
             return invocations
@@ -110,7 +122,7 @@ extension StateStore {
     package func waitingInvocations(
         of account: AccountID, functions: [String]?, limit: Int, hold: (any RotationHold)? = nil
     ) throws -> [Invocation] {
-        try environment.read { txn in
+        try store.environment.read { txn in
             var keys: [InvocationKey] = []
             var start = Start<[UInt8]>.edge
             while case let functionKeys = try waitingKeysOfNextFunction(
@@ -130,7 +142,7 @@ extension StateStore {
     ) throws -> [InvocationKey] {
         var keys: [InvocationKey] = []
         let prefix = InvocationKey.prefix(account, isClaimed: false)
-        try tables.invocations.raw.forEach(prefix: prefix.span.bytes, from: start, in: txn) { row, _ in
+        try store.tables.invocations.raw.forEach(prefix: prefix.span.bytes, from: start, in: txn) { row, _ in
             let key = try ByteReader.decode(row.extracting(droppingFirst: prefix.count)) {
                 reader throws(DecodingFailure) in
                 InvocationKey(account: account, function: try reader.functionNameOrARN(), number: try reader.number())
@@ -150,7 +162,7 @@ extension StateStore {
     func hasRoomForInvocation(in account: AccountID, _ txn: borrowing WriteTransaction) throws -> Bool {
         var count = 0
         let prefix = StateKeys.account(account)
-        try tables.invocations.raw.forEach(prefix: prefix.span.bytes, in: txn) { _, _ in
+        try store.tables.invocations.raw.forEach(prefix: prefix.span.bytes, in: txn) { _, _ in
             count += 1
             return count < StateLimits.invocationsPerAccountMax ? .continue : .stop
         }
@@ -165,11 +177,11 @@ extension StateStore {
     }
 
     private func invocation(row: ShortBytes, in txn: borrowing some Transaction & ~Copyable) throws -> Invocation? {
-        try open(tables.invocations, key: row.span.bytes, in: txn).map(decodeInvocation(in:))
+        try store.open(store.tables.invocations, key: row.span.bytes, in: txn).map(decodeInvocation(in:))
     }
 
     func decodeInvocation(in row: [UInt8]) throws -> Invocation {
-        try decode(tables.invocations) {
+        try store.decode(store.tables.invocations) {
             try ByteReader.decode(row.span.bytes) { reader throws(DecodingFailure) in try reader.invocation() }
         }
     }

@@ -1,18 +1,18 @@
 package import LMDB
 package import Secrets
-package import State
+internal import State
 
 /// A secret's part in replication, across regions or accounts.
 package enum ReplicaRole: UInt8, Sendable {
     case unreplicated, primary, crossRegionReplica, crossAccountReplica
 }
 
-extension StateStore {
+extension ReplicaQueries {
     package func replicaRole(of record: SecretRecord, in txn: borrowing some Transaction & ~Copyable) throws
         -> ReplicaRole
     {
         let replication = try replication(of: record.number, in: txn)
-        let link = try accountLink(of: record, in: txn)
+        let link = try store.accountReplicas.accountLink(of: record, in: txn)
         if case .replica? = link { return .crossAccountReplica }
         if replication?.primaryRegion != nil { return .crossRegionReplica }
         // A standby rule replicates a restored secret again by itself.

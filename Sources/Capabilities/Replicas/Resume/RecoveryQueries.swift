@@ -6,8 +6,14 @@ internal import ParameterStore
 internal import Secrets
 package import State
 
-/// Decrypts a replica for its restored primary, and encrypts it there.
 extension StateStore {
+    package var recovery: RecoveryQueries { RecoveryQueries(store: self) }
+}
+
+/// Decrypts a replica for its restored primary, and encrypts it there.
+package struct RecoveryQueries: Sendable {
+    package let store: StateStore
+
     /// Returns one part of a replica. Values are counted from the current one to the oldest.
     ///
     /// - Parameter offset: 0, or the `nextOffset` of the previous part, which is nil for the last.
@@ -17,28 +23,29 @@ extension StateStore {
         in txn: borrowing ReadTransaction
     ) throws -> (item: PlaintextRecoveredItem, nextOffset: Int?) {
         guard let number = try lastChange(of: resource, in: txn)?.number,
-            let row = try replicationRow(of: number, in: txn), row.resource == resource,
+            let row = try store.replicas.replicationRow(of: number, in: txn), row.resource == resource,
             case .replica(let origin) = row.replication, origin.region == region
         else { throw DeliveryResult.detached }
         // The restored cluster may have the key enabled again whose disabling withheld the values.
-        guard try !hasWithheldValues(resource, in: txn) else { throw DeliveryResult.unreadable }
+        guard try !store.standby.hasWithheldValues(resource, in: txn) else { throw DeliveryResult.unreadable }
         var source = RecoverySource(
             position: origin.position, requestIndex: origin.requestIndex, promotionEpoch: origin.promotionEpoch,
             isRuleReplica: origin.isRuleReplica, otherReplicas: origin.otherReplicas)
         switch resource {
         case .secret(let key, let suffix):
-            guard let record = try record(key, in: txn) else { throw DeliveryResult.detached }
+            guard let record = try store.secrets.record(key, in: txn) else { throw DeliveryResult.detached }
             if !origin.isRuleReplica { source.replicaKeyID = record.kmsKeyID }
-            var content = try copyContent(of: record, in: txn) { _ in true }
+            var content = try store.replicas.copyContent(of: record, in: txn) { _ in true }
             content.kmsKeyID = try keys.key(of: record, in: txn).name
             let nextOffset = content.keepOneBatchOfValues(from: offset)
             let copy = try decrypt(SecretCopy(key, suffix, content), in: txn)
             return (RecoveredItem(source: source, content: try .init(copy)), nextOffset)
         case .parameter(let id, let suffix):
-            let versions = Array(try retainedVersions(of: id, in: txn).dropLast().reversed().dropFirst(offset))
-            let exported = try exportParameter(
+            let versions = Array(
+                try store.parameters.retainedVersions(of: id, in: txn).dropLast().reversed().dropFirst(offset))
+            let exported = try store.parameters.export(
                 id, requestedVersions: versions, byteCountMax: StateLimits.deliveryBytesMax, in: txn
-            ) { try keys.key(matching: $0, named: $1, for: id.account, in: txn).name ?? $0.arn(in: scope) }
+            ) { try keys.key(matching: $0, named: $1, for: id.account, in: txn).name ?? $0.arn(in: store.scope) }
             guard let exported, let content = exported.content else { throw DeliveryResult.unreadable }
             let nextOffset = exported.visitedCount < versions.count ? offset + exported.visitedCount : nil
             return (RecoveredItem(source: source, content: .parameter(id, suffix, content)), nextOffset)
@@ -48,14 +55,16 @@ extension StateStore {
     private func decrypt(_ copy: SecretCopy<EncryptedValue>, in txn: borrowing ReadTransaction) throws
         -> SecretCopy<SecretBytes>
     {
-        let arn = scope.arn(account: copy.account, copy.secret)
+        let arn = store.scope.arn(account: copy.account, copy.secret)
         return try copy.mapValues { version, value in
             var material: KeyMaterial?
             if let generation = KeyGeneration(reference: value.keyReference) {
-                guard try key(generation.key, in: txn)?.state == .enabled else { throw DeliveryResult.unreadable }
-                material = try self.material(generation, in: txn)
+                guard try store.kms.key(generation.key, in: txn)?.state == .enabled else {
+                    throw DeliveryResult.unreadable
+                }
+                material = try store.kms.material(generation, in: txn)
             }
-            return try valueCipher.plaintext(
+            return try store.secrets.valueCipher.plaintext(
                 of: value, version: version.id, kind: version.kind, createdAt: version.createdAt, in: arn,
                 under: material)
         }
@@ -66,17 +75,19 @@ extension StateStore {
         switch item.content {
         case .secret(let key, let suffix, var content):
             let replicaKey = ReplicaKeyName(name: content.kmsKeyID, isRuleReplica: item.source.isRuleReplica)
-            var keys = StandbyKeyResolver(store: self)
-            content.kmsKeyID = try environment.read { try keys.recoveryKeyName(of: item.resource, replicaKey, in: $0) }
+            var keys = StandbyKeyResolver(store: store)
+            content.kmsKeyID = try store.environment.read {
+                try keys.recoveryKeyName(of: item.resource, replicaKey, in: $0)
+            }
             do {
-                let material = try material(ofKeyNamed: content.kmsKeyID, for: key.account)
-                let copy = encrypt(SecretCopy(key, suffix, content), under: material)
+                let material = try store.kms.material(ofKeyNamed: content.kmsKeyID, for: key.account)
+                let copy = store.replicas.encrypt(SecretCopy(key, suffix, content), under: material)
                 return RecoveredItem(source: item.source, content: try .init(copy))
             } catch let failure as KeyFailure {
                 throw DeliveryResult(failure)
             }
         case .parameter(let id, let suffix, let content):
-            let (encrypted, keyFailure) = try encrypt(content, for: id)
+            let (encrypted, keyFailure) = try store.parameters.encrypt(content, for: id)
             guard let encrypted else { throw keyFailure.map { DeliveryResult($0) } ?? .keyNotFound }
             return RecoveredItem(source: item.source, content: .parameter(id, suffix, encrypted))
         }
