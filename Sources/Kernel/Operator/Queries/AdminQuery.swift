@@ -7,8 +7,8 @@ package import API
 /// input, as JSON in snake case. The API exposes only the queries that a capability lists in
 /// `Service.adminQueries(_:)`.
 package protocol AdminQuery: Codable, Sendable {
-    /// The output. Its JSON must stay under ``QueryTransport/answerByteCountMax``; use a ``PagedAnswer`` for longer
-    /// output.
+    /// The output. Clients refuse JSON above `Failover.responseMebibytesMax`, so use a ``PagedAnswer`` for output that
+    /// grows with the data.
     associatedtype Answer: Codable, Sendable
 
     static var name: String { get }

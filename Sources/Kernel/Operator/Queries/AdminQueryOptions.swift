@@ -56,8 +56,6 @@ package enum QueryTransport: Sendable {
     case adminSocket(AdminClient)
     case api(APIClient)
 
-    static let answerByteCountMax = 8 << 20
-
     /// Returns the API's URL, for commands in advice; nil if the node does not report it.
     package func endpoint() -> String? {
         switch self {
