@@ -12,9 +12,13 @@ extension ComparisonRule {
 
     private static let kernel: [Self] = [
         .decoding("accounts") { key, _, store in
-            RowSummary(type: "account", name: store.comparisons.rootARN(of: try store.comparisons.account(inKey: key, of: "accounts")))
+            RowSummary(
+                type: "account",
+                name: store.comparisons.rootARN(of: try store.comparisons.account(inKey: key, of: "accounts")))
         },
-        .decoding("accessKeys") { _, row, store in store.comparisons.summary(of: try StoredAccessKey(decoding: row.span.bytes)) },
+        .decoding("accessKeys") { _, row, store in
+            store.comparisons.summary(of: try StoredAccessKey(decoding: row.span.bytes))
+        },
         Self("identities") { key, row, store, _ in try store.comparisons.summary(ofIdentity: row, at: key) },
         Self("cluster", prefix: "cluster".utf8) { _, _, store, txn in
             try store.clusterRecord(in: txn).map {
@@ -22,13 +26,13 @@ extension ComparisonRule {
                     type: "setting", name: "certificate authority", attributes: ["trust": Array($0.trustedPEM.utf8)])
             }
         },
-        .setting("cluster account", in: "cluster", key: "account".utf8),
-        .setting("audit trail", in: "cluster", key: "audit".utf8),
-        .exempt("cluster", prefix: "rekeying".utf8, because: "it only tracks the progress of a key rotation"),
-        .exempt("cluster", prefix: "sessionKeys".utf8, because: "a restore makes a new session key"),
-        .exempt("cluster", prefix: "rotationsPaused".utf8, because: "a restore sets it"),
-        .exempt("cluster", prefix: "resumedAt".utf8, because: "resuming sets it"),
-        .exempt("cluster", prefix: "timeline".utf8, because: "a restore starts a new timeline"),
+        .setting("cluster account", ClusterAccountRow.self),
+        .setting("audit trail", AuditSwitch.self),
+        .exempt(Rekeying.self, because: "it only tracks the progress of a key rotation"),
+        .exempt(SessionKeys.self, because: "a restore makes a new session key"),
+        .exempt(RestorePause.self, because: "a restore sets it"),
+        .exempt(RestorePauseEnd.self, because: "resuming sets it"),
+        .exempt(TimelineRow.self, because: "a restore starts a new timeline"),
         .exempt("nodes", because: "a restore removes all nodes"),
         .exempt("joinTokens", because: "a restore revokes unused tokens"),
         .exempt("audit", because: "it describes the trails of nodes that a restore removes"),
@@ -44,7 +48,8 @@ extension ComparisonRule {
                 var summary = try store.comparisons.summary(of: record, withHistory: true, in: txn)
                 summary.attributes["KMS key"] = record.kmsKeyID.map { Array($0.utf8) }
                 summary.attributes["withheld values"] = record.areValuesWithheld ? [] : nil
-                guard let rotation = try store.rotations.rotation(of: record.number, in: txn), rotation.settings != nil else {
+                guard let rotation = try store.rotations.rotation(of: record.number, in: txn), rotation.settings != nil
+                else {
                     return summary
                 }
                 if let time = rotation.lastRotatedAt { summary.attributes["last rotation", default: []].write(time) }
@@ -76,7 +81,9 @@ extension ComparisonRule {
         .decoding("functions") { key, row, store in
             // A standby's copy cannot be called, so its policy admits nobody.
             guard try RegionalFunctionKey(copyRowKey: key) == nil else { return nil }
-            return try store.functions.policy(inRow: row, of: try store.comparisons.account(inKey: key, of: "functions")).map {
+            return try store.functions.policy(
+                inRow: row, of: try store.comparisons.account(inKey: key, of: "functions")
+            ).map {
                 RowSummary(type: "resource-policy", name: $0.arn, attributes: ["policy": $0.policy])
             }
         },
@@ -86,7 +93,8 @@ extension ComparisonRule {
                 copy.map { "\($0.key.name) from \($0.region)" }
                 ?? String(decoding: key.dropFirst(MemoryLayout<UInt64>.size), as: UTF8.self)
             var summary = RowSummary(type: "function", name: name, attributes: ["code or settings": row])
-            summary.owner = store.comparisons.rootARN(of: try copy?.key.account ?? store.comparisons.account(inKey: key, of: "functions"))
+            summary.owner = store.comparisons.rootARN(
+                of: try copy?.key.account ?? store.comparisons.account(inKey: key, of: "functions"))
             return summary
         },
         .exempt("code", because: "the summary of the function covers it"),

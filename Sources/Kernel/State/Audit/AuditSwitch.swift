@@ -28,38 +28,30 @@ package struct SetAuditSwitch: Equatable, Sendable {
     }
 }
 
-extension AuditSwitch {
+extension AuditSwitch: SingleRow {
+    package static let table = TableDescription.cluster
+    package static let prefix = Array("audit".utf8)
     private static let format: UInt8 = 1
-    /// The row's key in the table `cluster`.
-    fileprivate static let key = ShortBytes { $0.write(raw: "audit".utf8.span.bytes) }
 
-    func write(to bytes: inout [UInt8]) {
+    package func write(to bytes: inout [UInt8]) {
         bytes.write(Self.format)
         bytes.write(isOn)
         bytes.write(changedAt)
         bytes.write(changedAtIndex)
-        bytes.write(optional: changedBy) { $0.write($1) }
+        bytes.write(optional: changedBy)
     }
 
-    init(reading reader: inout ByteReader) throws(DecodingFailure) {
+    package init(from reader: inout ByteReader) throws(DecodingFailure) {
         try reader.expect(Self.format)
         self.init(
             isOn: try reader.flag(), changedAt: try reader.timestamp(), changedAtIndex: try reader.number(),
-            changedBy: try reader.author())
+            changedBy: try reader.optionalText(max: SetAuditSwitch.authorByteCountMax))
     }
 }
 
 extension StateStore {
     /// Returns nil if the switch was never set.
-    package func auditSwitch() throws -> AuditSwitch? { try environment.read { txn in try auditSwitch(in: txn) } }
-
-    fileprivate func auditSwitch(in txn: borrowing some Transaction & ~Copyable) throws -> AuditSwitch? {
-        guard let row = try open(tables.cluster, key: AuditSwitch.key.span.bytes, in: txn) else { return nil }
-        return try decode(tables.cluster) {
-            try ByteReader.decode(row.span.bytes) { reader throws(DecodingFailure) in try AuditSwitch(reading: &reader)
-            }
-        }
-    }
+    package func auditSwitch() throws -> AuditSwitch? { try get(AuditSwitch.key) }
 }
 
 extension Command {
@@ -73,18 +65,18 @@ extension SetAuditSwitch: StateCommand {
     package func write(to bytes: inout [UInt8]) {
         bytes.write(UInt8(Self.tags[0]))
         bytes.write(isOn)
-        bytes.write(optional: author) { $0.write($1) }
+        bytes.write(optional: author)
     }
 
     package init(tag: Int, from reader: inout ByteReader) throws(DecodingFailure) {
-        self.init(isOn: try reader.flag(), by: try reader.author())
+        self.init(isOn: try reader.flag(), by: try reader.optionalText(max: Self.authorByteCountMax))
     }
 
     package func apply(in transition: inout Transition, _ txn: inout WriteTransaction) throws -> Outcome {
-        guard try transition.store.auditSwitch(in: txn)?.isOn != isOn else { return .done }
+        guard try transition.store.get(AuditSwitch.key, in: txn)?.isOn != isOn else { return .done }
         let row = AuditSwitch(
             isOn: isOn, changedAt: transition.mutation.at, changedAtIndex: transition.index, changedBy: author)
-        try transition.seal(transition.tables.cluster, key: AuditSwitch.key.span.bytes, in: &txn) { row.write(to: &$0) }
+        try transition.put(row, in: &txn)
         return .done
     }
 
@@ -96,10 +88,4 @@ extension SetAuditSwitch: StateCommand {
     package func resourceFingerprint(in transition: Transition, _ txn: borrowing WriteTransaction) -> Digest? { nil }
     package func recordSystemEvents(of outcome: Outcome, in transition: inout Transition) {}
     package func addAuditFields(_ outcome: Outcome, in fields: inout AuditFields) {}
-}
-
-extension ByteReader {
-    fileprivate mutating func author() throws(DecodingFailure) -> String? {
-        try optional { reader throws(DecodingFailure) in try reader.text(max: SetAuditSwitch.authorByteCountMax) }
-    }
 }

@@ -18,12 +18,12 @@ extension ClusterAccountCommand: StateCommand {
     package static let tags = [33]
 
     package init(tag: Int, from reader: inout ByteReader) throws(DecodingFailure) {
-        account = try reader.optional { reader throws(DecodingFailure) in try reader.account() }
+        account = try reader.read()
     }
 
     package func write(to bytes: inout [UInt8]) {
         bytes.write(UInt8(Self.tags[0]))
-        bytes.write(optional: account) { $0.write($1) }
+        bytes.write(account)
     }
 
     package var level: FeatureLevel { .v0_9 }
@@ -36,18 +36,14 @@ extension ClusterAccountCommand: StateCommand {
     package func resourceFingerprint(in transition: Transition, _ txn: borrowing WriteTransaction) -> Digest? { nil }
 
     package func apply(in transition: inout Transition, _ txn: inout WriteTransaction) throws -> Outcome {
-        let table = transition.tables.cluster
-        let key = StateKeys.clusterAccount
         guard let account else {
-            try transition.delete(table, key: key.span.bytes, in: &txn)
+            try transition.delete(ClusterAccountRow.key, in: &txn)
             return .done
         }
         guard try transition.tables.accounts.raw.contains(StateKeys.account(account).span.bytes, in: txn) else {
             throw StoreFailure.accountNotFound
         }
-        var row: [UInt8] = []
-        row.write(account)
-        try transition.seal(table, key: key.span.bytes, plaintext: row.span.bytes, in: &txn)
+        try transition.put(ClusterAccountRow(account), in: &txn)
         return .done
     }
 
@@ -55,21 +51,18 @@ extension ClusterAccountCommand: StateCommand {
     package func addAuditFields(_ outcome: Outcome, in fields: inout AuditFields) {}
 }
 
-extension StateKeys {
-    /// A key in the table `cluster`.
-    fileprivate static let clusterAccount = ShortBytes { $0.write(raw: "account".utf8.span.bytes) }
+package struct ClusterAccountRow: SingleRow {
+    package static let table = TableDescription.cluster
+    package static let prefix = Array("account".utf8)
+
+    let account: AccountID
+
+    init(_ account: AccountID) { self.account = account }
+    package init(from reader: inout ByteReader) throws(DecodingFailure) { account = try reader.read() }
+    package func write(to bytes: inout [UInt8]) { bytes.write(account) }
 }
 
 extension StateStore {
     /// Returns the cluster account; nil unless the operator has set one.
-    package func clusterAccount() throws -> AccountID? {
-        try environment.read { txn in
-            guard let row = try open(tables.cluster, key: StateKeys.clusterAccount.span.bytes, in: txn) else {
-                return nil
-            }
-            return try decode(tables.cluster) {
-                try ByteReader.decode(row.span.bytes) { reader throws(DecodingFailure) in try reader.account() }
-            }
-        }
-    }
+    package func clusterAccount() throws -> AccountID? { try get(ClusterAccountRow.key)?.account }
 }

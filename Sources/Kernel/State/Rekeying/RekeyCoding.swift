@@ -1,12 +1,14 @@
-import ByteCodec
+package import ByteCodec
 import Raft
 
 /// The encoding: `format | phase | phase's start index | newest term | oldest term | log compaction index | sweep |
 /// undecryptable row | requested again | finished`.
-extension Rekeying {
+extension Rekeying: SingleRow {
+    package static let table = TableDescription.cluster
+    package static let prefix = Array("rekeying".utf8)
     private static let format: UInt8 = 1
 
-    func encode(to writer: inout some ByteWriter) {
+    package func write(to writer: inout [UInt8]) {
         writer.write(Self.format)
         writer.write(phase.rawValue)
         writer.write(phaseStartIndex)
@@ -18,30 +20,27 @@ extension Rekeying {
             $0.write(field: $1.key)
             $0.write($1.rowCount)
         }
-        writer.write(optional: undecryptableRow) { $0.write($1) }
+        writer.write(optional: undecryptableRow)
         writer.write(isRequestedAgain)
-        writer.write(optional: finishedAt) { $0.write($1) }
+        writer.write(finishedAt)
     }
 
-    init(decoding bytes: RawSpan) throws(DecodingFailure) {
-        self = try ByteReader.decode(bytes) { reader throws(DecodingFailure) in
-            try reader.expect(Self.format)
-            var state = Rekeying()
-            state.phase = try reader.enumCase()
-            state.phaseStartIndex = try reader.number()
-            state.newestTerm = try reader.number()
-            state.oldestTerm = try reader.number()
-            state.logCompactionIndex = try reader.number()
-            if try reader.flag() {
-                state.sweepCursor = SweepCursor(
-                    table: SweptTable(rawValue: try reader.number()), key: try reader.field(),
-                    rowCount: try reader.number())
-            }
-            if try reader.flag() { state.undecryptableRow = try reader.text() }
-            state.isRequestedAgain = try reader.flag()
-            if try reader.flag() { state.finishedAt = try reader.timestamp() }
-            return state
+    package init(from reader: inout ByteReader) throws(DecodingFailure) {
+        try reader.expect(Self.format)
+        self.init()
+        phase = try reader.enumCase()
+        phaseStartIndex = try reader.number()
+        newestTerm = try reader.number()
+        oldestTerm = try reader.number()
+        logCompactionIndex = try reader.number()
+        if try reader.flag() {
+            sweepCursor = SweepCursor(
+                table: SweptTable(rawValue: try reader.number()), key: try reader.field(),
+                rowCount: try reader.number())
         }
+        if try reader.flag() { undecryptableRow = try reader.text() }
+        isRequestedAgain = try reader.flag()
+        finishedAt = try reader.read()
     }
 }
 

@@ -1,4 +1,4 @@
-import ByteCodec
+package import ByteCodec
 import Keyring
 import LMDB
 
@@ -73,56 +73,46 @@ package struct SessionKeys: Equatable, Sendable {
 }
 
 /// The encoding: `format | current | next | retired | request`.
-extension SessionKeys {
+extension SessionKeys: SingleRow {
+    package static let table = TableDescription.cluster
+    package static let prefix = Array("sessionKeys".utf8)
     private static let format: UInt8 = 1
 
-    func encode() -> [UInt8] {
-        var writer: [UInt8] = []
+    package func write(to writer: inout [UInt8]) {
         writer.write(Self.format)
-        writer.write(sessionKey: current)
-        writer.write(optional: next) { $0.write(sessionKey: $1) }
+        writer.write(current)
+        writer.write(next)
         writer.write(list: retired) {
-            $0.write(sessionKey: $1.key)
+            $0.write($1.key)
             $0.write($1.signedUntil)
         }
         writer.write(optional: pendingRequest) {
             $0.write($1.afterTerm)
             $0.write($1.endsSessions)
         }
-        return writer
     }
 
-    init(decoding bytes: RawSpan) throws(DecodingFailure) {
-        self = try ByteReader.decode(bytes) { reader throws(DecodingFailure) in
-            try reader.expect(Self.format)
-            var keys = SessionKeys(current: try reader.sessionKey())
-            if try reader.flag() { keys.next = try reader.sessionKey() }
-            keys.retired = try reader.list { reader throws(DecodingFailure) in
-                RetiredKey(key: try reader.sessionKey(), signedUntil: try reader.timestamp())
-            }
-            if try reader.flag() {
-                keys.pendingRequest = NewKeyRequest(afterTerm: try reader.number(), endsSessions: try reader.flag())
-            }
-            return keys
+    package init(from reader: inout ByteReader) throws(DecodingFailure) {
+        try reader.expect(Self.format)
+        self.init(current: try reader.read(), next: try reader.read())
+        retired = try reader.list { reader throws(DecodingFailure) in
+            RetiredKey(key: try reader.read(), signedUntil: try reader.read())
+        }
+        if try reader.flag() {
+            pendingRequest = NewKeyRequest(afterTerm: try reader.number(), endsSessions: try reader.flag())
         }
     }
 }
 
-extension ByteWriter {
-    fileprivate mutating func write(sessionKey key: SessionKeys.Key) {
-        write(key.number)
-        write(field: key.seed)
+extension SessionKeys.Key: ByteCodable {
+    package init(from reader: inout ByteReader) throws(DecodingFailure) {
+        self.init(number: try reader.number(), seed: try reader.field())
     }
-}
 
-extension ByteReader {
-    fileprivate mutating func sessionKey() throws(DecodingFailure) -> SessionKeys.Key {
-        SessionKeys.Key(number: try number(), seed: try field())
+    package func write(to bytes: inout [UInt8]) {
+        bytes.write(number)
+        bytes.write(field: seed)
     }
-}
-
-extension StateKeys {
-    static let sessionKeys = ShortBytes { $0.write(raw: "sessionKeys".utf8.span.bytes) }
 }
 
 extension StateStore {
@@ -132,9 +122,6 @@ extension StateStore {
     }
 
     func sessionKeys(in txn: borrowing some Transaction & ~Copyable) throws -> SessionKeys {
-        guard let row = try open(tables.cluster, key: StateKeys.sessionKeys.span.bytes, in: txn) else {
-            return SessionKeys()
-        }
-        return try decode(tables.cluster) { try SessionKeys(decoding: row.span.bytes) }
+        try get(SessionKeys.key, in: txn) ?? SessionKeys()
     }
 }

@@ -1,14 +1,9 @@
-import ByteCodec
 import Keyring
 import LMDB
 
 /// Thrown for a log entry whose keys are retired and already destroyed on this node. The entry has no effect, just as
 /// on a node that can still decrypt it.
 struct RetiredEntry: Error {}
-
-extension StateKeys {
-    static let rekeying = ShortBytes { $0.write(raw: "rekeying".utf8.span.bytes) }
-}
 
 extension StateStore {
     package func rekeying() throws -> Rekeying { try environment.read { txn in try rekeying(in: txn) } }
@@ -30,8 +25,7 @@ extension StateStore {
     }
 
     func rekeying(in txn: borrowing some Transaction & ~Copyable) throws -> Rekeying {
-        guard let row = try open(tables.cluster, key: StateKeys.rekeying.span.bytes, in: txn) else { return Rekeying() }
-        let state = try decode(tables.cluster) { try Rekeying(decoding: row.span.bytes) }
+        let state = try get(Rekeying.key, in: txn) ?? Rekeying()
         if let cursor = state.sweepCursor, !schema.sweptTables.contains(cursor.table) {
             throw StoreError.corrupted(table: tables.cluster.name)
         }

@@ -35,7 +35,7 @@ extension Transition {
                 recordSystemEvent(KernelAuditAction.oldKeysDestroyed, ["term": "\(state.newestTerm)"])
             }
         }
-        try save(state, in: &txn)
+        try put(state, in: &txn)
         return .done
     }
 
@@ -63,10 +63,6 @@ extension Transition {
     mutating func rewindSweep(to cursor: SweepCursor, in txn: inout WriteTransaction) throws {
         var state = try store.rekeying(in: txn)
         state.sweepCursor = cursor
-        try save(state, in: &txn)
-    }
-
-    private mutating func save(_ state: Rekeying, in txn: inout WriteTransaction) throws {
-        try seal(tables.cluster, key: StateKeys.rekeying.span.bytes, in: &txn) { state.encode(to: &$0) }
+        try put(state, in: &txn)
     }
 }

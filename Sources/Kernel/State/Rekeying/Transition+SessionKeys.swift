@@ -1,4 +1,3 @@
-import ByteCodec
 import Keyring
 import LMDB
 
@@ -8,7 +7,7 @@ extension Transition {
     mutating func requestSessionKey(after state: Rekeying, endsSessions: Bool, in txn: inout WriteTransaction) throws {
         var keys = try store.sessionKeys(in: txn)
         keys.requestNewKey(afterTerm: state.newestTerm, endsSessions: endsSessions)
-        try save(sessionKeys: keys, in: &txn)
+        try put(keys, in: &txn)
         guard endsSessions else { return }
         // Revokes unused tokens too: the state holds enough of a join token to use it, so anyone with a snapshot could
         // join and obtain the new keys.
@@ -21,14 +20,9 @@ extension Transition {
         var keys = previousKeys
         if phase == .spreading { keys.introduceKey(seed: try store.keyring.sessionSeed(term: term), of: term) }
         if phase == .rewrapping { keys.switchToNextKey(at: mutation.at) }
-        if keys != previousKeys { try save(sessionKeys: keys, in: &txn) }
+        if keys != previousKeys { try put(keys, in: &txn) }
         if keys.current != previousKeys.current {
             recordSystemEvent(KernelAuditAction.sessionKeyReplaced, ["sessionsEnded": "\(keys.retired.isEmpty)"])
         }
-    }
-
-    private mutating func save(sessionKeys keys: SessionKeys, in txn: inout WriteTransaction) throws {
-        let row = keys.encode()
-        try seal(tables.cluster, key: StateKeys.sessionKeys.span.bytes, plaintext: row.span.bytes, in: &txn)
     }
 }

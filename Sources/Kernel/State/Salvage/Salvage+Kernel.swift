@@ -22,17 +22,12 @@ extension Salvage {
 
     /// Rebuilds a lost rotation row from the keyring's terms. Without the row, a rotation would reuse those terms.
     private func recreateRekeyingRow() throws {
-        let tables = store.tables
         try store.environment.write { txn in
-            guard try !tables.cluster.raw.contains(StateKeys.rekeying.span.bytes, in: txn),
-                store.keyring.terms.upperBound > 1
-            else { return }
+            guard try !store.contains(Rekeying.key, in: txn), store.keyring.terms.upperBound > 1 else { return }
             var rekeying = Rekeying()
             rekeying.oldestTerm = store.keyring.terms.lowerBound
             rekeying.newestTerm = store.keyring.terms.upperBound
-            var row: [UInt8] = []
-            rekeying.encode(to: &row)
-            try seal(row, in: tables.cluster, key: StateKeys.rekeying.array, &txn)
+            try seal(rekeying.encoded, in: store.tables.cluster, key: Rekeying.prefix, &txn)
         }
     }
 

@@ -52,5 +52,9 @@ package struct StateDescription: Sendable {
             .accounts, .accessKeys, .identities, .nodes, .joinTokens, .cluster, .audit, .proposals, .proposalOrder,
             .meta,
         ],
+        rows: [
+            ClusterRecord.self, ClusterAccountRow.self, AuditSwitch.self, Rekeying.self, SessionKeys.self,
+            TimelineRow.self, RestorePause.self, RestorePauseEnd.self,
+        ],
         salvage: { try $0.salvageKernel() })
 }

@@ -1,4 +1,4 @@
-internal import ByteCodec
+package import ByteCodec
 package import LMDB
 
 /// A restored cluster runs no function and performs no scheduled deletion until its operator resumes it. The original
@@ -7,12 +7,26 @@ package import LMDB
 /// The pause is one row of the table `cluster`. It also begins when a paired region rejects the cluster; see
 /// ``ClusterTimeline``. `apply` does not enforce it: the leader proposes nothing, and no node hands an invocation to a
 /// runner.
-enum RestorePause {
-    static let key = ShortBytes { $0.write(raw: "rotationsPaused".utf8.span.bytes) }
-    /// The row's content, which is only its format number.
-    static let row: [UInt8] = [1]
-    /// The key of the row that stores when the last pause ended.
-    static let resumedKey = ShortBytes { $0.write(raw: "resumedAt".utf8.span.bytes) }
+package struct RestorePause: SingleRow {
+    package static let table = TableDescription.cluster
+    package static let prefix = Array("rotationsPaused".utf8)
+    private static let format: UInt8 = 1
+
+    init() {}
+    package init(from reader: inout ByteReader) throws(DecodingFailure) { try reader.expect(Self.format) }
+    package func write(to bytes: inout [UInt8]) { bytes.write(Self.format) }
+}
+
+/// When the last ``RestorePause`` ended.
+package struct RestorePauseEnd: SingleRow {
+    package static let table = TableDescription.cluster
+    package static let prefix = Array("resumedAt".utf8)
+
+    let time: Timestamp
+
+    init(time: Timestamp) { self.time = time }
+    package init(from reader: inout ByteReader) throws(DecodingFailure) { time = try reader.read() }
+    package func write(to bytes: inout [UInt8]) { bytes.write(time) }
 }
 
 extension FileReader {
@@ -20,10 +34,9 @@ extension FileReader {
     ///
     /// - Throws: `FileDamage` if the pause's table is damaged.
     package func areRotationsPaused() throws -> Bool {
-        let pauseKey = RestorePause.key
         var isPaused = false
-        try forEachRow(of: TableDescription.cluster.name) { key, _ in
-            if key.array == pauseKey.span.bytes.array { isPaused = true }
+        try forEachRow(of: RestorePause.table.name) { key, _ in
+            if key.array == RestorePause.prefix { isPaused = true }
         }
         return isPaused
     }
@@ -60,19 +73,14 @@ extension StateStore {
     package func areRotationsPaused() throws -> Bool { try environment.read { txn in try areRotationsPaused(in: txn) } }
 
     package func areRotationsPaused(in txn: borrowing some Transaction & ~Copyable) throws -> Bool {
-        let key = RestorePause.key
-        return try tables.cluster.raw.contains(key.span.bytes, in: txn)
+        try contains(RestorePause.key, in: txn)
     }
 
     /// Returns the current hold; nil if all due deletions may proceed.
     package func postRestoreDeletionHold(at now: Timestamp) throws -> DeletionHold? {
         try environment.read { txn in
             guard try !areRotationsPaused(in: txn) else { return DeletionHold(holdsDeletionsDueBy: now, endsAt: nil) }
-            let key = RestorePause.resumedKey
-            guard let row = try open(tables.cluster, key: key.span.bytes, in: txn) else { return nil }
-            let resumedAt = try decode(tables.cluster) {
-                try ByteReader.decode(row.span.bytes) { reader throws(DecodingFailure) in try reader.timestamp() }
-            }
+            guard let resumedAt = try get(RestorePauseEnd.key, in: txn)?.time else { return nil }
             let end = resumedAt.adding(days: DeletionHold.days)
             return now < end ? DeletionHold(holdsDeletionsDueBy: resumedAt, endsAt: end) : nil
         }
@@ -91,12 +99,9 @@ extension Transition {
             guard try store.timeline(in: txn).rejectedBy == nil else { throw StoreFailure.refusal(TimelineFailure()) }
             try declareSuccession(in: &txn)
         }
-        let key = RestorePause.key
-        let resumedKey = RestorePause.resumedKey
-        let time = mutation.at
         if mutation.level >= .v0_10, try store.areRotationsPaused(in: txn) {
-            try seal(tables.cluster, key: resumedKey.span.bytes, in: &txn) { $0.write(time) }
+            try put(RestorePauseEnd(time: mutation.at), in: &txn)
         }
-        try delete(tables.cluster, key: key.span.bytes, in: &txn)
+        try delete(RestorePause.key, in: &txn)
     }
 }

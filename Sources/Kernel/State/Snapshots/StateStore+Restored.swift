@@ -18,13 +18,17 @@ extension StateStore {
             var timeline = try timeline(in: txn).forked(as: timelineID, at: forkIndex)
             timeline.role = .copy
             timeline.rejectedBy = nil
-            try sealOutsideLog(timeline.row, in: tables.cluster, key: ClusterTimeline.key, &txn)
+            try sealOutsideLog(TimelineRow(timeline), at: TimelineRow.key, &txn)
             let key = SessionKeys.Key(number: try sessionKeys(in: txn).current.number + 1, seed: SecureRandom.bytes(32))
-            try sealOutsideLog(SessionKeys(current: key).encode(), in: tables.cluster, key: StateKeys.sessionKeys, &txn)
-            try sealOutsideLog(RestorePause.row, in: tables.cluster, key: RestorePause.key, &txn)
+            try sealOutsideLog(SessionKeys(current: key), at: SessionKeys.key, &txn)
+            try sealOutsideLog(RestorePause(), at: RestorePause.key, &txn)
             for observer in schema.observers { try observer.separateFromOriginal(self, in: &txn) }
         }
         try environment.synchronize()
+    }
+
+    package func sealOutsideLog<Row>(_ row: Row, at key: RowKey<Row>, _ txn: inout WriteTransaction) throws {
+        try sealOutsideLog(row.encoded, in: tables[Row.table], key: ShortBytes { $0.write(raw: key.bytes) }, &txn)
     }
 
     /// Stores a sealed row, bypassing the log and the state hash. Only for a restore and ``Salvage``.

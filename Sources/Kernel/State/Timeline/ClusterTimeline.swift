@@ -128,3 +128,8 @@ extension ByteReader {
             id: id, role: role, ancestors: ancestors, rejectedBy: try optionalText(max: StateLimits.regionBytesMax))
     }
 }
+
+extension TimelineID: ByteCodable {
+    package init(from reader: inout ByteReader) throws(DecodingFailure) { self = try reader.timelineID() }
+    package func write(to bytes: inout [UInt8]) { bytes.write(self) }
+}

@@ -1,4 +1,3 @@
-internal import ByteCodec
 package import LMDB
 internal import Requests
 
@@ -14,14 +13,14 @@ extension Transition {
         if timeline.role == .copy, timeline.id == .founding { timeline = timeline.forked(as: newTimelineID, at: 0) }
         timeline.role = .successor
         timeline.rejectedBy = nil
-        try save(timeline, in: &txn)
+        try put(TimelineRow(timeline), in: &txn)
         recordSystemEvent(KernelAuditAction.successionDeclared, ["timeline": "\(timeline.id)"])
     }
 
     mutating func forkAfterRecovery(at commitIndex: UInt64, in txn: inout WriteTransaction) throws {
         var timeline = try store.timeline(in: txn).forked(as: newTimelineID, at: commitIndex)
         if timeline.role == .original { timeline.role = .successor }
-        try save(timeline, in: &txn)
+        try put(TimelineRow(timeline), in: &txn)
     }
 
     /// Makes the cluster a copy or superseded, since `region` accepts another one, and begins the ``RestorePause``.
@@ -30,9 +29,8 @@ extension Transition {
         var timeline = try store.timeline(in: txn)
         timeline.role = isSuperseded ? .superseded : .copy
         timeline.rejectedBy = region
-        try save(timeline, in: &txn)
-        let pauseKey = RestorePause.key
-        try seal(tables.cluster, key: pauseKey.span.bytes, in: &txn) { $0 += RestorePause.row }
+        try put(TimelineRow(timeline), in: &txn)
+        try put(RestorePause(), in: &txn)
         recordSystemEvent(isSuperseded ? KernelAuditAction.clusterSuperseded : .successionRefused, ["region": region])
     }
 
@@ -56,10 +54,5 @@ extension Transition {
         let effects = command.effects(in: store.schema)
         return effects.commit != .accessDates
             && (effects.resource != nil || !effects.otherResources.isEmpty || effects.permissions != .unchanged)
-    }
-
-    private mutating func save(_ timeline: ClusterTimeline, in txn: inout WriteTransaction) throws {
-        let key = ClusterTimeline.key
-        try seal(tables.cluster, key: key.span.bytes, in: &txn) { $0 += timeline.row }
     }
 }

@@ -165,7 +165,7 @@ final class RekeyingTests {
 
     @Test func anAutomaticRotationKeepsTheSessionKey() throws {
         try rotate()
-        #expect(try !fixture.dump().contains { $0.key == StateKeys.sessionKeys.array })
+        #expect(try !fixture.dump().contains { $0.key == SessionKeys.prefix })
     }
 
     @Test func aNewSessionKeyVerifiesBeforeItSigns() throws {
@@ -175,7 +175,7 @@ final class RekeyingTests {
         let during = try sessionKeys()
         let seed = try keyring.sessionSeed(term: 2)
         #expect(during.current == first && during.next == SessionKeys.Key(number: 2, seed: seed))
-        let row = try #require(try fixture.dump().first { $0.key == StateKeys.sessionKeys.array }).value
+        let row = try #require(try fixture.dump().first { $0.key == SessionKeys.prefix }).value
         let term = Keyring.term(ofRecord: row.span.bytes)
         #expect(term == 2, "the old keys never open the new seed")
         try rotate()
@@ -204,7 +204,9 @@ final class RekeyingTests {
     @Test func endingSessionsRevokesUnusedTokens() throws {
         _ = try fixture.createToken("unused")
         try fixture.apply(.region(.createToken(key: .of("pairing"), expiresAt: fixture.now.adding(days: 1))))
-        func count() throws -> Int { try fixture.store.joinTokenHashes().count + fixture.store.replicas.regionTokenKeys().count }
+        func count() throws -> Int {
+            try fixture.store.joinTokenHashes().count + fixture.store.replicas.regionTokenKeys().count
+        }
         try requestSessionKeyRotation()
         #expect(try count() == 2)
         try requestSessionKeyRotation(endsSessions: true)
@@ -236,7 +238,7 @@ final class RekeyingTests {
             [1], [0, 0, 0, 2, 1, 20], [1, 0, 0, 0, 3, 1, 30], [1, 0, 0, 0, 1, 1, 10], [0, 0, 0, 0, 0, 0, 0, 6],
             [1, 0, 0, 0, 7, 1],
         ]
-        let row = keys.encode()
+        let row = keys.encoded
         let decoded = try SessionKeys(decoding: row.span.bytes)
         #expect(row == Array(parts.joined()) && decoded == keys)
     }
@@ -260,7 +262,7 @@ final class RekeyingTests {
         state.undecryptableRow = "x"
         state.finishedAt = Timestamp(millisecondsSince1970: 6)
         var row: [UInt8] = []
-        state.encode(to: &row)
+        state.write(to: &row)
         let parts: [[UInt8]] = [
             [1, 3], long(9), [0, 0, 0, 3, 0, 0, 0, 2], long(5), [1, 5, 1, 7], long(4), [1, 1, 120, 0, 1], long(6),
         ]
