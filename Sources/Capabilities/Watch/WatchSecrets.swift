@@ -4,7 +4,8 @@ internal import JSON
 internal import NIOCore
 internal import State
 
-/// Waits for changes to resources, and reports those that the caller may read: see docs/reference/watch-api.md.
+/// Waits for changes to resources, and reports those that the caller may read: see
+/// docs/reference/api.md#wait-for-changes.
 enum WatchSecrets<Main: WatchKindProvider>: Operation {
     static var name: String { "WatchSecrets" }
     static var cost: CostClass { .watch }

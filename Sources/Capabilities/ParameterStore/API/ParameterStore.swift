@@ -2,7 +2,7 @@ package import API
 internal import Secrets
 
 extension Service {
-    /// AWS Systems Manager's Parameter Store: see docs/reference/parameter-store-api.md.
+    /// AWS Systems Manager's Parameter Store: see docs/reference/api.md#parameter-store.
     package static let parameterStore = Service(
         name: "ssm", format: .json(targetPrefix: "AmazonSSM."),
         operations: [
