@@ -207,7 +207,7 @@ let package = Package(
             module("Explain", on: ["Exposure", "SecretsManager"], unoptimized),
             module("Apply", on: ["Backups", "Explain", "Notifications"], unoptimized),
             .target(name: "ConsoleFiles", exclude: ["pages"]),
-            module("Console", on: ["ConsoleFiles", "Replicas"]),
+            module("Console", on: ["ConsoleFiles", "Operator"]),
             module("Kubernetes", on: ["Providers"], unoptimized),
         ]),
 

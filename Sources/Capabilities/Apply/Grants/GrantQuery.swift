@@ -1,9 +1,8 @@
-internal import CommandLine
 internal import API
+internal import CommandLine
 internal import Explain
 internal import Identities
 internal import Providers
-internal import Replicas
 internal import SignIn
 internal import State
 
@@ -42,7 +41,8 @@ struct GrantQuery: Codable, Sendable {
         guard plan.remarks.problems.isEmpty, !(plan.withdrawals + plan.changes).isEmpty else { return plan }
 
         if let blocker = try store.applyBlocker() { plan.remarks.blockers.append(blocker) }
-        if let home = try store.followedHome(of: account) {
+        // The state machine refuses changes to a copied account.
+        if let home = try store.schema.pairedClusters?.homeCluster(of: account, in: store) {
             plan.remarks.blockers.append("region \(home) is home to the account \(account); change it there")
         }
         do { try call?.authorize(planner.editor, since: identities, previewDeadline: .now + .seconds(1)) } catch {
@@ -79,11 +79,6 @@ struct GrantQuery: Codable, Sendable {
 }
 
 extension StateStore {
-    /// Returns the region from which this one copies the account. The state machine refuses changes to such a copy.
-    fileprivate func followedHome(of account: AccountID) throws -> String? {
-        try sharedAccounts.syncStates().contains { $0 == (account, .follows) } ? sharedAccounts.home()?.region : nil
-    }
-
     /// Returns why nothing can be applied yet. An earlier release would drop the record of which file manages an item.
     func applyBlocker() throws -> String? {
         let place =

@@ -7,7 +7,6 @@ internal import Keyring
 internal import Logging
 internal import Node
 internal import Operator
-internal import Replicas
 internal import Rotation
 internal import Seals
 internal import Secrets
@@ -107,7 +106,7 @@ extension SnapshotCommands {
             let regions: [String]
             do {
                 (restored, store) = try await restore(source, as: node, to: directory, undo: directorySetup.undo)
-                regions = try store.replicas.regions().map(\.region.name)
+                regions = try store.pairedClusters().map(\.name)
                 // The keyring file marks a directory as a node's, so it is written last.
                 try source.keyring.write(
                     to: directory.keyringFile, restoredWith: source.sealKey, isInitialSeal: !seal.isKeyFileOverridden)

@@ -1,6 +1,5 @@
 internal import Node
 internal import Operator
-internal import Replicas
 internal import State
 internal import Telemetry
 
@@ -24,11 +23,13 @@ struct ClusterDescription: Encodable {
             status.nodes[index].stateHashIndex = nil
         }
         cluster = status
-        regions = try store.replicas.regions().map { record in
-            let lag = try RegionLag(of: record.region.name, in: store, at: WallClock.now)
-            return PairedRegion(
-                region: record.region.name, paused: record.isPaused, pendingChanges: lag.changeCount,
-                lagSeconds: lag.seconds)
+        regions = try store.pairedClusters().compactMap { paired in
+            let lag = try store.schema.pairedClusters?.lag(of: paired.name, in: store, at: WallClock.now)
+            return lag.map {
+                PairedRegion(
+                    region: paired.name, paused: paired.isPaused, pendingChanges: $0.changeCount, lagSeconds: $0.seconds
+                )
+            }
         }
     }
 }

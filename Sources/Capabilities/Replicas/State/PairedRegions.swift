@@ -58,6 +58,16 @@ struct PairedRegions: PairedClusterRegistry {
     func homeCluster(namedBy failure: StoreFailure) -> String? {
         if case .refusal(RegionFailure.homeIs(let home)) = failure { home } else { nil }
     }
+
+    func homeCluster(of account: AccountID, in store: StateStore) throws -> String? {
+        let accounts = store.sharedAccounts
+        return try accounts.syncStates().contains { $0 == (account, .follows) } ? accounts.home()?.region : nil
+    }
+
+    func lag(of name: String, in store: StateStore, at now: Timestamp) throws -> (changeCount: Int, seconds: Double) {
+        let lag = try RegionLag(of: name, in: store, at: now)
+        return (lag.changeCount, lag.seconds)
+    }
 }
 
 extension CARotation {

@@ -36,6 +36,12 @@ package protocol PairedClusterRegistry: StateObserver {
 
     /// If `failure` says that the account must be changed in a paired cluster, returns that cluster's name.
     func homeCluster(namedBy failure: StoreFailure) -> String?
+
+    /// Returns the paired cluster from which this one copies the account, if any.
+    func homeCluster(of account: AccountID, in store: StateStore) throws -> String?
+
+    /// Returns how many changes a paired cluster has not confirmed, and the age of the oldest.
+    func lag(of name: String, in store: StateStore, at now: Timestamp) throws -> (changeCount: Int, seconds: Double)
 }
 
 extension StateStore {

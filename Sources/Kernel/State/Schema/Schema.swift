@@ -16,7 +16,7 @@ package final class Schema: Sendable {
     let sweptTables: Set<SweptTable>
     /// Sorted by level.
     let migrations: [Migration]
-    let pairedClusters: (any PairedClusterRegistry)?
+    package let pairedClusters: (any PairedClusterRegistry)?
     /// In the order of their capabilities.
     let salvageSteps: [Salvage.Step]
     let overdueDeletionListers: [OverdueDeletion.Lister]
