@@ -60,7 +60,7 @@ struct KeyFormatTests {
             06 \(idHex) 0169
             07 \(idHex)
             """)
-        #expect(hex(KeyRowKind.alias.rowKey(AccountID.nobody, "a")) == "02\(accountHex)61")
+        #expect(hex(KeyAlias.key("a", of: .nobody).bytes) == "02\(accountHex)61")
     }
 
     @Test func `changing a secret's key has a stable encoding`() throws {

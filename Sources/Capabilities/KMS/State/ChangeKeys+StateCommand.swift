@@ -11,11 +11,14 @@ extension Command {
 extension ChangeKeys: StateCommand {
     package static let tags = [24]
 
-    package init(tag: Int, from reader: inout ByteReader) throws(DecodingFailure) { self = try reader.changeKeys() }
+    package init(tag: Int, from reader: inout ByteReader) throws(DecodingFailure) {
+        self.init(basis: try reader.accessBasis(), changes: try reader.list(max: KeyCopy.listCountMax))
+    }
 
     package func write(to bytes: inout [UInt8]) {
         bytes.write(UInt8(Self.tags[0]))
-        bytes.write(self)
+        bytes.write(basis)
+        bytes.write(list: changes)
     }
 
     package var level: FeatureLevel { .v0_6 }

@@ -6,7 +6,8 @@ package import State
 /// The commands and tables that KMS adds to the replicated state.
 package enum KMSState {
     package static let description = StateDescription(
-        commands: [ChangeKeys.self], tables: [.keys, .keyMaterial], salvage: { try $0.salvageKeys() },
+        commands: [ChangeKeys.self], tables: [.keys, .keyMaterial],
+        rows: [KeyRecord.self, KeyAlias.self, KeyGrant.self, StoredKeyMaterial.self], salvage: { try $0.salvageKeys() },
         listOverdueDeletions: { store, time, limit in
             try store.kms.keys { $0.isDeletionDue(by: time) }.prefix(limit).map {
                 OverdueDeletion(.key, arn: $0.id.arn(in: store.scope))
@@ -20,10 +21,9 @@ extension StateTables {
 }
 
 extension TableDescription {
-    /// Row kind, account, name -> sealed record of a KMS key, an alias or a grant.
+    /// Holds each ``KeyRecord``, ``KeyAlias`` and ``KeyGrant``.
     package static let keys = TableDescription("keys", snapshotOrder: 23, sweep: .sealed(.keys), verify: nil)
-    /// Maps a version of a KMS key (``KeyGeneration/reference``) to its key material. The keyring wraps the material
-    /// with that reference as context, and the row is then encrypted.
+    /// ``KeyGeneration/reference`` -> sealed ``StoredKeyMaterial``.
     static let keyMaterial = TableDescription(
         "keyMaterial", snapshotOrder: 24,
         sweep: .sealed(.keyMaterial) { row, key, transition in try transition.rewrap(material: row, at: key) },

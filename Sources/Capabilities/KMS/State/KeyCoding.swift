@@ -1,187 +1,203 @@
-import ByteCodec
-import State
+package import ByteCodec
+package import State
 
-/// The kinds of row in the `keys` table. Row keys have the form `kind | account | name`.
-enum KeyRowKind: UInt8 {
-    case key = 1
-    case alias = 2
-    case grant = 3
+/// The first byte of each row of ``TableDescription/keys``.
+private let rowFormat: UInt8 = 1
 
-    /// The format version, stored as the first byte of each row.
-    fileprivate static let formatVersion: UInt8 = 1
-
-    func rowKey(_ account: AccountID, _ name: String = "") -> [UInt8] {
-        [rawValue] + StateKeys.account(account).array + Array(name.utf8)
+extension KeyID: ByteCodable {
+    package init(from reader: inout ByteReader) throws(DecodingFailure) {
+        self.init(account: try reader.read(), uuidValue: try reader.number())
     }
-    func rowKey(_ id: KeyID, _ name: String = "") -> [UInt8] { rowKey(id.account, id.uuid + name) }
+
+    package func write(to bytes: inout [UInt8]) {
+        bytes.write(account)
+        bytes.write(uuidValue)
+    }
 }
 
-extension ByteWriter {
-    private mutating func write(_ id: KeyID) {
-        write(id.account)
-        write(id.uuidValue)
+extension StateRow {
+    /// Builds `prefix | account | name`. The name has no length, so rows are sorted by it.
+    fileprivate static func makeKey(_ account: AccountID, _ name: String) -> RowKey<Self> {
+        makeKey {
+            $0.write(account)
+            $0 += name.utf8
+        }
+    }
+}
+
+extension KeyRecord: StateRow {
+    package static let table = TableDescription.keys
+    package static let prefix: [UInt8] = [1]
+
+    static func key(_ id: KeyID) -> RowKey<Self> { makeKey(id.account, id.uuid) }
+    static func all(of account: AccountID) -> RowKey<Self> { makeKey(account, "") }
+
+    package init(from reader: inout ByteReader) throws(DecodingFailure) {
+        try reader.expect(rowFormat)
+        self.init(id: try reader.read(), createdAt: try reader.read(), policy: try reader.text())
+        switch try reader.number(UInt8.self) {
+        case 1: state = .enabled
+        case 2: state = .disabled
+        case 3: state = .pendingDeletion(try reader.read())
+        default: throw .unknownValue
+        }
+        description = try reader.text()
+        tags = try reader.pairs()
+        if try reader.flag() { schedule = Schedule(days: try reader.read(), periodStart: try reader.read()) }
+        rotations = try reader.list(max: KeyCopy.listCountMax) { reader throws(DecodingFailure) in
+            Rotation(at: try reader.read(), isOnDemand: try reader.flag())
+        }
     }
 
-    mutating func write(_ key: KeyRecord) {
-        write(KeyRowKind.formatVersion)
-        write(key.id)
-        write(key.createdAt)
-        write(key.policy)
-        switch key.state {
-        case .enabled: write(UInt8(1))
-        case .disabled: write(UInt8(2))
+    package func write(to bytes: inout [UInt8]) {
+        bytes.write(rowFormat)
+        bytes.write(id)
+        bytes.write(createdAt)
+        bytes.write(policy)
+        switch state {
+        case .enabled: bytes.write(UInt8(1))
+        case .disabled: bytes.write(UInt8(2))
         case .pendingDeletion(let date):
-            write(UInt8(3))
-            write(date)
+            bytes.write(UInt8(3))
+            bytes.write(date)
         }
-        write(key.description)
-        write(list: key.tags) { $0.write($1) }
-        write(optional: key.schedule) {
+        bytes.write(description)
+        bytes.write(list: tags)
+        bytes.write(optional: schedule) {
             $0.write($1.days)
             $0.write($1.periodStart)
         }
-        write(list: key.rotations) {
+        bytes.write(list: rotations) {
             $0.write($1.at)
             $0.write($1.isOnDemand)
         }
     }
+}
 
-    mutating func write(_ alias: KeyAlias) {
-        write(KeyRowKind.formatVersion)
-        write(alias.name)
-        write(alias.key)
-        write(alias.createdAt)
-        write(alias.changedAt)
+extension KeyAlias: StateRow {
+    package static let table = TableDescription.keys
+    package static let prefix: [UInt8] = [2]
+
+    static func key(_ name: String, of account: AccountID) -> RowKey<Self> { makeKey(account, name) }
+    static func all(of account: AccountID) -> RowKey<Self> { makeKey(account, "") }
+
+    package init(from reader: inout ByteReader) throws(DecodingFailure) {
+        try reader.expect(rowFormat)
+        self.init(
+            name: try reader.text(max: Self.nameBytesMax), key: try reader.read(), createdAt: try reader.read(),
+            changedAt: try reader.read())
     }
 
-    mutating func write(_ grant: KeyGrant) {
-        write(KeyRowKind.formatVersion)
-        write(grant.key)
-        write(grant.issuer)
-        write(grant.createdAt)
-        write(grant.grantee)
-        write(list: grant.scope.operations) { $0.write($1) }
-        write(optional: grant.scope.constraint) { writer, constraint in
-            writer.write(list: constraint.context.pairs) { $0.write($1) }
-            writer.write(constraint.isExact)
+    package func write(to bytes: inout [UInt8]) {
+        bytes.write(rowFormat)
+        bytes.write(name)
+        bytes.write(key)
+        bytes.write(createdAt)
+        bytes.write(changedAt)
+    }
+}
+
+extension KeyGrant: StateRow {
+    package static let table = TableDescription.keys
+    package static let prefix: [UInt8] = [3]
+
+    static func key(_ id: String, on key: KeyID) -> RowKey<Self> { makeKey(key.account, key.uuid + id) }
+    static func all(on key: KeyID) -> RowKey<Self> { makeKey(key.account, key.uuid) }
+
+    package init(from reader: inout ByteReader) throws(DecodingFailure) {
+        try reader.expect(rowFormat)
+        self.init(
+            key: try reader.read(), issuer: try reader.read(), createdAt: try reader.read(), grantee: try reader.text(),
+            scope: Scope(
+                operations: try reader.texts(max: KeyCopy.listCountMax, bytesMax: .max),
+                constraint: try reader.flag()
+                    ? Constraint(EncryptionContext(try reader.pairs()), isExact: try reader.flag()) : nil))
+        id = try reader.text(max: Self.idBytesMax)
+        name = try reader.optionalText(max: .max)
+        retiringPrincipal = try reader.optionalText(max: .max)
+    }
+
+    package func write(to bytes: inout [UInt8]) {
+        bytes.write(rowFormat)
+        bytes.write(key)
+        bytes.write(issuer)
+        bytes.write(createdAt)
+        bytes.write(grantee)
+        bytes.write(list: scope.operations)
+        bytes.write(optional: scope.constraint) {
+            $0.write(list: $1.context.pairs)
+            $0.write($1.isExact)
         }
-        write(grant.id)
-        write(optional: grant.name) { $0.write($1) }
-        write(optional: grant.retiringPrincipal) { $0.write($1) }
+        bytes.write(id)
+        bytes.write(optional: name)
+        bytes.write(optional: retiringPrincipal)
+    }
+}
+
+/// The material of one generation of a key. The keyring wraps it with ``KeyGeneration/reference`` as context.
+struct StoredKeyMaterial: StateRow {
+    static let table = TableDescription.keyMaterial
+    static func key(reference: String) -> RowKey<Self> { makeKey { $0 += reference.utf8 } }
+
+    let wrapped: [UInt8]
+
+    init(wrapped: [UInt8]) { self.wrapped = wrapped }
+    init(from reader: inout ByteReader) throws(DecodingFailure) { wrapped = try reader.rest() }
+    func write(to bytes: inout [UInt8]) { bytes += wrapped }
+}
+
+extension KeyChange: ByteCodable {
+    package init(from reader: inout ByteReader) throws(DecodingFailure) {
+        switch try reader.number(UInt8.self) {
+        case 1: self = .key(try reader.read())
+        case 2:
+            self = .material(
+                KeyGeneration(key: try reader.read(), number: Int(try reader.number(UInt32.self))),
+                wrapped: try reader.field(max: StateLimits.wrappedDataKeyBytesMax))
+        case 3: self = .alias(try reader.read())
+        case 4: self = .removeAlias(try reader.text(max: KeyAlias.nameBytesMax))
+        case 5: self = .grant(try reader.read())
+        case 6: self = .removeGrant(try reader.read(), id: try reader.text(max: KeyGrant.idBytesMax))
+        case 7: self = .destroy(try reader.read())
+        default: throw .unknownValue
+        }
     }
 
-    mutating func write(_ command: ChangeKeys) {
-        write(command.basis)
-        write(list: command.changes) { $0.write(change: $1) }
-    }
-
-    private mutating func write(change: KeyChange) {
-        switch change {
+    package func write(to bytes: inout [UInt8]) {
+        switch self {
         case .key(let key):
-            write(UInt8(1))
-            write(key)
+            bytes.write(UInt8(1))
+            bytes.write(key)
         case .material(let generation, let wrapped):
-            write(UInt8(2))
-            write(generation.key)
-            write(UInt32(generation.number))
-            write(field: wrapped)
+            bytes.write(UInt8(2))
+            bytes.write(generation.key)
+            bytes.write(UInt32(generation.number))
+            bytes.write(field: wrapped)
         case .alias(let alias):
-            write(UInt8(3))
-            write(alias)
+            bytes.write(UInt8(3))
+            bytes.write(alias)
         case .removeAlias(let name):
-            write(UInt8(4))
-            write(name)
+            bytes.write(UInt8(4))
+            bytes.write(name)
         case .grant(let grant):
-            write(UInt8(5))
-            write(grant)
+            bytes.write(UInt8(5))
+            bytes.write(grant)
         case .removeGrant(let key, let id):
-            write(UInt8(6))
-            write(key)
-            write(id)
+            bytes.write(UInt8(6))
+            bytes.write(key)
+            bytes.write(id)
         case .destroy(let key):
-            write(UInt8(7))
-            write(key)
+            bytes.write(UInt8(7))
+            bytes.write(key)
         }
     }
 }
 
 extension ByteReader {
-    /// Maximum length of any decoded list; far more than the API allows.
-    private static var keyListMax: Int { 65_536 }
-
-    private mutating func keyID() throws(DecodingFailure) -> KeyID {
-        KeyID(account: try account(), uuidValue: try number())
-    }
-    private mutating func grantID() throws(DecodingFailure) -> String { try text(max: KeyGrant.idBytesMax) }
-
-    private mutating func pairs() throws(DecodingFailure) -> [Tag] {
-        try list(max: Self.keyListMax) { reader throws(DecodingFailure) in
+    /// Reads tags or an encryption context, whose texts may be longer than a tag's.
+    fileprivate mutating func pairs() throws(DecodingFailure) -> [Tag] {
+        try list(max: KeyCopy.listCountMax) { reader throws(DecodingFailure) in
             Tag(key: TagKey(try reader.text()), value: try reader.text())
-        }
-    }
-
-    mutating func keyRecord() throws(DecodingFailure) -> KeyRecord {
-        try expect(KeyRowKind.formatVersion)
-        var key = KeyRecord(id: try keyID(), createdAt: try timestamp(), policy: try text())
-        switch try number(UInt8.self) {
-        case 1: key.state = .enabled
-        case 2: key.state = .disabled
-        case 3: key.state = .pendingDeletion(try timestamp())
-        default: throw .unknownValue
-        }
-        key.description = try text()
-        key.tags = try pairs()
-        if try flag() { key.schedule = KeyRecord.Schedule(days: try number(), periodStart: try timestamp()) }
-        key.rotations = try list(max: Self.keyListMax) { reader throws(DecodingFailure) in
-            KeyRecord.Rotation(at: try reader.timestamp(), isOnDemand: try reader.flag())
-        }
-        return key
-    }
-
-    mutating func keyAlias() throws(DecodingFailure) -> KeyAlias {
-        try expect(KeyRowKind.formatVersion)
-        return KeyAlias(
-            name: try text(max: KeyAlias.nameBytesMax), key: try keyID(), createdAt: try timestamp(),
-            changedAt: try timestamp())
-    }
-
-    mutating func keyGrant() throws(DecodingFailure) -> KeyGrant {
-        try expect(KeyRowKind.formatVersion)
-        var grant = KeyGrant(
-            key: try keyID(), issuer: try account(), createdAt: try timestamp(), grantee: try text(),
-            scope: try grantScope())
-        grant.id = try grantID()
-        grant.name = try optionalText(max: .max)
-        grant.retiringPrincipal = try optionalText(max: .max)
-        return grant
-    }
-
-    private mutating func grantScope() throws(DecodingFailure) -> KeyGrant.Scope {
-        let operations = try list(max: Self.keyListMax) { reader throws(DecodingFailure) in try reader.text() }
-        let constraint = try flag() ? KeyGrant.Constraint(EncryptionContext(try pairs()), isExact: try flag()) : nil
-        return KeyGrant.Scope(operations: operations, constraint: constraint)
-    }
-
-    mutating func changeKeys() throws(DecodingFailure) -> ChangeKeys {
-        let basis = try accessBasis()
-        return ChangeKeys(
-            basis: basis,
-            changes: try list(max: Self.keyListMax) { reader throws(DecodingFailure) in try reader.keyChange() })
-    }
-
-    private mutating func keyChange() throws(DecodingFailure) -> KeyChange {
-        switch try number(UInt8.self) {
-        case 1: return .key(try keyRecord())
-        case 2:
-            return .material(
-                KeyGeneration(key: try keyID(), number: Int(try number(UInt32.self))),
-                wrapped: try field(max: StateLimits.wrappedDataKeyBytesMax))
-        case 3: return .alias(try keyAlias())
-        case 4: return .removeAlias(try text(max: KeyAlias.nameBytesMax))
-        case 5: return .grant(try keyGrant())
-        case 6: return .removeGrant(try keyID(), id: try grantID())
-        case 7: return .destroy(try keyID())
-        default: throw .unknownValue
         }
     }
 }

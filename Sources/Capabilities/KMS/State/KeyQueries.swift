@@ -47,16 +47,10 @@ package struct KeyQueries: Sendable {
     ///
     /// - Parameter cursor: Only entries after this one are returned. The other list queries use it in the same way.
     package func keyUUIDs(of account: AccountID, after cursor: String = "", limit: Int = .max) throws -> [String] {
-        var uuids: [String] = []
-        try store.environment.read { txn in
-            let prefix = KeyRowKind.key.rowKey(account)
-            try store.tables.keys.raw.forEach(
-                prefix: prefix.span.bytes, from: .after(KeyRowKind.key.rowKey(account, cursor)), in: txn
-            ) { key, _ in
-                uuids.append(key.withUnsafeBytes { String(decoding: $0.dropFirst(prefix.count), as: UTF8.self) })
-                return uuids.count < limit ? .continue : .stop
-            }
-        }
+        let prefix = KeyRecord.all(of: account)
+        var uuids = try store.environment.read { txn in
+            try store.keys(prefix, from: .after(prefix.bytes + cursor.utf8), limit: limit, in: txn)
+        }.map { String(decoding: $0.bytes.dropFirst(prefix.bytes.count), as: UTF8.self) }
         for builtIn in [DefaultKey.id(in: account).uuid, ParameterDefaultKey.id(in: account).uuid]
         where builtIn > cursor {
             uuids.insert(builtIn, at: uuids.firstIndex { $0 > builtIn } ?? uuids.count)
@@ -66,23 +60,13 @@ package struct KeyQueries: Sendable {
 
     /// Returns the matching keys of all accounts.
     package func keys(where isIncluded: (KeyRecord) -> Bool) throws -> [KeyRecord] {
-        try store.environment.read { txn in
-            try keyRows([KeyRowKind.key.rawValue], in: txn) { reader throws(DecodingFailure) in
-                let key = try reader.keyRecord()
-                return isIncluded(key) ? key : nil
-            }
-        }
+        try store.environment.read { txn in try rows(KeyRecord.all, in: txn, where: isIncluded) }
     }
 
     /// Returns an account's aliases sorted by name, including those of the default keys.
     package func aliases(of account: AccountID, after cursor: String = "", limit: Int = .max) throws -> [KeyAlias] {
         try store.environment.read { txn -> [KeyAlias] in
-            var results: [KeyAlias] = try keyRows(
-                KeyRowKind.alias.rowKey(account), after: cursor, limit: limit, in: txn
-            ) {
-                reader throws(DecodingFailure) in
-                try reader.keyAlias()
-            }
+            var results = try rows(KeyAlias.all(of: account), after: cursor, limit: limit, in: txn)
             for name in [DefaultKey.alias, ParameterDefaultKey.alias] where name > cursor {
                 guard let builtIn = try aliasIncludingSSMDefault(name, of: account, in: txn) else { continue }
                 results.insert(builtIn, at: results.firstIndex { $0.name > builtIn.name } ?? results.count)
@@ -112,11 +96,7 @@ package struct KeyQueries: Sendable {
         where isIncluded: (KeyGrant) -> Bool = { _ in true }
     ) throws -> [KeyGrant] {
         try store.environment.read { txn in
-            try keyRows(KeyRowKind.grant.rowKey(key), after: cursor, limit: limit, in: txn) {
-                reader throws(DecodingFailure) in
-                let grant = try reader.keyGrant()
-                return isIncluded(grant) ? grant : nil
-            }
+            try rows(KeyGrant.all(on: key), after: cursor, limit: limit, in: txn, where: isIncluded)
         }
     }
 
@@ -152,12 +132,7 @@ package struct KeyQueries: Sendable {
 
     /// Returns the grants with this retiring principal, on the keys of all accounts.
     package func grants(retirableBy principal: String) throws -> [KeyGrant] {
-        try store.environment.read { txn in
-            try keyRows([KeyRowKind.grant.rawValue], in: txn) { reader throws(DecodingFailure) in
-                let grant = try reader.keyGrant()
-                return grant.retiringPrincipal == principal ? grant : nil
-            }
-        }
+        try store.environment.read { txn in try rows(KeyGrant.all, in: txn) { $0.retiringPrincipal == principal } }
     }
 
     // MARK: Material
@@ -203,10 +178,8 @@ package struct KeyQueries: Sendable {
         -> KeyMaterial?
     {
         let reference = generation.reference
-        guard let wrapped = try store.open(store.tables.keyMaterial, key: reference.utf8.span.bytes, in: txn) else {
-            return nil
-        }
-        return try KeyMaterial(wrapped: wrapped, reference: reference, keyring: store.keyring)
+        guard let row = try store.get(StoredKeyMaterial.key(reference: reference), in: txn) else { return nil }
+        return try KeyMaterial(wrapped: row.wrapped, reference: reference, keyring: store.keyring)
     }
 
     /// Resolves a name to a key ID, or returns nil for an unknown alias. It does not check that the key exists.
@@ -225,28 +198,16 @@ package struct KeyQueries: Sendable {
             guard let key = try key(DefaultKey.id(in: account), in: txn) else { return nil }
             return KeyAlias(name: name, key: key.id, createdAt: key.createdAt, changedAt: key.createdAt)
         }
-        let rowKey = KeyRowKind.alias.rowKey(account, name)
-        guard name.utf8.count <= KeyAlias.nameBytesMax,
-            let row = try store.open(store.tables.keys, key: rowKey.span.bytes, in: txn)
-        else { return nil }
-        return try decode(keyRow: row) { reader throws(DecodingFailure) in try reader.keyAlias() }
+        return name.utf8.count <= KeyAlias.nameBytesMax ? try store.get(KeyAlias.key(name, of: account), in: txn) : nil
     }
 
     private func grant(_ id: String, on key: KeyID, in txn: borrowing some Transaction & ~Copyable) throws -> KeyGrant?
     {
-        let rowKey = KeyRowKind.grant.rowKey(key, id)
-        guard id.utf8.count <= KeyGrant.idBytesMax,
-            let row = try store.open(store.tables.keys, key: rowKey.span.bytes, in: txn)
-        else { return nil }
-        return try decode(keyRow: row) { reader throws(DecodingFailure) in try reader.keyGrant() }
+        id.utf8.count <= KeyGrant.idBytesMax ? try store.get(KeyGrant.key(id, on: key), in: txn) : nil
     }
 
     package func key(_ id: KeyID, in txn: borrowing some Transaction & ~Copyable) throws -> KeyRecord? {
-        guard id.isDefault else {
-            return try keyRows(KeyRowKind.key.rowKey(id), in: txn) { reader throws(DecodingFailure) in
-                try reader.keyRecord()
-            }.first
-        }
+        guard id.isDefault else { return try store.get(KeyRecord.key(id), in: txn) }
         guard let row = try store.open(store.tables.accounts, key: StateKeys.account(id.account).span.bytes, in: txn)
         else {
             return nil
@@ -256,64 +217,42 @@ package struct KeyQueries: Sendable {
     }
 
     package func aliases(of account: AccountID, in txn: borrowing some Transaction & ~Copyable) throws -> [KeyAlias] {
-        try keyRows(KeyRowKind.alias.rowKey(account), in: txn) { reader throws(DecodingFailure) in try reader.keyAlias()
-        }
-    }
-
-    func grants(on key: KeyID, in txn: borrowing some Transaction & ~Copyable) throws -> [KeyGrant] {
-        try keyRows(KeyRowKind.grant.rowKey(key), in: txn) { reader throws(DecodingFailure) in try reader.keyGrant() }
+        try store.rows(KeyAlias.all(of: account), in: txn)
     }
 
     /// Decodes the key stored in a row. Returns nil for an alias or grant row.
     package func key(inRow row: [UInt8], _ txn: borrowing ReadTransaction) throws -> KeyRecord? {
-        guard row.first == KeyRowKind.key.rawValue,
-            let plaintext = try store.open(store.tables.keys, key: row.span.bytes, in: txn)
-        else { return nil }
-        return try decode(keyRow: plaintext) { reader throws(DecodingFailure) in try reader.keyRecord() }
+        row.starts(with: KeyRecord.prefix) ? try store.get(RowKey(stored: row), in: txn) : nil
     }
 
     /// Decodes a decrypted row of ``TableDescription/keys``, as the change that writes it.
     package func keyChange(rowKey: [UInt8], content: [UInt8]) throws -> KeyChange {
-        try decode(keyRow: content) { reader throws(DecodingFailure) in
-            switch rowKey.first.flatMap({ KeyRowKind(rawValue: $0) }) {
-            case .key: return .key(try reader.keyRecord())
-            case .alias: return .alias(try reader.keyAlias())
-            case .grant: return .grant(try reader.keyGrant())
-            case nil: throw .unknownValue
+        try store.decode(store.tables.keys) {
+            switch Array(rowKey.prefix(1)) {
+            case KeyRecord.prefix: .key(try KeyRecord(decoding: content.span.bytes))
+            case KeyAlias.prefix: .alias(try KeyAlias(decoding: content.span.bytes))
+            case KeyGrant.prefix: .grant(try KeyGrant(decoding: content.span.bytes))
+            default: throw DecodingFailure.unknownValue
             }
         }
     }
 
     /// Returns the KMS key that an alias or grant row refers to, or nil for the row of a KMS key itself.
     func kmsKeyID(referencedByRow row: [UInt8], in txn: borrowing WriteTransaction) throws -> KeyID? {
-        guard row.first != KeyRowKind.key.rawValue,
-            let plaintext = try store.open(store.tables.keys, key: row.span.bytes, in: txn)
-        else { return nil }
-        return try decode(keyRow: plaintext) { reader throws(DecodingFailure) in
-            row.first == KeyRowKind.alias.rawValue ? try reader.keyAlias().key : try reader.keyGrant().key
-        }
+        if row.starts(with: KeyRecord.prefix) { return nil }
+        if row.starts(with: KeyAlias.prefix) { return try store.get(RowKey<KeyAlias>(stored: row), in: txn)?.key }
+        return try store.get(RowKey<KeyGrant>(stored: row), in: txn)?.key
     }
 
-    private func keyRows<Row>(
-        _ prefix: [UInt8], after cursor: String = "", limit: Int = .max, in txn: borrowing some Transaction & ~Copyable,
-        _ read: (inout ByteReader) throws(DecodingFailure) -> Row?
+    private func rows<Row>(
+        _ prefix: RowKey<Row>, after cursor: String = "", limit: Int = .max, in txn: borrowing ReadTransaction,
+        where isIncluded: (Row) -> Bool = { _ in true }
     ) throws -> [Row] {
         var rows: [Row] = []
-        let start: Start<[UInt8]> = cursor.isEmpty ? .edge : .after(prefix + Array(cursor.utf8))
-        try store.tables.keys.raw.forEach(prefix: prefix.span.bytes, from: start, in: txn) { key, sealed in
-            if let row = try decode(
-                keyRow: try store.keyring.openRecord(sealed, table: store.tables.keys.name, key: key), read)
-            {
-                rows.append(row)
-            }
+        try store.scan(prefix, from: cursor.isEmpty ? .edge : .after(prefix.bytes + cursor.utf8), in: txn) { _, row in
+            if isIncluded(row) { rows.append(row) }
             return rows.count < limit ? .continue : .stop
         }
         return rows
-    }
-
-    private func decode<Row>(keyRow row: [UInt8], _ read: (inout ByteReader) throws(DecodingFailure) -> Row) throws
-        -> Row
-    {
-        try store.decode(store.tables.keys) { try ByteReader.decode(row.span.bytes, read) }
     }
 }

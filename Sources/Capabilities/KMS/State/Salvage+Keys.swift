@@ -19,7 +19,7 @@ extension Salvage {
                 try recreateAccountRow(key.id.account, in: &txn)
                 survivingKeys.insert(key.id)
                 for generation in key.generations {
-                    let reference = Array(generation.reference.utf8)
+                    let reference = StoredKeyMaterial.key(reference: generation.reference).bytes
                     referencedMaterial.insert(reference)
                     guard (try? store.kms.material(generation, in: txn)) == nil else { continue }
                     // Replace the lost material, so that the key and its other generations stay usable.

@@ -1,4 +1,3 @@
-import ByteCodec
 import Keyring
 internal import LMDB
 internal import State
@@ -15,17 +14,15 @@ extension Transition {
     private mutating func applyKeyChange(_ change: KeyChange, in txn: inout WriteTransaction) throws {
         if let row = change.journalRow { store.journal.recordChange(row, of: mutation.account, at: index) }
         switch change {
-        case .key(let key): try seal(keyRow: KeyRowKind.key.rowKey(key.id), in: &txn) { $0.write(key) }
-        case .alias(let alias):
-            try seal(keyRow: KeyRowKind.alias.rowKey(mutation.account, alias.name), in: &txn) { $0.write(alias) }
-        case .grant(let grant):
-            try seal(keyRow: KeyRowKind.grant.rowKey(grant.key, grant.id), in: &txn) { $0.write(grant) }
-        case .removeAlias(let name): try delete(keyRow: KeyRowKind.alias.rowKey(mutation.account, name), in: &txn)
-        case .removeGrant(let key, let id): try delete(keyRow: KeyRowKind.grant.rowKey(key, id), in: &txn)
+        case .key(let key): try put(key, at: KeyRecord.key(key.id), in: &txn)
+        case .alias(let alias): try put(alias, at: KeyAlias.key(alias.name, of: mutation.account), in: &txn)
+        case .grant(let grant): try put(grant, at: KeyGrant.key(grant.id, on: grant.key), in: &txn)
+        case .removeAlias(let name): try delete(KeyAlias.key(name, of: mutation.account), in: &txn)
+        case .removeGrant(let key, let id): try delete(KeyGrant.key(id, on: key), in: &txn)
         case .destroy(let id): try destroy(id, in: &txn)
         case .material(let generation, let wrapped):
-            let reference = generation.reference
-            try seal(tables.keyMaterial, key: reference.utf8.span.bytes, plaintext: wrapped.span.bytes, in: &txn)
+            let key = StoredKeyMaterial.key(reference: generation.reference)
+            try put(StoredKeyMaterial(wrapped: wrapped), at: key, in: &txn)
             if generation.number > 1 { recordSystemEvent(.rotateKey, onKey: generation.key) }
         }
     }
@@ -35,13 +32,13 @@ extension Transition {
         for alias in try store.kms.aliases(of: id.account, in: txn) where alias.key == id {
             try applyKeyChange(.removeAlias(alias.name), in: &txn)
         }
-        for grant in try store.kms.grants(on: id, in: txn) {
+        for grant in try store.rows(KeyGrant.all(on: id), in: txn) {
             try applyKeyChange(.removeGrant(id, id: grant.id), in: &txn)
         }
-        for reference in key.generations.map(\.reference) {
-            try delete(tables.keyMaterial, key: reference.utf8.span.bytes, in: &txn)
+        for generation in key.generations {
+            try delete(StoredKeyMaterial.key(reference: generation.reference), in: &txn)
         }
-        try delete(keyRow: KeyRowKind.key.rowKey(id), in: &txn)
+        try delete(KeyRecord.key(id), in: &txn)
         recordSystemEvent(.deleteKey, onKey: id)
         try requestKeyRotation(in: &txn)
     }
@@ -49,16 +46,6 @@ extension Transition {
     private mutating func recordSystemEvent(_ action: KMSAuditAction, onKey key: KeyID) {
         let scope = store.scope
         recordSystemEvent(action, of: "kms") { $0.add(key: .key(key), in: scope) }
-    }
-
-    private mutating func seal(keyRow: [UInt8], in txn: inout WriteTransaction, _ encode: (inout [UInt8]) -> Void)
-        throws
-    {
-        try seal(tables.keys, key: keyRow.span.bytes, in: &txn, encode)
-    }
-
-    private mutating func delete(keyRow: [UInt8], in txn: inout WriteTransaction) throws {
-        try delete(tables.keys, key: keyRow.span.bytes, in: &txn)
     }
 }
 
