@@ -55,3 +55,18 @@ extension ByteReader {
         return scope.arn(account: try account(), try reference())
     }
 }
+
+extension SecretName: ByteCodable {
+    package init(from reader: inout ByteReader) throws(DecodingFailure) { self = try reader.name() }
+    package func write(to bytes: inout [UInt8]) { bytes.write(self) }
+}
+
+extension SecretReference: ByteCodable {
+    package init(from reader: inout ByteReader) throws(DecodingFailure) { self = try reader.reference() }
+    package func write(to bytes: inout [UInt8]) { bytes.write(self) }
+}
+
+extension SecretARN: ByteCodable {
+    package init(from reader: inout ByteReader) throws(DecodingFailure) { self = try reader.arn() }
+    package func write(to bytes: inout [UInt8]) { bytes.write(self) }
+}

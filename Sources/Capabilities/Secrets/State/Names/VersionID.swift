@@ -119,3 +119,8 @@ extension ByteReader {
         return VersionID(try text(max: StateLimits.versionIDBytesMax))
     }
 }
+
+extension VersionID: ByteCodable {
+    package init(from reader: inout ByteReader) throws(DecodingFailure) { self = try reader.versionID() }
+    package func write(to bytes: inout [UInt8]) { bytes.write(self) }
+}
