@@ -1,3 +1,5 @@
+internal import Encodings
+
 /// Compares what a policy means in two regions, so that operators can be warned before they rely on a standby.
 extension Policy {
     /// A statement as it applies in one region, with the region's name removed.
@@ -88,15 +90,14 @@ extension Policy {
         of resource: ResourcePattern, of services: [String], in region: String, _ steps: StepBudget,
         keyNames: (String) -> [String]
     ) -> [String] {
-        guard case .arn(let head, let lastField) = resource else { return ["*"] }
-        let fields = head.text.split(separator: ":", omittingEmptySubsequences: false)
-        func matches(field index: Int, _ text: String) -> Bool {
-            Pattern(fields[index].utf8, .wildcards).matches(text.utf8.span, { _ in nil }, steps)
+        guard case .arn(let head, let lastField) = resource, let arn = ARN(head.text) else { return ["*"] }
+        func matches(_ field: String, _ text: String) -> Bool {
+            Pattern(field.utf8, .wildcards).matches(text.utf8.span, { _ in nil }, steps)
         }
-        guard matches(field: 3, region), services.contains(where: { matches(field: 2, $0) }) else { return [] }
-        let isKeyID = matches(field: 2, "kms") && lastField.text.hasPrefix("key/") && lastField.text != "key/*"
+        guard matches(arn.region, region), services.contains(where: { matches(arn.service, $0) }) else { return [] }
+        let isKeyID = matches(arn.service, "kms") && lastField.text.hasPrefix("key/") && lastField.text != "key/*"
         let names = isKeyID ? keyNames(String(lastField.text.dropFirst("key/".count))) : [lastField.text]
-        return names.map { "\(fields[2]):\(fields[4]):\($0)" }
+        return names.map { "\(arn.service):\(arn.account):\($0)" }
     }
 }
 

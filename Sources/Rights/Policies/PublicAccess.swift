@@ -1,3 +1,5 @@
+internal import Encodings
+
 extension Policy {
     /// Whether any statement allows everyone, under conditions that anyone can meet. Used for `BlockPublicPolicy` and
     /// ValidateResourcePolicy (iam.md section 7).
@@ -45,8 +47,8 @@ extension Pattern {
     fileprivate var identifiesCaller: Bool {
         if hasVariables { return false }
         if !hasWildcards { return true }
-        let fields = bytes[..<literalPrefixLength].split(separator: UInt8(ascii: ":"), omittingEmptySubsequences: false)
-        if fields[0].elementsEqual("arn".utf8) { return fields.count > 5 && !fields[4].isEmpty }
-        return fields.count > 1 || fields[0].contains(UInt8(ascii: "/"))
+        let prefix = String(decoding: bytes[..<literalPrefixLength], as: UTF8.self)
+        if prefix.utf8.starts(with: "arn:".utf8) { return ARN(prefix)?.account.isEmpty == false }
+        return prefix.utf8.contains(where: ":/".utf8.contains)
     }
 }

@@ -92,6 +92,13 @@ struct RoleTests {
         #expect(try fixture.iam.role("app").trustPolicy.contains(boss.id))
     }
 
+    @Test func `a principal with a colon in its path is also stored by ID`() throws {
+        var fixture = AccountFixture()
+        let ann = try fixture.user("ann", path: "/a:b/").identity
+        try fixture.role("app", trust: Example.trust(#"{"AWS":"\#(ann.arn)"}"#))
+        #expect(try #require(fixture.iam.roles[SortKey("app")]).trustPolicy.text.contains(ann.id))
+    }
+
     @Test("principals of other accounts must exist and are also stored by ID") func trustAcrossAccounts() throws {
         var theirs = AccountFixture(in: "210987654321")
         let eve = try theirs.user("eve").identity

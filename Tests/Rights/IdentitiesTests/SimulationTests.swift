@@ -26,6 +26,20 @@ struct SimulationTests {
         try #require(try fixture.iam.simulate(simulation, .whole).elements.first)
     }
 
+    @Test(arguments: ["123456789012", "arn:aws:iam::123456789012", "urn:aws:iam::123456789012:root"])
+    func `a malformed owner or caller is refused`(text: String) {
+        var simulation = Self.makeSimulation(resources: [Example.arn("user/ann")])
+        simulation.resourceOwner = text
+        #expect(throws: IdentityFailure.invalid("'\(text)' is not a valid as a Resource Owner.")) {
+            try Self.firstResult(simulation)
+        }
+        simulation.resourceOwner = nil
+        simulation.callerARN = text
+        #expect(throws: IdentityFailure.invalid("Invalid ARN provided in the request: \(text)")) {
+            try Self.firstResult(simulation)
+        }
+    }
+
     @Test("a principal is simulated with its groups and boundary") func principals() throws {
         var fixture = AccountFixture()
         let ann = try fixture.user("ann").identity.arn

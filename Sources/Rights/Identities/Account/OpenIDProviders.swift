@@ -1,3 +1,4 @@
+internal import Encodings
 package import Policies
 
 /// An OpenID Connect provider that is trusted to authenticate callers.
@@ -100,9 +101,7 @@ extension AccountIdentities {
         _ arn: String,
         notFoundError: (String) -> IdentityFailure = { .notFound("OpenIDConnect Provider not found for arn \($0)") }
     ) throws(IdentityFailure) -> OpenIDProviderRecord {
-        guard arn.split(separator: ":", maxSplits: 5, omittingEmptySubsequences: false).count == 6 else {
-            throw .unreadableARN
-        }
+        guard ARN(arn) != nil else { throw .unreadableARN }
         guard arn.hasPrefix(providerARN("")) else { throw notFoundError(arn) }
         let name = String(arn.dropFirst(providerARN("").count))
         guard

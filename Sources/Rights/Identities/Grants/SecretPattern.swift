@@ -1,3 +1,5 @@
+internal import Encodings
+
 /// A pattern of the names of secrets or parameters, with the wildcards and variables of policies: `prod/payments/*`,
 /// `home/${aws:username}/*`, `ssm:/prod/*`.
 package struct SecretPattern: Hashable, Sendable {
@@ -45,12 +47,11 @@ package struct SecretPattern: Hashable, Sendable {
 
     /// The pattern that a grant's policy names with this ARN, or the name of the secret or parameter that has it.
     package init?(arn: String) {
-        let fields = arn.split(separator: ":", maxSplits: 5, omittingEmptySubsequences: false)
-        guard fields.count == 6 else { return nil }
-        if fields[2] == "secretsmanager", fields[5].hasPrefix("secret:") {
-            try? self.init(String(fields[5].trimmingPrefix("secret:").dropLast(Self.suffix.count)))
-        } else if fields[2] == "ssm", fields[5].hasPrefix("parameter/") {
-            try? self.init(Self.parameterPrefix + fields[5].trimmingPrefix("parameter"))
+        guard let arn = ARN(arn) else { return nil }
+        if arn.service == "secretsmanager", let name = arn.resource(after: "secret:") {
+            try? self.init(String(name.dropLast(Self.suffix.count)))
+        } else if arn.service == "ssm", let path = arn.resource(after: "parameter/") {
+            try? self.init(Self.parameterPrefix + "/" + path)
         } else {
             return nil
         }

@@ -1,3 +1,5 @@
+internal import Encodings
+
 /// A managed policy as it appears in a list of attachments.
 package struct AttachedPolicy: Hashable, Sendable {
     package let name: String
@@ -47,8 +49,7 @@ extension AccountIdentities {
 
     /// Whether an ARN has the form of a policy ARN.
     func isPolicyARN(_ arn: String) -> Bool {
-        let fields = arn.split(separator: ":", maxSplits: 5, omittingEmptySubsequences: false)
-        return fields.count == 6 && fields[0] == "arn" && fields[2] == "iam" && fields[5].hasPrefix("policy/")
+        ARN(arn).map { $0.service == "iam" && $0.resource.hasPrefix("policy/") } ?? false
     }
 }
 

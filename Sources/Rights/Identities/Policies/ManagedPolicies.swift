@@ -1,3 +1,5 @@
+internal import Encodings
+
 package struct ManagedPolicy: Hashable, Sendable {
     package let identity: Identity
     /// The default version's ID, such as `v1`.
@@ -123,8 +125,7 @@ extension AccountIdentities {
     ///
     /// - Throws: ValidationError if the ARN is malformed.
     func policyRecord(ofPolicy arn: String) throws(IdentityFailure) -> PolicyRecord? {
-        let fields = arn.split(separator: ":", maxSplits: 5, omittingEmptySubsequences: false)
-        guard fields.count == 6, fields[0] == "arn" else { throw .unreadableARN }
+        guard ARN(arn) != nil else { throw .unreadableARN }
         let sortKey = SortKey(ignoringCase: String(arn.split(separator: "/").last ?? ""))
         let candidates = [policies[sortKey], AWSPolicies.table[sortKey]].compactMap { $0 }
         return candidates.first { self.arn(of: $0).asciiLowercased == arn.asciiLowercased }

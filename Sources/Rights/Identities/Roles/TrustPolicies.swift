@@ -1,3 +1,4 @@
+internal import Encodings
 package import Policies
 
 /// Trust policies define who may assume a role. Users and roles, including those of other accounts, are stored by
@@ -22,13 +23,11 @@ extension AccountIdentities {
     }
 
     private func trustedPrincipalID(forARN arn: String) throws(IdentityFailure) -> String? {
-        let fields = arn.split(separator: ":", omittingEmptySubsequences: false)
         var ownerAccount = self
-        if let otherAccounts, fields.count > 4, fields[4] != account {
+        if let otherAccounts, let owner = ARN(arn)?.account, owner != account {
             // Treat a missing account as one without principals.
             ownerAccount =
-                try otherAccounts.identities(of: String(fields[4]))
-                ?? AccountIdentities(account: String(fields[4]), partition: partition)
+                try otherAccounts.identities(of: owner) ?? AccountIdentities(account: owner, partition: partition)
         }
         do throws(PolicyError) { return try ownerAccount.principalID(arn) } catch { throw IdentityFailure(error) }
     }
@@ -53,13 +52,12 @@ extension AccountIdentities {
     /// - Returns: Nil for other principals.
     /// - Throws: If the user or role does not exist.
     package func principalID(_ arn: String) throws(PolicyError) -> String? {
-        let fields = arn.split(separator: ":", omittingEmptySubsequences: false)
-        guard fields.count == 6, fields[4] == account else { return nil }
-        let parts = fields[5].split(separator: "/")
+        guard let parsed = ARN(arn), parsed.account == account else { return nil }
+        let parts = parsed.resource.split(separator: "/")
         guard let kind = parts.first, let name = parts.last, parts.count > 1 else { return nil }
         let notFoundError = PolicyError(.unsupportedPrincipal(arn), in: .trust)
         let sortKey = SortKey(ignoringCase: String(name))
-        switch (fields[2], kind) {
+        switch (parsed.service, kind) {
         case ("iam", "user"):
             guard let user = users[sortKey], self.arn(of: user) == arn else { throw notFoundError }
             return user.id

@@ -1,3 +1,4 @@
+internal import Encodings
 internal import Policies
 
 /// The policies, resources and context that a simulation evaluates.
@@ -51,21 +52,21 @@ struct SimulationEvaluator: Sendable {
         callerPolicies = CallerPolicies(
             identity: PolicySet(identityPolicies.map(\.policy)), permissionsBoundary: boundarySet)
         self.boundaryPolicies = boundarySet.map { CallerPolicies(identity: $0) }
+        if let arn = simulation.callerARN, ARN(arn) == nil { throw .invalidARN(arn) }
         caller = .identity(
             arn: simulation.callerARN ?? principal.arn ?? "arn:\(account.partition):iam::\(account.account):user/",
             id: principal.id)
         context = simulation.context.merging(principal.contextValues) { given, _ in given }
 
-        let ownerAccount = simulation.resourceOwner.map {
-            String($0.split(separator: ":", omittingEmptySubsequences: false).dropFirst(4).first ?? "")
-        }
+        let owner = simulation.resourceOwner ?? "arn:\(account.partition):iam::\(account.account):root"
         resources = try (simulation.resources.isEmpty ? ["*"] : simulation.resources).map {
             text throws(IdentityFailure) in
-            let name =
-                text == "*"
-                ? ResourceName.any(in: account.account)
-                : ResourceName(arn: text, owner: ownerAccount ?? account.account)
-            guard let name else {
+            if text == "*" { return (text, .any(in: account.account)) }
+            guard let ownerAccount = ARN(owner)?.account else {
+                // The wording is AWS's.
+                throw IdentityFailure(.invalidInput, "'\(owner)' is not a valid as a Resource Owner.")
+            }
+            guard let name = ResourceName(arn: text, owner: ownerAccount) else {
                 throw IdentityFailure(.invalidInput, "ResourceNames are not in a valid ARN format: \(text).")
             }
             return (text, name)
@@ -171,11 +172,7 @@ struct SimulatedPrincipal {
     init() {}
 
     init(_ arn: String, in account: AccountIdentities) throws(IdentityFailure) {
-        let fields = arn.split(separator: ":", maxSplits: 5, omittingEmptySubsequences: false)
-        guard arn == "*" || fields.count == 6 && fields[0] == "arn" else {
-            throw IdentityFailure(.invalidInput, "Invalid ARN provided in the request: \(arn)")
-        }
-        let parts = fields.last?.split(separator: "/") ?? []
+        guard let parts = arn == "*" ? [] : ARN(arn)?.resource.split(separator: "/") else { throw .invalidARN(arn) }
         guard let name = parts.last, parts.count > 1 else {
             throw IdentityFailure(
                 .invalidInput, "Invalid Entity Arn: \(arn) does not clearly define entity type and name.")

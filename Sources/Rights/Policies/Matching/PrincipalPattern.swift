@@ -1,3 +1,5 @@
+internal import Encodings
+
 /// How specifically a policy's principal matches a caller, from least to most specific (iam.md section 2.6). The
 /// decision depends on this.
 package enum PrincipalMatch: Comparable, Sendable {
@@ -69,23 +71,21 @@ struct IdentityARN: Hashable, Sendable {
     fileprivate let isRoot: Bool
 
     fileprivate init?(_ text: String) {
-        let fields = text.split(separator: ":", maxSplits: 5, omittingEmptySubsequences: false)
-        guard fields.count == 6, fields[0] == "arn", fields[1].hasPrefix("aws"), fields[3].isEmpty,
-            fields[4].utf8.isAccountID,
-            !fields[5].utf8.contains(where: { $0 == UInt8(ascii: "*") || $0 == UInt8(ascii: "?") })
+        guard let arn = ARN(text), arn.partition.hasPrefix("aws"), arn.region.isEmpty, arn.account.utf8.isAccountID,
+            !arn.resource.utf8.contains(where: "*?".utf8.contains)
         else { return nil }
-        let path = fields[5].split(separator: "/", omittingEmptySubsequences: false)
-        isRoot = fields[2] == "iam" && fields[5] == "root"
+        let path = arn.resourcePath
+        isRoot = arn.service == "iam" && arn.resource == "root"
         let hasName = path.count > 1 && path.last?.isEmpty == false
-        switch (fields[2], path[0]) {
+        switch (arn.service, path[0]) {
         case ("iam", "user"), ("iam", "role"), ("sts", "assumed-role"), ("sts", "federated-user"):
             guard hasName else { return nil }
         default: guard isRoot else { return nil }
         }
         self.text = text
-        account = String(fields[4])
-        partition = String(fields[1])
-        roleName = path[0] == "role" ? path.last.map { String($0) } : nil
+        account = arn.account
+        partition = arn.partition
+        roleName = path[0] == "role" ? path.last : nil
     }
 
     fileprivate func match(_ caller: Caller) -> PrincipalMatch? {

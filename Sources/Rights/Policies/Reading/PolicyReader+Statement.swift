@@ -1,3 +1,4 @@
+internal import Encodings
 internal import JSON
 
 extension PolicyReader {
@@ -123,14 +124,14 @@ extension PolicyReader {
     /// trailing fields.
     private func violation(ofResource text: String) -> PolicyError.Rule? {
         if text == "*" { return nil }
-        let fields = text.split(separator: ":", maxSplits: 5, omittingEmptySubsequences: false)
+        let fields = ARN.fields(ofPattern: text)
         guard fields[0] == "arn", fields.count == 6 || use == .identity && fields.count >= 3,
             fields.last?.isEmpty == false
         else {
             return .invalidResourceFormat(Self.excerpt(text[...]))
         }
         guard fields[1].hasPrefix("aws") || fields[1] == "*" else {
-            return .invalidPartition(Self.excerpt(fields[1]), resource: Self.excerpt(text[...]))
+            return .invalidPartition(Self.excerpt(fields[1][...]), resource: Self.excerpt(text[...]))
         }
         let isValidService = !fields[2].isEmpty && fields[2].utf8.allSatisfy(Self.isServiceNameCharacter)
         return isValidService ? nil : .invalidResourceFormat(Self.excerpt(text[...]))

@@ -1,3 +1,5 @@
+internal import Encodings
+
 /// The principal of a request, as policies see it (iam.md section 2.6). Created once per key or session.
 package struct Caller: Hashable, Sendable {
     package enum Kind: Hashable, Sendable {
@@ -28,12 +30,11 @@ package struct Caller: Hashable, Sendable {
     let sessionIssuer: String
 
     private init(_ kind: Kind, _ arn: String, id: String? = nil, sessionIssuer: String = "") {
-        let fields =
-            kind == .service || kind == .webIdentity ? [] : arn.split(separator: ":", omittingEmptySubsequences: false)
+        let parsed = kind == .service || kind == .webIdentity ? nil : ARN(arn)
         self.kind = kind
         self.arn = arn
-        account = fields.count > 4 ? String(fields[4]) : ""
-        partition = fields.count > 4 ? String(fields[1]) : ""
+        account = parsed?.account ?? ""
+        partition = parsed?.partition ?? ""
         identityID = id
         self.sessionIssuer = sessionIssuer
     }

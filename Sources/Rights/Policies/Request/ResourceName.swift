@@ -1,3 +1,5 @@
+internal import Encodings
+
 /// The resource of a request, as policies see it.
 package struct ResourceName: Hashable, Sendable {
     /// Either `*`, or an ARN whose first five fields are in lower case, since they are case-insensitive.
@@ -40,10 +42,9 @@ package struct ResourceName: Hashable, Sendable {
 
     /// Returns the name that the resource has in another region.
     package func inRegion(_ region: String) -> ResourceName {
-        var fields = text.split(separator: ":", maxSplits: 4, omittingEmptySubsequences: false)
-        guard fields.count == 5 else { return self }
-        fields[3] = region[...]
-        guard var name = ResourceName(arn: fields.joined(separator: ":"), owner: account) else { return self }
+        guard let arn = ARN(text), var name = ResourceName(arn: arn.inRegion(region), owner: account) else {
+            return self
+        }
         name.optionalSuffixByteCount = optionalSuffixByteCount
         return name
     }
