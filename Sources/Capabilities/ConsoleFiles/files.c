@@ -84,8 +84,14 @@ static const ConsoleFile files[] = {
     {"api/access-key.js", (Text){
         #embed "pages/api/access-key.js" suffix(, 0)
     }},
+    {"api/arn.js", (Text){
+        #embed "pages/api/arn.js" suffix(, 0)
+    }},
     {"api/client.js", (Text){
         #embed "pages/api/client.js" suffix(, 0)
+    }},
+    {"api/denial.js", (Text){
+        #embed "pages/api/denial.js" suffix(, 0)
     }},
     {"api/node.js", (Text){
         #embed "pages/api/node.js" suffix(, 0)

@@ -5,6 +5,7 @@
 // `isPasted` marks pasted temporary credentials, which the console cannot renew or revoke.
 
 import * as accessKey from "./access-key.js";
+import { parseARN } from "./arn.js";
 import { fetchRegion, now } from "./node.js";
 import * as oauth from "./oauth.js";
 import { exclusively, transact } from "./store.js";
@@ -134,11 +135,11 @@ for (const type of ["keydown", "pointerdown", "wheel"]) {
 }
 watch();
 
-export const accountOf = (arn) => arn.split(":")[4];
+export const accountOf = (arn) => parseARN(arn).account;
 export const ownAccount = () => accountOf(session.arn);
 
 /** Builds an ARN in the caller's account. */
 export function ownARN(service, region, resource) {
-  const [, partition, , , account] = session.arn.split(":");
+  const { partition, account } = parseARN(session.arn);
   return `arn:${partition}:${service}:${region}:${account}:${resource}`;
 }

@@ -1,5 +1,6 @@
 // Explains a denied call: the error that the caller received, and how the current policies decide the same call.
 
+import { parseDenial } from "../api/denial.js";
 import { conclave } from "../api/services.js";
 import { button, tell } from "../ui/actions.js";
 import { h, notice } from "../ui/dom.js";
@@ -56,7 +57,7 @@ function requestConditions({ eventName, errorMessage, requestParameters }, servi
     ...pairs.map(([name, value]) => [`kms:EncryptionContext:${name}`, value]),
     ...tags.map(([key, value]) => [`aws:RequestTag/${key}`, value]),
     ["aws:TagKeys", [...list(members.tagKeys), ...tags.map(([key]) => key)]],
-    ["conclave:RemovesProtection", errorMessage?.includes("(conclave:RemovesProtection)") || null],
+    ["conclave:RemovesProtection", parseDenial(errorMessage).removesProtection || null],
   ];
 }
 
@@ -65,14 +66,14 @@ function requestConditions({ eventName, errorMessage, requestParameters }, servi
  * one request per denied secret.
  */
 function questionsOf(record) {
-  const { userIdentity: who, errorMessage = "" } = record;
+  const [who, denial] = [record.userIdentity, parseDenial(record.errorMessage)];
   const service = record.eventSource.split(".")[0];
   const context = contextOf([...callerConditions(record), ...requestConditions(record, service)]);
   const principal = (service === "signin" ? who.userName : who.arn) ?? who.principalId ?? "";
   const { denied, keyRefused, keyRefusedFor } = record.additionalEventData;
   if (Array.isArray(denied)) return denied.map((resource) => ({ principal, action: "secretsmanager:GetSecretValue", resource, context }));
   // A call may need several permissions. The error message names the missing one.
-  const action = service === "signin" ? "SignIn" : (errorMessage.match(/perform: (\S+)/)?.[1] ?? `${service}:${record.eventName}`);
+  const action = service === "signin" ? "SignIn" : (denial.action ?? `${service}:${record.eventName}`);
   const item = keyRefusedFor?.split(" ").at(-1) ?? record.resources.findLast(({ ARN }) => ARN.includes(":parameter/"))?.ARN;
   // The query for a secret's value includes its key. Any other call names the key in its input, or uses several.
   if (keyRefused && item && !action.endsWith("SecretValue")) {
@@ -84,7 +85,7 @@ function questionsOf(record) {
     ]);
     return [{ principal, action: words[0], resource: words.at(-1), context: keyContext }];
   }
-  const resource = errorMessage.match(/resource: (arn:\S+)/)?.[1] ?? record.secrets[0] ?? record.resources[0]?.ARN ?? "*";
+  const resource = denial.resource ?? record.secrets[0] ?? record.resources[0]?.ARN ?? "*";
   return [{ principal, action, resource, context }];
 }
 
@@ -128,7 +129,7 @@ async function explain(record, opener) {
     `Why ${record.eventName} was denied`,
     facts({ Caller: caller(record), Time: time(record.eventTime), From: record.sourceIPAddress }),
     record.errorMessage && h("details", h("summary", "What the caller was told"), h("pre", record.errorMessage)),
-    record.errorMessage?.includes(" session policy") && notice("bad", "The session's own policy denied this."),
+    parseDenial(record.errorMessage).isBySessionPolicy && notice("bad", "The session's own policy denied this."),
     answers,
     quiet("The policies may have changed since the call. This check leaves out the session's own policies and tags."),
   );

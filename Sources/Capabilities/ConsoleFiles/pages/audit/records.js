@@ -1,5 +1,6 @@
 // Parses and renders audit records, for all pages.
 
+import { parseARN } from "../api/arn.js";
 import { cloudTrail } from "../api/services.js";
 import { ownAccount } from "../api/session.js";
 import { h, notice } from "../ui/dom.js";
@@ -68,7 +69,7 @@ export function outcomeBadge({ outcome }) {
  */
 export function resourceOf({ secrets, resources, outcome, eventName }) {
   const [first] = resources;
-  const path = first?.ARN.split(":").slice(5).join(":");
+  const path = parseARN(first?.ARN).resource;
   const parameter = first?.type === "AWS::SSM::Parameter" && path.replace(/^parameter(\/(?!.*\/))?/, "");
   const name = secrets[0] ?? (parameter || path);
   if (!name) return undefined;

@@ -1,5 +1,6 @@
 // Renders findings, each with a link to the page that fixes it or with a command.
 
+import { parseARN } from "../api/arn.js";
 import { ownAccount } from "../api/session.js";
 import { button, copyable, tell } from "../ui/actions.js";
 import { h } from "../ui/dom.js";
@@ -34,14 +35,13 @@ const isOwn = ({ account }) => account === ownAccount();
 
 /** Returns the `name` of a finding's subject and, if the subject has a console page, its URL segments as `page`. */
 export function subjectOf(finding) {
-  const [, , service, , , ...rest] = finding.subject.split(":");
-  const resource = rest.join(":");
+  const { service, resource = "" } = parseARN(finding.subject);
   const [name, ...area] =
     {
       secretsmanager: [resource.slice("secret:".length, -"-AbCdEf".length), "secrets"],
       ssm: [resource.replace(/^parameter/, "").replace(/^\/([^/]*)$/, "$1"), "parameters"],
       iam: [resource.split("/").at(-1), "access", "roles"],
-    }[finding.subject.startsWith("arn:") && service] ?? [];
+    }[service] ?? [];
   if (!name) return { name: finding.subject.replace(/^[a-z](?=[a-z]*( |$))/, (letter) => letter.toUpperCase()) };
   const title = service === "iam" ? `Role ${name}` : name;
   return isOwn(finding) ? { name: title, page: [...area, name] } : { name: `${title} in account ${finding.account}` };

@@ -1,6 +1,7 @@
 // Loads the findings of `conclave status`, and derives overall states from them.
 // Green means known to be good: missing or stale data never shows as green.
 
+import { parseDenial } from "../api/denial.js";
 import { missingRight } from "../api/rights.js";
 import { conclave } from "../api/services.js";
 import { session } from "../api/session.js";
@@ -14,7 +15,7 @@ export async function look(action) {
   if (await missingRight([`conclave:${action}`, "*"])) return refused;
   return conclave(action).catch(({ code, message }) => {
     if (code !== "AccessDenied") return { unknown: "The node has not answered this question." };
-    return message.includes("cluster account set") ? { unknown: message, isRefused: true } : refused;
+    return parseDenial(message).needsClusterAccount ? { unknown: message, isRefused: true } : refused;
   });
 }
 

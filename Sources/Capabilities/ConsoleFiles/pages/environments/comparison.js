@@ -4,6 +4,7 @@
 // An application can also be one JSON secret that is named like its folder: dev/shop for dev/shop/. Those secrets form
 // the "own" entry.
 
+import { parseDenial } from "../api/denial.js";
 import { missingRight } from "../api/rights.js";
 import { ifAllowed, secrets } from "../api/services.js";
 import { ownARN, session } from "../api/session.js";
@@ -140,7 +141,7 @@ export async function readSlot(slot) {
     return await readValue(slot.secret);
   } catch (error) {
     if (error.code !== "AccessDenied") slot.error = error;
-    else slot.deniedRight = error.message.startsWith("Access to KMS") ? "kms:Decrypt" : "secretsmanager:GetSecretValue";
+    else slot.deniedRight = parseDenial(error.message).isByKey ? "kms:Decrypt" : "secretsmanager:GetSecretValue";
     throw error;
   }
 }

@@ -1,5 +1,6 @@
 // Tests a rotation function and its login, as `conclave rotation check` does. No password is changed.
 
+import { parseDenial } from "../api/denial.js";
 import { now } from "../api/node.js";
 import { conclave } from "../api/services.js";
 import { button } from "../ui/actions.js";
@@ -58,11 +59,11 @@ export function resultNotice({ Kind, Detail, Date }, { isFresh } = {}) {
 function remedy(error, secret, fn, again) {
   const offer = (label, needs, change) => button(label, () => change().then(again), { needs });
   if (error.code !== "AccessDenied") return undefined;
-  if (error.message.startsWith("Secrets Manager cannot invoke")) {
+  if (parseDenial(error.message).isByFunctionPolicy) {
     const permit = offer("Let Secrets Manager invoke it", ["lambda:AddPermission", fn.FunctionArn], () => permitRotation(fn.FunctionName));
     return [notice("bad", "Secrets Manager may not invoke the function.", h("p", error.message)), permit];
   }
-  if (!fn.Role || !error.message.includes(`:assumed-role/${fn.Role.split("/").at(-1)}/`)) return undefined;
+  if (!fn.Role || parseDenial(error.message).role !== fn.Role.split("/").at(-1)) return undefined;
   const needs = [["iam:GetRolePolicy", fn.Role], ["iam:PutRolePolicy", fn.Role]];
   const extend = hasOwnRole(fn) && offer("Let it rotate this secret", needs, () => extendRole(fn.FunctionName, secret.Name));
   return [notice("bad", "The function's role may not rotate this secret.", h("p", h("code", error.message))), extend];

@@ -1,5 +1,6 @@
 // Manages functions with the same Lambda API calls as `conclave function`.
 
+import { parseARN } from "../api/arn.js";
 import { call } from "../api/client.js";
 import { missingRight } from "../api/rights.js";
 import { all, unless } from "../api/services.js";
@@ -11,7 +12,7 @@ export const NAME_PATTERN = "[A-Za-z0-9_\\-]{1,64}";
 const lambda = (action, method, path, members, query = "") =>
   call({ service: "lambda", action, method, path: `/2015-03-31/functions${path}`, query, body: members && JSON.stringify(members) });
 
-export const functionName = (nameOrARN) => nameOrARN.split(":")[6] ?? nameOrARN;
+export const functionName = (nameOrARN) => parseARN(nameOrARN).resource?.match(/^function:([^:]+)/)?.[1] ?? nameOrARN;
 
 export function listFunctions() {
   const page = (action, { Marker }) => lambda(action, "GET", "", undefined, Marker && `Marker=${Marker}`);

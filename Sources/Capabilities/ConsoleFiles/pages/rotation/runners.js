@@ -1,5 +1,6 @@
 // Shows the runners that execute functions, and how to start one if there is none.
 
+import { parseARN } from "../api/arn.js";
 import { missingRight } from "../api/rights.js";
 import { conclave } from "../api/services.js";
 import { session } from "../api/session.js";
@@ -74,7 +75,7 @@ export function runnersView() {
     State: stateBadge,
     Invocations: (runner) => String(runner.Running),
     Functions: (runner) => (runner.Functions ? [...runner.Functions, ...(runner.MoreFunctions ? ["and more"] : [])].join(", ") : "All"),
-    Identity: (runner) => runner.Caller.split(":").slice(5).join(":"),
+    Identity: (runner) => parseARN(runner.Caller).resource,
   };
   const order = (one, other) => isAsking(other) - isAsking(one) || `${one.Name} ${one.Caller}`.localeCompare(`${other.Name} ${other.Caller}`);
   const draw = (known) => [

@@ -1,5 +1,6 @@
 // A secret's rotation tab: schedule, status, and step log.
 
+import { parseARN } from "../api/arn.js";
 import { missingRight } from "../api/rights.js";
 import { conclave, secrets } from "../api/services.js";
 import { session } from "../api/session.js";
@@ -72,7 +73,7 @@ function settingsCard(secret, rotation) {
   const toSetup = (label, query, tone) => button(label, () => void (location.hash = setupAddress(secret, query)), { tone, needs: needs[0] });
   if (!rotation.RotationEnabled || !functionARN) {
     // A promoted replica still refers to a function in another region, which cannot be reused here.
-    const mayReuse = functionARN?.split(":")[3] === session.region && rotation.State !== "paused";
+    const mayReuse = parseARN(functionARN).region === session.region && rotation.State !== "paused";
     const again = mayReuse && toSetup("Turn on again", { function: functionName(functionARN), step: "schedule" });
     const about = quiet("Rotation is off. With it, a function gives the secret a new value on a schedule.");
     return card("Rotation", secret.isEditable && [toSetup("Set up rotation", {}, rotation.State === "paused" ? "" : "primary"), again], about);

@@ -1,5 +1,6 @@
 // Code snippets that read this secret. They follow docs/use/run.md, clients.md and pods.md, and never contain a value.
 
+import { parseARN } from "../api/arn.js";
 import { accountOf, ownAccount, session } from "../api/session.js";
 import { copyable, switcher } from "../ui/actions.js";
 import { fill, h } from "../ui/dom.js";
@@ -92,7 +93,7 @@ const WAYS = { "conclave run": run, Python: python, JavaScript: javaScript, "Kub
  * them as choices.
  */
 export function usageCard(secret) {
-  const name = secret.Name ?? secret.ARN.split(":").at(-1);
+  const name = secret.Name ?? parseARN(secret.ARN).resource?.slice("secret:".length) ?? secret.ARN;
   // A name resolves only in the caller's own account, so other secrets need the ARN.
   const id = secret.Name && accountOf(secret.ARN) === ownAccount() ? secret.Name : secret.ARN;
   if (secret.DeletedDate || !/^[\w/+=.@:-]+$/.test(id)) return {};

@@ -1,5 +1,6 @@
 // Renders errors, with advice on what to do.
 
+import { parseDenial } from "../api/denial.js";
 import { h, notice } from "./dom.js";
 
 const NOT_THERE = ["This does not exist.", "Check the name. Somebody may have deleted it."];
@@ -26,7 +27,8 @@ const ADVICE = {
 };
 
 function missingRight({ message, action }) {
-  if (!message.startsWith("Access to KMS")) return h("code", message.match(/perform: (\S+)/)?.[1] ?? action);
+  const denial = parseDenial(message);
+  if (!denial.isByKey) return h("code", denial.action ?? action);
   return [!action.endsWith("GetSecretValue") && [h("code", "kms:GenerateDataKey"), " and "], h("code", "kms:Decrypt"), " on the secret's key"];
 }
 
@@ -37,9 +39,9 @@ export const setRequestHandler = (handler) => (requestAccess = handler);
 
 /** Returns a button if the node's refusal says that an approved request would lift it. */
 function requestButton({ message }) {
-  const [, name, write] = message.match(/conclave access request '([^']+)'( --write)?/) ?? [];
+  const { name, right } = parseDenial(message).request ?? {};
   if (!name || !requestAccess) return undefined;
-  const open = () => requestAccess(name, write && "write");
+  const open = () => requestAccess(name, right);
   const element = h("button", { type: "button", onclick: () => open().catch((error) => element.replaceWith(problem(error))) }, "Request access");
   return element;
 }
