@@ -1,12 +1,11 @@
 package import CommandLine
+internal import Encodings
 
 /// References to parameters of Parameter Store.
 extension ValueReference {
     /// The prefix that marks a parameter name or path wherever a secret name is accepted.
     package static let parameterPrefix = "ssm:"
 
-    /// `arn:partition:ssm:region:account:parameter/name`.
-    private static let parameterARNFieldCount = 6
     private static let secretAliasPrefix = "/aws/reference/secretsmanager/"
 
     /// Returns the text after `ssm:`, or the whole text if it is a Parameter Store ARN. Returns nil if the text refers
@@ -15,8 +14,7 @@ extension ValueReference {
         if text.utf8.starts(with: parameterPrefix.utf8) {
             return String(text.unicodeScalars.dropFirst(parameterPrefix.count))
         }
-        let fields = text.unicodeScalars.split(separator: ":", omittingEmptySubsequences: false).map { String($0) }
-        return fields.count >= parameterARNFieldCount && fields[0] == "arn" && fields[2] == "ssm" ? text : nil
+        return ARN(text)?.service == "ssm" ? text : nil
     }
 
     /// Parses `PARAMETER`, `PARAMETER:version` or `PARAMETER:label`, each with an optional `#member`, where PARAMETER
@@ -27,15 +25,24 @@ extension ValueReference {
             nameAndSelector.count < text.unicodeScalars.count
             ? String(text.unicodeScalars.dropFirst(nameAndSelector.count + 1)) : nil
         guard member != "" else { throw InvalidValue("has no member after '#'; write it like ssm:/prod/db#host") }
-        let fields = nameAndSelector.split(separator: ":", omittingEmptySubsequences: false).map { String($0) }
-        let isARN = fields.count > 2 && fields[0] == "arn"
-        try checkName(isARN ? try name(inARN: fields) : fields[0])
-
-        let idFieldCount = isARN ? parameterARNFieldCount : 1
-        var reference = ValueReference(id: fields.prefix(idFieldCount).joined(separator: ":"), member: member)
+        var fields = nameAndSelector.split(separator: ":", omittingEmptySubsequences: false).map { String($0) }
+        var reference = ValueReference(id: fields[0], member: member)
+        if fields.count > 2, fields[0] == "arn" {
+            guard var arn = ARN(String(nameAndSelector)), arn.service == "ssm", arn.resource.hasPrefix("parameter/"),
+                arn.description.isVisibleASCII
+            else {
+                throw InvalidValue(
+                    "is not the ARN of a parameter, like arn:aws:ssm:eu-central-1:123456789012:parameter/prod/db/host")
+            }
+            fields = arn.resourceFields
+            arn.resource = fields[0]
+            reference.source.id = arn.description
+            fields[0].trimPrefix("parameter")
+        }
+        try checkName(fields[0])
         reference.source.kind = .parameter
-        guard let selector = fields.dropFirst(idFieldCount).first else { return reference }
-        guard fields.count == idFieldCount + 1, isPathSegment(selector[...]) else {
+        guard let selector = fields.dropFirst().first else { return reference }
+        guard fields.count == 2, isPathSegment(selector[...]) else {
             throw InvalidValue("needs one version or label after the name, like ssm:/prod/db/host:3")
         }
         if selector.allSatisfy(\.isNumber) {
@@ -55,16 +62,6 @@ extension ValueReference {
         }
         try rejectSecretAlias(path)
         return path
-    }
-
-    private static func name(inARN fields: [String]) throws(InvalidValue) -> String {
-        guard fields.count >= parameterARNFieldCount, fields[2] == "ssm", fields[5].hasPrefix("parameter/"),
-            fields.joined().isVisibleASCII
-        else {
-            throw InvalidValue(
-                "is not the ARN of a parameter, like arn:aws:ssm:eu-central-1:123456789012:parameter/prod/db/host")
-        }
-        return String(fields[5].dropFirst("parameter".count))
     }
 
     private static func checkName(_ name: String) throws(InvalidValue) {

@@ -1,4 +1,5 @@
 package import CommandLine
+internal import Encodings
 
 /// A reference to a secret or a parameter, or to one member of its JSON value.
 package struct ValueReference: Hashable, Sendable, CustomStringConvertible {
@@ -16,9 +17,6 @@ package struct ValueReference: Hashable, Sendable, CustomStringConvertible {
         /// For messages, like "the secret 'prod/db'".
         package var displayName: String { "the \(kind) '\(id)'" }
     }
-
-    /// `arn:partition:service:region:account:secret:name`.
-    private static let arnFieldCount = 7
 
     package var source: Source
     /// The JSON member to extract, or nil for the whole value.
@@ -70,18 +68,18 @@ package struct ValueReference: Hashable, Sendable, CustomStringConvertible {
 
     /// Splits the text into the name or ARN and the remainder, which keeps its leading separator.
     private static func splitID(_ text: String) throws(InvalidValue) -> (id: String, rest: String) {
-        let fields = text.unicodeScalars.prefix { $0 != "#" }.split(separator: ":", omittingEmptySubsequences: false)
-            .map { String($0) }
-        // A secret may be named "arn".
-        let isARN = fields.count > 1 && fields[0] == "arn" && (fields.count > 5 || fields[1].hasPrefix("aws"))
-        if isARN,
-            fields.count < arnFieldCount || fields[2] != "secretsmanager" || fields[5] != "secret" || fields[6].isEmpty
+        let head = String(text.unicodeScalars.prefix { $0 != "#" })
+        var id = String(head.unicodeScalars.prefix { $0 != ":" })
+        if var arn = ARN(head), arn.service == "secretsmanager", arn.resource(after: "secret:") != nil,
+            !arn.resourceFields[1].isEmpty
         {
+            arn.resource = "secret:" + arn.resourceFields[1]
+            id = arn.description
+        } else if ARN(head) != nil || head.hasPrefix("arn:aws") { // A secret may be named "arn".
             throw InvalidValue(
                 "is not the ARN of a secret, like arn:aws:secretsmanager:eu-central-1:123456789012:secret:prod/db-AbCdEf"
             )
         }
-        let id = fields.prefix(isARN ? arnFieldCount : 1).joined(separator: ":")
         guard id.isVisibleASCII else {
             throw InvalidValue("does not begin with the name or ARN of a secret, like prod/db#password")
         }

@@ -1,4 +1,5 @@
 package import AWSClient
+internal import Encodings
 internal import HTTPClient
 internal import JSON
 
@@ -51,8 +52,7 @@ package struct RotationRole {
             throw ClientFailure("another role is called '\(name)': choose another name, or give --role")
         }
         try await client.iam("UpdateAssumeRolePolicy", ["RoleName": name, "PolicyDocument": Self.trustPolicy])
-        let fields = arn.split(separator: ":")
-        let prefix = "arn:\(fields[1]):secretsmanager:\(client.settings.region):\(fields[3]):secret:"
+        let prefix = "arn:\(arn.partition):secretsmanager:\(client.settings.region):\(arn.account):secret:"
         var replicaPatterns: [String: String] = [:]
         for name in Set(rotating + reading) { replicaPatterns[name] = try await replicaPattern(of: name) }
         func resources(_ names: [String]) -> [String] {
@@ -74,7 +74,7 @@ package struct RotationRole {
         // name rotates. That includes an unrelated function: its ARN cannot be told from that of an activated copy.
         let namePatterns = resources(rotating.filter { replicaPatterns[$0] == nil }).map(inAnyRegion)
         if !namePatterns.isEmpty {
-            let functionARN = "arn:\(fields[1]):lambda:*:\(fields[3]):function:\(function)"
+            let functionARN = "arn:\(arn.partition):lambda:*:\(arn.account):function:\(function)"
             grants.append(
                 Grant(
                     actions: reads + writes, resources: namePatterns,
@@ -84,7 +84,7 @@ package struct RotationRole {
         grants.append(Grant(service: "kms", actions: keyActions, resources: ["*"], condition: .viaServiceFor(patterns)))
         try await client.iam(
             "PutRolePolicy", ["RoleName": name, "PolicyName": Self.policyName, "PolicyDocument": policy(grants)])
-        return arn
+        return arn.description
     }
 
     package func remove() async throws {
@@ -113,9 +113,9 @@ package struct RotationRole {
     }
 
     /// Returns the role's ARN, or nil unless the role exists and was created by this command.
-    private func arn() async throws -> String? {
+    private func arn() async throws -> ARN? {
         let roleARN = try await client.iam("GetRole", ["RoleName": name], ignoring: "NoSuchEntity").text("Arn")
-        return roleARN.flatMap { matches(arn: $0) && $0.split(separator: ":").count == 5 ? $0 : nil }
+        return roleARN.flatMap { matches(arn: $0) ? ARN($0) : nil }
     }
 
     private func policy(_ grants: [Grant]) -> String {

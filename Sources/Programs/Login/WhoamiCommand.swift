@@ -1,6 +1,7 @@
 internal import AWSClient
 package import ArgumentParser
 internal import CommandLine
+internal import Encodings
 internal import HTTPClient
 internal import NIOCore
 
@@ -50,9 +51,9 @@ package struct WhoamiCommand: AsyncParsableCommand {
                     ? JSONText.line(report) : Self.text(report, at: client.currentEndpoint(for: "secretsmanager")))
         }
         let arn = try await client.callerARN()
-        report.arn = arn
-        report.account = arn.split(separator: ":", omittingEmptySubsequences: false).dropFirst(4).first.map(String.init)
-        guard arn.contains(":assumed-role/") else { return }
+        report.arn = arn.description
+        report.account = arn.account
+        guard arn.resource.hasPrefix("assumed-role/") else { return }
         do { report.access = try await OwnAccessReport(asking: client) } catch {
             FileHandles.printToStandardError("Warning: cannot show your teams and grants: \(error)")
         }

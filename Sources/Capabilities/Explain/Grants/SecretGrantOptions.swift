@@ -2,6 +2,7 @@ internal import AWSClient
 internal import AccessRequests
 internal import ArgumentParser
 internal import CommandLine
+internal import Encodings
 internal import Identities
 internal import JSON
 
@@ -147,16 +148,12 @@ struct SecretGrantOptions: ParsableArguments {
                 "sessions of a role have no ${aws:username}; for the person who signs in, use ${aws:SourceIdentity}")
         }
         let client = try options.client(retryPolicy: .conflicts)
-        let callerARNFields = try await client.callerARN().split(separator: ":", omittingEmptySubsequences: false).map(
-            String.init)
-        guard callerARNFields.count > 4 else {
-            throw CommandFailure("the endpoint does not say who calls it; check --endpoint-url")
-        }
+        let caller = try await client.callerARN()
         return (
             Grantee(kind: kind, name: trust?.roleName ?? (role + user + group)[0], client: client),
-            SecretGrant(access: access, pattern: pattern, partition: callerARNFields[1], account: callerARNFields[4]),
+            SecretGrant(access: access, pattern: pattern, partition: caller.partition, account: caller.account),
             trust.map {
-                RepositoryRole(trust: $0, client: client, partition: callerARNFields[1], account: callerARNFields[4])
+                RepositoryRole(trust: $0, client: client, partition: caller.partition, account: caller.account)
             }
         )
     }

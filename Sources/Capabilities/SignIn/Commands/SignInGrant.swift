@@ -164,12 +164,8 @@ struct GrantOptions: ParsableArguments {
     func makeGrant(_ settings: SignInSettings, requiresSecondFactor: Bool, by client: APIClient) async throws
         -> TrustGrant
     {
-        let arnFields = try await client.callerARN().split(separator: ":", omittingEmptySubsequences: false).map(
-            String.init)
-        guard arnFields.count > 4 else {
-            throw CommandFailure("the endpoint does not say who calls it; check --endpoint-url")
-        }
-        let provider = settings.providerARN(account: arnFields[4], partition: arnFields[1])
+        let caller = try await client.callerARN()
+        let provider = settings.providerARN(account: caller.account, partition: caller.partition)
         return TrustGrant(grantee: grantee, providerARN: provider, requiresSecondFactor: requiresSecondFactor)
     }
 

@@ -1,5 +1,5 @@
 package import Crypto
-internal import Encodings
+package import Encodings
 package import HTTPClient
 package import JSON
 internal import NIOCore
@@ -117,8 +117,9 @@ extension APIClient {
     }
 
     /// Returns the ARN of the identity that signs the calls. Requires no permissions.
-    package func callerARN() async throws -> String {
-        guard let arn = try await query(Self.callerIdentityForm, of: "sts", isIdempotent: true).text("Arn") else {
+    package func callerARN() async throws -> ARN {
+        let answer = try await query(Self.callerIdentityForm, of: "sts", isIdempotent: true)
+        guard let arn = answer.text("Arn").flatMap(ARN.init) else {
             throw ClientFailure("the answer of \(currentEndpoint(for: "sts").url) names no caller; check the endpoint")
         }
         return arn

@@ -1,4 +1,5 @@
 internal import CommandLine
+internal import Encodings
 
 /// A role to assume, with the parameters of its session.
 package struct AssumedRole: Equatable, Sendable {
@@ -8,7 +9,7 @@ package struct AssumedRole: Equatable, Sendable {
     var externalID: String?
     var durationSeconds: Int?
 
-    var account: String { String(arn.split(separator: ":", omittingEmptySubsequences: false).dropFirst(4).first ?? "") }
+    var account: String { ARN(arn)?.account ?? "" }
 
     static func parseDuration(_ text: String) throws(InvalidValue) -> Int {
         guard let seconds = Int(text), (900...43_200).contains(seconds) else {

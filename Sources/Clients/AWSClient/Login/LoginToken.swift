@@ -28,15 +28,13 @@ package struct LoginToken: Sendable {
     /// Creates a token from the response to an authorization code grant.
     init?(answer: JSONValue, clientID: String, key: ES256Key, at now: Int64) {
         guard let idToken = answer["idToken"], let pem = try? key.pem(), let subject = Self.claim("sub", of: idToken),
-            subject.isVisibleASCII
+            subject.isVisibleASCII, let arn = ARN(subject)
         else { return nil }
-        let arn = subject.split(separator: ":", omittingEmptySubsequences: false)
-        guard arn.count >= 6, arn[0] == "arn" else { return nil }
         let fixedMembers: KeyValuePairs<String, JSONValue> = [
             "tokenType": answer["tokenType"] ?? .string("aws_sigv4"), "clientId": .string(clientID), "idToken": idToken,
             "dpopKey": .secret(pem),
         ]
-        self.init(fixedMembers.map(JSONMember.init), answer: answer, account: .string(String(arn[4])), at: now)
+        self.init(fixedMembers.map(JSONMember.init), answer: answer, account: .string(arn.account), at: now)
     }
 
     private init?(_ existingMembers: [JSONMember], answer: JSONValue, account: JSONValue, at now: Int64) {

@@ -1,4 +1,5 @@
 package import CommandLine
+internal import Encodings
 internal import Glibc
 package import HTTPClient
 internal import Synchronization
@@ -93,7 +94,7 @@ package struct ClientSettings: Sendable {
     }
 
     package static func parseRoleARN(_ text: String) throws(InvalidValue) -> String {
-        guard text.isVisibleASCII, text.hasPrefix("arn:"), text.contains(":role/") else {
+        guard text.isVisibleASCII, ARN(text)?.resource(after: "role/") != nil else {
             throw InvalidValue("is not the ARN of a role, like arn:aws:iam::123456789012:role/app")
         }
         return text

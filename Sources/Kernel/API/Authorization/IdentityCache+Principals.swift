@@ -1,3 +1,4 @@
+internal import Encodings
 internal import Identities
 package import Policies
 internal import State
@@ -8,11 +9,11 @@ extension IdentityCache {
     /// Returns the unique ID of the user or role with this ARN.
     ///
     /// - Returns: Nil for principals that have no unique ID, such as accounts and sessions.
-    /// - Throws: MalformedPolicyDocumentException if the principal does not exist.
+    /// - Throws: MalformedPolicyDocumentException if the principal does not exist, or its ARN is malformed.
     package func id(ofPrincipal name: String) throws(APIError) -> String? {
-        let fields = name.split(separator: ":", omittingEmptySubsequences: false)
-        guard let owner = AccountID(fields.count > 4 ? String(fields[4]) : name) else { return nil }
-        guard let account = try currentAccount(owner) else {
+        let owner = ARN(name)?.account ?? name
+        guard AccountID(owner) != nil || owner.hasPrefix("arn:") else { return nil }
+        guard let id = AccountID(owner), let account = try currentAccount(id) else {
             throw APIError(PolicyError(.unsupportedPrincipal(name), in: .resource))
         }
         do throws(PolicyError) { return try account.identities.principalID(name) } catch {

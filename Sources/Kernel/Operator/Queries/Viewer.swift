@@ -1,5 +1,6 @@
 package import API
 internal import Access
+internal import Encodings
 internal import NIOCore
 internal import Policies
 package import State
@@ -40,12 +41,9 @@ package struct Viewer: Sendable {
 
     func describableARNs(among arns: [String]) async -> Set<String> {
         guard let call else { return Set(arns) }
-        func isInCallerAccount(_ arn: String) -> Bool {
-            arn.split(separator: ":", omittingEmptySubsequences: false).dropFirst(4).first.map(String.init)
-                == call.account.description
-        }
-        var allowedARNs = Set(canSeeCluster ? arns.filter { !isInCallerAccount($0) } : [])
-        var remainingARNs = arns.filter(isInCallerAccount)[...]
+        let ownAccount = call.account.description
+        var allowedARNs = Set(canSeeCluster ? arns.filter { ARN($0).map { $0.account != ownAccount } ?? false } : [])
+        var remainingARNs = arns.filter { ARN($0)?.account == ownAccount }[...]
         while !remainingARNs.isEmpty {
             // A batch shares one read barrier, and holds the event loop only briefly.
             let batch = remainingARNs.prefix(50)
@@ -65,7 +63,7 @@ package struct Viewer: Sendable {
         guard let call, !call.principal.isRoot else { return true }
         guard let arn = arns.first, let describePermission = Self.permission(toDescribe: arn, call),
             let permissions = try? call.services.authorizer.permissions(of: call),
-            let resource = arn.split(separator: ":", maxSplits: 5, omittingEmptySubsequences: false).last?.utf8
+            let resource = ARN(arn)?.resource.utf8
         else { return false }
         let typePrefix = resource.prefix(resource.prefix { !":/".utf8.contains($0) }.count + 1)
         return permissions.policies.isUnconditional
