@@ -1,6 +1,7 @@
 internal import CommandLine
 package import API
 internal import Access
+internal import Encodings
 internal import IAM
 internal import Identities
 internal import KMS
@@ -17,11 +18,7 @@ extension AccessQuery {
     package func answer(by services: Services, within account: AccountID? = nil) async throws -> AccessAnswer {
         try await services.stateHandle.catchUpUnlessStalled()
         // Check the accounts before any lookup, so that the refusal does not reveal what exists.
-        for arn in [principal, resource] {
-            try Self.requireAccount(
-                arn.split(separator: ":", omittingEmptySubsequences: false).dropFirst(4).first.map(String.init),
-                toBe: account)
-        }
+        for text in [principal, resource] { try Self.requireAccount(of: text, toBe: account) }
         if SignInEvaluator.applies(to: self) {
             return try SignInEvaluator(query: self, services: services, onlyAccount: account).answer()
         }
@@ -78,9 +75,7 @@ extension AccessQuery {
         }
         if action.isAllowedUnlessDenied, !answer.allowed { return answer.keepingOnlyExclusions }
         func evaluate(_ otherAction: String, on text: String) async throws -> AccessAnswer {
-            try Self.requireAccount(
-                text.split(separator: ":", omittingEmptySubsequences: false).dropFirst(4).first.map(String.init),
-                toBe: account)
+            try Self.requireAccount(of: text, toBe: account)
             return try await AccessQuery(principal: principal, action: otherAction, resource: text, context: context)
                 .answer(
                     for: caller, by: services, within: account)
@@ -110,8 +105,17 @@ extension AccessQuery {
         return answer
     }
 
-    private static func requireAccount(_ owner: String?, toBe account: AccountID?) throws(APIError) {
-        guard let account, let owner = owner.flatMap({ AccountID($0) }), owner != account else { return }
+    /// Accepts a name, whose account is checked once it is resolved.
+    private static func requireAccount(of nameOrARN: String, toBe account: AccountID?) throws {
+        guard account != nil, nameOrARN.utf8.starts(with: "arn:".utf8) else { return }
+        guard let arn = ARN(nameOrARN) else {
+            throw CommandFailure("'\(nameOrARN)' is not an ARN: write arn:PARTITION:SERVICE:REGION:ACCOUNT:RESOURCE")
+        }
+        try requireAccount(arn.account, toBe: account)
+    }
+
+    private static func requireAccount(_ owner: String, toBe account: AccountID?) throws(APIError) {
+        guard let account, let owner = AccountID(owner), owner != account else { return }
         throw APIError(
             .accessDenied,
             "The answer would show policies of another account. Only callers of the cluster's account may ask about others."

@@ -1,6 +1,7 @@
 internal import CommandLine
 internal import API
 internal import AccessRequests
+internal import Encodings
 internal import IAM
 internal import KMS
 internal import Operator
@@ -90,7 +91,7 @@ struct QueriedAction {
         }
         let all = actions + permissionOnlyActions + reEncryptActions.values
         let candidates = all.filter { $0.lowercased().hasSuffix(":" + name.lowercased()) }
-        let service = resource.hasPrefix("alias/") ? Service.kms.name : QueriedResource.service(of: resource) ?? ""
+        let service = resource.hasPrefix("alias/") ? Service.kms.name : ARN(resource)?.service ?? ""
         return candidates.first { $0.hasPrefix(service + ":") } ?? candidates.first ?? name
     }
 

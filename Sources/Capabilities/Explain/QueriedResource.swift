@@ -1,6 +1,7 @@
 internal import CommandLine
 internal import API
 internal import Access
+internal import Encodings
 internal import IAM
 internal import Identities
 internal import KMS
@@ -66,7 +67,7 @@ struct QueriedResource {
             self = QueriedResource(
                 try explainer.resource(named: text, for: action.action, of: caller.account))
         } else if action.isSecretsManagerAction || action.needsSecret
-            || Self.service(of: text) == Service.secretsManager.name
+            || ARN(text)?.service == Service.secretsManager.name
         {
             self = try Self.secret(text, for: action, by: caller, services)
         } else if action.service == Service.kms.name {
@@ -84,11 +85,6 @@ struct QueriedResource {
         } else {
             self = try Self.otherResource(text, for: action, by: caller)
         }
-    }
-
-    /// - Returns: The ARN's service field; nil if the text has none.
-    static func service(of arn: String) -> String? {
-        arn.split(separator: ":", omittingEmptySubsequences: false).dropFirst(2).first.map(String.init)
     }
 
     private init(_ name: ResourceName?, _ text: String, for action: QueriedAction) throws(CommandFailure) {
@@ -162,7 +158,7 @@ struct QueriedResource {
         let account = caller.account.basis.account
         let arn = text.hasPrefix("alias/") ? services.scope.kmsARN(account: account, text) : text
         var resource = try otherResource(arn, for: action, by: caller)
-        let name = String(arn.split(separator: ":").last ?? "")
+        let name = ARN(arn)?.resource ?? arn
         if name.hasPrefix(KMS.reservedAliasPrefix) {
             resource.blocker = (
                 "Aliases that begin with \(KMS.reservedAliasPrefix) are reserved: nobody can change them.",

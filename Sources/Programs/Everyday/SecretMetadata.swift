@@ -1,4 +1,5 @@
 internal import AWSClient
+internal import Encodings
 internal import JSON
 
 /// A secret's description, from DescribeSecret or from a listing.
@@ -15,7 +16,7 @@ struct SecretMetadata {
 
     /// Whether the secret is a read-only copy of one in another region or account.
     var isReplica: Bool {
-        let region = arn.split(separator: ":").dropFirst(3).first.map { String($0) }
+        let region = ARN(arn)?.region
         return json["PrimaryRegion"]?.text ?? region != region || json["CrossAccountPrimary"] != nil
     }
 

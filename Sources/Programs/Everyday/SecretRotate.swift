@@ -123,9 +123,8 @@ struct SecretRotate: AsyncParsableCommand {
     /// Returns nil to keep the secret's function, or to let RotateSecret explain why the secret cannot be rotated.
     private func functionARN(for metadata: SecretMetadata, _ secret: inout SingleSecretClient) async throws -> String? {
         if let function {
-            let fields = metadata.arn.split(separator: ":")
-            guard !function.hasPrefix("arn:"), fields.count > 4 else { return function }
-            return "arn:\(fields[1]):lambda:\(fields[3]):\(fields[4]):function:\(function)"
+            guard !function.hasPrefix("arn:"), let arn = ARN(metadata.arn) else { return function }
+            return "arn:\(arn.partition):lambda:\(arn.region):\(arn.account):function:\(function)"
         }
         guard metadata.json["RotationLambdaARN"] == nil, !metadata.isDeleted, !metadata.isReplica else { return nil }
         let login = try await secret.read(ValueReference(id: secret.id))

@@ -1,6 +1,7 @@
 package import AWSClient
 internal import CommandLine
 internal import Crypto
+internal import Encodings
 internal import FoundationEssentials
 internal import JSON
 
@@ -86,7 +87,7 @@ package struct SecretImporter {
 
     /// Checks that the existing secret is not a replica, which cannot be written, given its DescribeSecret response.
     private static func checkIsNotReplica(of description: SecretsAnswer) throws(InvalidValue) {
-        let region = description.json?["ARN"]?.text?.split(separator: ":").dropFirst(3).first.map { String($0) }
+        let region = description.json?["ARN"]?.text.flatMap(ARN.init)?.region
         if let primary = description.json?["PrimaryRegion"]?.text, primary != region {
             throw InvalidValue("is a replica in this cluster; import it into its primary region, \(primary)")
         }

@@ -1,5 +1,6 @@
 internal import AWSClient
 internal import Crypto
+internal import Encodings
 internal import JSON
 
 /// A Secrets Manager client that uses one invocation's credentials.
@@ -41,10 +42,8 @@ struct FunctionSecretsClient: Sendable {
     /// Converts the ARN of another region's secret to that of its replica here, since a `masterarn` that was written
     /// before a promotion still names the former primary.
     private func localSecretID(_ secret: String) -> String {
-        var fields = secret.split(separator: ":", omittingEmptySubsequences: false).map(String.init)
-        guard fields.count == 7, fields[0] == "arn", fields[2] == "secretsmanager" else { return secret }
-        fields[3] = cluster.settings.region
-        return fields.joined(separator: ":")
+        guard let arn = ARN(secret), arn.service == "secretsmanager" else { return secret }
+        return arn.inRegion(cluster.settings.region)
     }
 
     func currentObject(of secret: String, called displayName: String) async throws -> SecretObject {

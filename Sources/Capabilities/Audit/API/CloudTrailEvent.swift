@@ -29,10 +29,10 @@ package struct CloudTrailEvent: Sendable {
     var isCrossAccount: Bool { viewerAccount != nil && viewerAccount != fields[.account] }
 
     var resources: [(arn: String, account: String, type: String)] {
-        fields.values(.resource).compactMap { arn in
-            let parts = arn.split(separator: ":", omittingEmptySubsequences: false)
-            guard parts.count > 5, !isCrossAccount || String(parts[4]) == viewerAccount else { return nil }
-            return (arn, String(parts[4]), Self.resourceTypes[String(parts[5].prefix { $0 != "/" })] ?? "AWS::Unknown")
+        fields.values(.resource).compactMap { text in
+            guard let arn = ARN(text), !isCrossAccount || arn.account == viewerAccount else { return nil }
+            let type = String(arn.resource.prefix { !":/".contains($0) })
+            return (text, arn.account, Self.resourceTypes[type] ?? "AWS::Unknown")
         }
     }
 

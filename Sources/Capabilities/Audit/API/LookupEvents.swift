@@ -2,6 +2,7 @@ internal import API
 internal import AuditRecords
 internal import AuditTrail
 internal import ByteCodec
+internal import Encodings
 internal import JSON
 internal import NIOCore
 internal import State
@@ -163,13 +164,11 @@ extension AuditQuery {
     /// - Parameter text: A secret's name, or any ARN. A secret's ARN, with or without its random suffix, matches by
     ///   name and account.
     package mutating func require(resource text: String) {
-        let parts = text.split(separator: ":", omittingEmptySubsequences: false)
-        guard parts.count == 7, parts[5] == "secret" else {
-            return require(text, in: parts.count > 1 ? .resource : .secret)
+        guard let arn = ARN(text), let name = arn.resource(after: "secret:"), !name.contains(":") else {
+            return require(text, in: text.contains(":") ? .resource : .secret)
         }
-        let suffixLength = parts[6].dropLast(6).hasSuffix("-") ? 7 : 0
-        require(String(parts[6]), String(parts[6].dropLast(suffixLength)), in: .secret)
-        require(String(parts[4]), in: .account)
+        require(name, name.dropLast(6).hasSuffix("-") ? String(name.dropLast(7)) : name, in: .secret)
+        require(arn.account, in: .account)
     }
 }
 

@@ -1,5 +1,6 @@
 internal import AuditRecords
 internal import AuditTrail
+internal import Encodings
 internal import Identities
 internal import JSON
 
@@ -98,10 +99,8 @@ struct ArchivedRecord {
             guard let arn = resource["ARN"]?.text else { continue }
             fields.add(.resource, arn)
             fields.add(.account, resource["accountId"]?.text)
-            let parts = arn.split(separator: ":", maxSplits: 6, omittingEmptySubsequences: false)
-            guard parts.count == 7, parts[5] == "secret" else { continue }
+            guard let name = ARN(arn)?.resource(after: "secret:") else { continue }
             // A failed call records the ARN without a suffix, and the name itself may end like one: `db-backup`.
-            let name = String(parts[6])
             let hasSuffix =
                 name.dropLast(6).hasSuffix("-") && name.suffix(6).allSatisfy { $0.isLetter || $0.isNumber }
                 && !requestedNames.contains(name)

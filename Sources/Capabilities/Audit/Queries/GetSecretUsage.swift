@@ -84,7 +84,7 @@ struct GetSecretUsage: TrailAdminQuery {
             page.reads = tally.readings.compactMap { Reads($0.key, $0.value, for: viewer) }
             // A filter must not reveal which caller of another account has read a secret.
             if !callers.isEmpty, let account = viewer.onlyAccount {
-                page.reads.removeAll { !$0.reader.contains("::\(account):") }
+                page.reads.removeAll { ARN($0.reader)?.account != account.description }
             }
         }
         page.nextToken = cursor.nextToken
@@ -112,20 +112,13 @@ extension GetSecretUsage.Reads {
     fileprivate init?(_ reading: AuditTally.SecretRead, _ sum: AuditTally.Sum, for viewer: Viewer) {
         var reader = reading.reader
         if let viewerAccount = viewer.onlyAccount?.description {
-            let secret = Self.parts(of: reading.secret)
-            let caller = Self.parts(of: reader)
-            guard secret?.account == viewerAccount else { return nil }
-            if caller?.account != viewerAccount {
+            guard ARN(reading.secret)?.account == viewerAccount else { return nil }
+            if case let caller = ARN(reader), caller?.account != viewerAccount {
                 reader = caller.map { "arn:\($0.partition):iam::\($0.account):root" } ?? "(another account)"
             }
         }
         self.init(
             secret: reading.secret, version: reading.version, reader: reader, count: sum.count,
             lastRead: UTCTime(millisecondsSince1970: sum.lastTime).text)
-    }
-
-    private static func parts(of arn: String) -> (partition: String, account: String)? {
-        let parts = arn.split(separator: ":", omittingEmptySubsequences: false)
-        return parts.count > 5 ? (String(parts[1]), String(parts[4])) : nil
     }
 }

@@ -1,6 +1,7 @@
 internal import ArgumentParser
 internal import CommandLine
 internal import Crypto
+internal import Encodings
 internal import Files
 internal import FoundationEssentials
 internal import KMS
@@ -262,8 +263,7 @@ extension SnapshotCommands {
         private func findParameter(in store: StateStore, from source: String) throws -> WholeParameter {
             let selection = NameSelection(name)
             let name = selection.name
-            let path =
-                name.hasPrefix("arn:") ? name.firstRange(of: ":parameter/").map { "/" + name[$0.upperBound...] } : nil
+            let path = ARN(name)?.resource(after: "parameter/").map { "/" + $0 }
             let matches = try store.accounts()
                 .compactMap { ParameterID(account: $0, name: path ?? name, in: store.scope) }
                 .filter { path == nil || $0.arn(in: store.scope) == name }

@@ -1,3 +1,4 @@
+internal import Encodings
 internal import Operator
 
 extension PrincipalName {
@@ -5,12 +6,12 @@ extension PrincipalName {
     /// A short name matches in any case and any account, as in `audit search`.
     func identities(of author: String) -> [String] {
         if self == .arn(author) { return [author] }
-        guard let (partition, account, name) = Self.parse(arn: author) else { return [] }
+        guard let arn = ARN(author), !arn.resource.hasPrefix("federated-user/") else { return [] }
         func ifSame(_ left: String, _ right: String, _ arn: String) -> [String] {
             left.lowercased() == right.lowercased() ? [arn] : []
         }
-        let rolePrefix = "arn:\(partition):iam::\(account):role/"
-        switch (self, name) {
+        let rolePrefix = "arn:\(arn.partition):iam::\(arn.account):role/"
+        switch (self, PrincipalName(arn.resource)) {
         case (.root, .root): return [author]
         case (.user(let given), .user(let user)), (.any(let given), .user(let user)): return ifSame(given, user, author)
         case (.role(let given), .session(let role, _)): return ifSame(given, role, rolePrefix + role)
@@ -23,11 +24,5 @@ extension PrincipalName {
             return given.hasPrefix(rolePrefix) && given.hasSuffix("/" + role) ? [given] : []
         default: return []
         }
-    }
-
-    private static func parse(arn: String) -> (partition: Substring, account: Substring, name: PrincipalName)? {
-        let fields = arn.split(separator: ":", maxSplits: 5, omittingEmptySubsequences: false)
-        guard fields.count == 6, !fields[5].hasPrefix("federated-user/") else { return nil }
-        return (fields[1], fields[4], PrincipalName(String(fields[5])))
     }
 }

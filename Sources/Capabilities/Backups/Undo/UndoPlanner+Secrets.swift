@@ -1,4 +1,5 @@
 internal import Crypto
+internal import Encodings
 internal import KMS
 internal import Keyring
 internal import Node
@@ -353,7 +354,7 @@ extension RotationSettings {
     /// A new primary rotates with its own copy of the function, whose ARN differs only before the account.
     fileprivate var withoutRegion: RotationSettings {
         var settings = self
-        settings.function = function.split(separator: ":").dropFirst(4).joined(separator: ":")
+        settings.function = ARN(function).map { "\($0.account):\($0.resource)" } ?? function
         return settings
     }
 }

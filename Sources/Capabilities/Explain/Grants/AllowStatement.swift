@@ -1,3 +1,4 @@
+internal import Encodings
 internal import Identities
 internal import JSON
 
@@ -48,14 +49,11 @@ struct AllowStatement {
     /// Whether the statement covers any secret that the ARN pattern matches. With `NotResource` it does, unless that
     /// lists this exact ARN.
     func covers(_ arnPattern: String) -> Bool {
-        func fields(_ arn: String) -> [String] {
-            arn.split(separator: ":", maxSplits: 5, omittingEmptySubsequences: false).map(String.init)
-        }
         guard let resources = texts("Resource") else { return texts("NotResource")?.contains(arnPattern) != true }
         // Fields that a short ARN omits match everything.
         return resources.contains { resource in
-            zip(fields(resource), fields(arnPattern)).enumerated().allSatisfy { index, pair in
-                Glob(index < 5 ? pair.0.lowercased() : pair.0).overlaps(Glob(pair.1))
+            zip(ARN.fields(ofPattern: resource), ARN.fields(ofPattern: arnPattern)).enumerated().allSatisfy {
+                Glob($0 < 5 ? $1.0.lowercased() : $1.0).overlaps(Glob($1.1))
             }
         }
     }
@@ -64,10 +62,9 @@ struct AllowStatement {
     /// Naming the account grants nothing by itself.
     func namesPrincipal(_ arn: String) -> Bool {
         guard let principal = json["Principal"] else { return true }
-        let fields = arn.split(separator: ":", omittingEmptySubsequences: false)
-        let sessionARNInfix =
-            arn.contains(":role/")
-            ? ":\(fields.dropLast().last ?? ""):assumed-role/\(arn.split(separator: "/").last ?? "")/" : nil
+        let sessionARNInfix = ARN(arn).flatMap {
+            $0.resource.hasPrefix("role/") ? ":\($0.account):assumed-role/\($0.resourcePath.last ?? "")/" : nil
+        }
         return Self.values(principal["AWS"] ?? principal).compactMap(\.text).contains { name in
             name == "*" || name == arn || sessionARNInfix.map { name.contains($0) } == true
         }

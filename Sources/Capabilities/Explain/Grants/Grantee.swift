@@ -34,9 +34,7 @@ struct Grantee {
         return arn
     }
 
-    private func isOfSameKind(_ arn: String) -> Bool {
-        arn.split(separator: ":").last?.hasPrefix(kind.rawValue.lowercased() + "/") == true
-    }
+    private func isOfSameKind(_ arn: String) -> Bool { ARN(arn)?.resourcePath[0] == kind.rawValue.lowercased() }
 
     // MARK: Reading
 

@@ -137,9 +137,7 @@ struct AccountPrincipals {
         // A name without an account, such as `*`, gets an account number that no real account has.
         let accountNumber = ResourceName(arn: name.text)?.account ?? Principal.anonymous.account
         guard let placeholderAccountID = AccountID(accountNumber) else { return nil }
-        let path =
-            name.text.split(separator: ":", maxSplits: 5, omittingEmptySubsequences: false).last?.split(separator: "/")
-            .map(String.init) ?? []
+        let path = (ARN(name.text)?.resource ?? name.text).split(separator: "/").map(String.init)
         let now = services.now()
         let lastComponent = path.last ?? ""
         func session(_ source: Session.Source, _ name: String) -> Principal {

@@ -1,5 +1,6 @@
 internal import API
 internal import CommandLine
+internal import Encodings
 internal import Operator
 internal import ParameterStore
 internal import Processes
@@ -23,7 +24,7 @@ struct ListSecretAccess: AdminQuery {
     func answer(for viewer: Viewer, on node: NodeContext) async throws -> SecretAccess {
         let services = try node.services()
         try await services.stateHandle.catchUpUnlessStalled()
-        if secret.hasPrefix("ssm:") || QueriedResource.service(of: secret) == Service.parameterStore.name {
+        if secret.hasPrefix("ssm:") || ARN(secret)?.service == Service.parameterStore.name {
             return try await parameterAnswer(for: viewer, services)
         }
         // Use the same error for a missing and a forbidden secret, so that it does not reveal what exists.

@@ -2,6 +2,7 @@ internal import AccessRequests
 internal import Audit
 internal import AuditRecords
 internal import AuditTrail
+internal import Encodings
 internal import Identities
 internal import Operator
 internal import Processes
@@ -74,11 +75,10 @@ struct RequestActivity {
 extension AccessRequestRecord {
     /// Whether the request gave access to the secret or parameter with this ARN.
     func covers(_ arn: String) -> Bool {
-        let fields = arn.split(separator: ":", maxSplits: 6, omittingEmptySubsequences: false)
-        guard fields.count >= 6, fields[4] == account.description else { return false }
+        guard let arn = ARN(arn), arn.account == account.description else { return false }
         if right == .admin { return true }
         // The other grants that can ask for a rotation name only secrets.
-        guard fields.count == 7, fields[5] == "secret" else { return false }
-        return (try? SecretPattern(pattern))?.matches(String(fields[6].dropLast(1 + ARNSuffix.characterCount))) ?? true
+        guard let name = arn.resource(after: "secret:") else { return false }
+        return (try? SecretPattern(pattern))?.matches(String(name.dropLast(1 + ARNSuffix.characterCount))) ?? true
     }
 }

@@ -86,7 +86,7 @@ extension StateStore {
                     !isRotated && record.version(labelled: .current)?.author == SecretVersion.undoAuthor
                 )
             }
-            guard let id = parameterID(of: row.arn), let summary = try parameters.summary(id, in: txn) else {
+            guard let id = ParameterID(arn: row.arn), let summary = try parameters.summary(id, in: txn) else {
                 return nil
             }
             return (summary.changeIndex, summary.author == SecretVersion.undoAuthor)

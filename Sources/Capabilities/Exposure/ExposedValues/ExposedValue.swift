@@ -116,7 +116,7 @@ extension StateStore {
                 guard let record = try secrets.record(key, in: txn) else { return nil }
                 return try ValueHistory(record, in: self, txn)
             }
-            guard let id = parameterID(of: arn), let parameter = try parameters.decryptedParameter(id, in: txn) else {
+            guard let id = ParameterID(arn: arn), let parameter = try parameters.decryptedParameter(id, in: txn) else {
                 return nil
             }
             return ValueHistory(parameter, in: scope)
@@ -139,13 +139,5 @@ extension StateStore {
 
     func secretKey(of arn: String) -> SecretKey? {
         if case .arn(let secret) = SecretIdentifier(arn, in: scope) { secret.secretKey } else { nil }
-    }
-
-    func parameterID(of arn: String) -> ParameterID? {
-        let fields = arn.split(separator: ":", maxSplits: 5, omittingEmptySubsequences: false)
-        guard fields.count == 6, fields[2] == "ssm", let account = AccountID(String(fields[4])),
-            let name = try? ParameterName(String(fields[5].trimmingPrefix("parameter")))
-        else { return nil }
-        return ParameterID(account: account, name: name)
     }
 }

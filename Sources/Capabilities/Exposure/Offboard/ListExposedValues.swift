@@ -112,7 +112,7 @@ struct ListExposedValues: AdminQuery {
         let store = services.state.store
         let accessed = accessedValues.byARN.filter { arn, _ in
             viewer.account == nil
-                || viewer.account == store.secretKey(of: arn)?.account ?? store.parameterID(of: arn)?.account
+                || viewer.account == store.secretKey(of: arn)?.account ?? ParameterID(arn: arn)?.account
         }
         var (values, unreadableARNs) = store.exposedValues(accessed) { viewer.mayReadValues(of: $0, in: store) }
         var page = Answer()

@@ -1,6 +1,7 @@
 internal import CommandLine
 internal import API
 internal import Access
+internal import Encodings
 internal import Identities
 internal import Operator
 internal import Providers
@@ -56,13 +57,12 @@ extension AccountManager {
     }
 
     private static func account(ofProvider arn: String) throws(CommandFailure) -> AccountID {
-        let fields = arn.split(separator: ":", maxSplits: 5, omittingEmptySubsequences: false)
-        guard fields.count == 6, fields[5].hasPrefix("oidc-provider/"), let account = AccountID(String(fields[4]))
+        guard let parsed = ARN(arn), parsed.resource.hasPrefix("oidc-provider/"), let id = AccountID(parsed.account)
         else {
             throw CommandFailure(
                 "'\(arn)' is not the ARN of a provider, like arn:aws:iam::123456789012:oidc-provider/kubernetes.example.org"
             )
         }
-        return account
+        return id
     }
 }

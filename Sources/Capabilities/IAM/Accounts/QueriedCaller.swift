@@ -1,6 +1,7 @@
 internal import CommandLine
 package import API
 package import Access
+internal import Encodings
 package import Identities
 internal import Operator
 package import State
@@ -33,20 +34,17 @@ package struct QueriedCaller: RequestOrigin {
     package init(_ text: String, _ services: Services, in onlyAccount: AccountID? = nil) throws {
         let arn = try text.contains(":") ? text : Self.arn(ofName: text, services, in: onlyAccount) ?? text
         let scope = services.scope
-        let fields = arn.split(separator: ":", maxSplits: 5, omittingEmptySubsequences: false).map { String($0) }
         let invalidPrincipal = CommandFailure(
             "'\(arn)' is not a principal: give the ARN of a user, a role, a session in a role or the root of an account, such as "
                 + "arn:\(scope.partition):iam::123456789012:user/NAME, or the name of a person who is signed in")
-        guard fields.count == 6, fields[0] == "arn", fields[1] == scope.partition, fields[3].isEmpty,
-            let id = AccountID(fields[4])
-        else {
-            throw invalidPrincipal
-        }
+        guard let parsed = ARN(arn), parsed.partition == scope.partition, parsed.region.isEmpty,
+            let id = AccountID(parsed.account)
+        else { throw invalidPrincipal }
         guard let account = try services.identities.account(id) else { throw CommandFailure.noAccount(id) }
-        let path = fields[5].split(separator: "/", omittingEmptySubsequences: false).map { String($0) }
+        let path = parsed.resourcePath
         let now = services.now()
         let (kind, identityID): (Principal.Kind, String?)
-        switch (fields[2], path[0], path.count) {
+        switch (parsed.service, path[0], path.count) {
         case ("iam", "root", 1):
             kind = .root
             identityID = nil

@@ -1,5 +1,6 @@
 package import API
 package import Access
+internal import Encodings
 package import Identities
 package import Policies
 internal import State
@@ -27,11 +28,10 @@ package struct AssumableRole {
     /// - Returns: Nil if the ARN has no valid account.
     /// - Throws: ValidationError if `arn` is not an ARN.
     static func account(of arn: String) throws(APIError) -> AccountID? {
-        let fields = arn.split(separator: ":", maxSplits: 5, omittingEmptySubsequences: false)
-        guard fields.count == 6, fields[0] == "arn", !fields[1].isEmpty, !fields[2].isEmpty, !fields[5].isEmpty else {
+        guard let parsed = ARN(arn), ![parsed.partition, parsed.service, parsed.resource].contains("") else {
             throw APIError(.validation, "\(arn) is invalid")
         }
-        return AccountID(String(fields[4]))
+        return AccountID(parsed.account)
     }
 
     /// - Returns: Nil if the role does not exist or its account is disabled.

@@ -1,5 +1,6 @@
 internal import API
 internal import Access
+internal import Encodings
 internal import Policies
 internal import State
 
@@ -17,44 +18,40 @@ struct RequestedParameter: Sendable {
     let requestedName: String
     /// The version or label, without the colon.
     let selector: String?
-    private let arn: (text: String, partition: String, region: String, account: String)?
+    private let arn: ARN?
 
     init(_ input: String, _ form: Form) throws(APIError) {
         var text = input.trimmingSpaces
-        var (arn, selector): ((text: String, partition: String, region: String, account: String)?, String?)
-        if form != .name, text.utf8.starts(with: "arn:".utf8), case let fields = text.fields(max: 6), fields.count == 6
-        {
-            guard fields[2] == "ssm" else { throw .invalid("Incorrect service in: \(text)") }
-            guard fields[5].hasPrefix("parameter/") else {
-                throw .invalid("Incorrect resource type \(fields[5].prefix { $0 != "/" }) in: \(text)")
+        var selector: String?
+        arn = form != .name && text.utf8.starts(with: "arn:".utf8) ? ARN(text) : nil
+        if let arn {
+            guard arn.service == "ssm" else { throw .invalid("Incorrect service in: \(text)") }
+            guard arn.resource.hasPrefix("parameter/") else {
+                throw .invalid("Incorrect resource type \(arn.resourcePath[0]) in: \(text)")
             }
-            arn = (text, fields[1], fields[3], fields[4])
-            text = String(fields[5].dropFirst("parameter".count))
+            text = String(arn.resource.dropFirst("parameter".count))
         }
         if form == .withSelector, text.utf8.contains(UInt8(ascii: ":")) {
-            let fields = text.fields(max: 3)
+            let fields = text.utf8.split(separator: UInt8(ascii: ":"), omittingEmptySubsequences: false)
             guard fields.count == 2, !fields[1].isEmpty else { throw .malformedSelector }
-            text = fields[0]
-            selector = fields[1]
+            text = String(Substring(fields[0]))
+            selector = String(Substring(fields[1]))
         }
         guard let name = try? ParameterName(text), !name.begins(with: "ssm") else { throw .malformedName }
         self.name = name
         requestedName = arn == nil ? text : name.displayName
         self.selector = selector
-        self.arn = arn
     }
 
     /// - Throws: If the ARN names another region or account. Parameters cannot be shared.
     func id(_ call: Call) throws(APIError) -> ParameterID {
         guard let arn else { return ParameterID(account: call.account, name: name) }
-        guard arn.partition == call.services.scope.partition else {
-            throw .invalid("Incorrect partition in: \(arn.text)")
-        }
-        guard arn.region == call.services.scope.region else { throw .invalid("Incorrect region in: \(arn.text)") }
-        guard let account = AccountID(arn.account) else { throw .invalid("Incorrect account in: \(arn.text)") }
+        guard arn.partition == call.services.scope.partition else { throw .invalid("Incorrect partition in: \(arn)") }
+        guard arn.region == call.services.scope.region else { throw .invalid("Incorrect region in: \(arn)") }
+        guard let account = AccountID(arn.account) else { throw .invalid("Incorrect account in: \(arn)") }
         guard account == call.account else {
             let refusal = Decision.implicitlyDenied(lacking: .resource).refusal(
-                of: Action(call.endpoint.action), to: call.principal.arn, on: arn.text)
+                of: Action(call.endpoint.action), to: call.principal.arn, on: arn.description)
             throw APIError(.accessDenied, refusal)
         }
         return ParameterID(account: account, name: name)
@@ -125,12 +122,5 @@ extension String {
         let space = UInt8(ascii: " ")
         guard utf8.first == space || utf8.last == space else { return self }
         return String(decoding: utf8.drop { $0 == space }.reversed().drop { $0 == space }.reversed(), as: UTF8.self)
-    }
-
-    /// Splits at colons into at most `count` fields. The last field holds the remainder.
-    fileprivate func fields(max count: Int) -> [String] {
-        utf8.split(separator: UInt8(ascii: ":"), maxSplits: count - 1, omittingEmptySubsequences: false).map {
-            String(decoding: $0, as: UTF8.self)
-        }
     }
 }

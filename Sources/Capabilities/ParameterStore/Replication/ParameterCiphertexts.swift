@@ -48,13 +48,8 @@ final class ParameterCiphertexts: CiphertextSource {
     /// Ignores the case of the context's key, since an access query has it in lower case.
     private func parameterID(in context: EncryptionContext) -> ParameterID? {
         guard context.pairs.count == 1, let pair = context.pairs.first,
-            pair.key.rawValue.uppercased() == EncryptionContext.parameterKey
+            pair.key.rawValue.uppercased() == EncryptionContext.parameterKey, let id = ParameterID(arn: pair.value)
         else { return nil }
-        let fields = pair.value.split(separator: ":", maxSplits: 5)
-        guard fields.count == 6, let account = AccountID(String(fields[4])),
-            let name = try? ParameterName(String(fields[5].trimmingPrefix("parameter")))
-        else { return nil }
-        let id = ParameterID(account: account, name: name)
         return id.arn(in: store.scope) == pair.value ? id : nil
     }
 }

@@ -1,4 +1,5 @@
 package import ByteCodec
+internal import Encodings
 package import LMDB
 package import State
 
@@ -150,6 +151,14 @@ extension Command {
 }
 
 extension ParameterID {
+    /// Ignores the ARN's partition and region.
+    package init?(arn text: String) {
+        guard let arn = ARN(text), arn.service == "ssm", let account = AccountID(arn.account),
+            let path = arn.resource(after: "parameter"), let name = try? ParameterName(path)
+        else { return nil }
+        self.init(account: account, name: name)
+    }
+
     /// Returns nil for a name that PutParameter would refuse.
     package init?(account: AccountID, name text: String, in scope: ARNScope) {
         guard let name = try? ParameterName(text), !name.begins(with: "aws"), !name.begins(with: "ssm"),

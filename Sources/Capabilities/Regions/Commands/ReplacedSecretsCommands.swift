@@ -61,7 +61,7 @@ struct ReplacedSecretsCommands: AsyncParsableCommand {
             }
             _ = try node.sendRequest(RegionRequest.restoreReplaced(arn: arn))
             node.printSuccess(
-                arn.split(separator: ":").dropFirst(2).first == "ssm"
+                ARN(arn)?.service == "ssm"
                     ? "The parameter is back. If it had expired, it has no policies now."
                     : "The secret is back. If it was rotated, switch that on again with RotateSecret.")
         }
@@ -73,7 +73,7 @@ extension LocalNodeOptions {
         let request = RegionRequest.replacedSecrets(prefix: prefix.isForParameters ? prefix.parameterPath : prefix.text)
         var list = try JSONText.value(ReplacedSecrets.self, from: try sendRequest(request))
         // Filters again, because nodes do not know `ssm:`, and one of release 0.9.0 ignores the prefix.
-        list.secrets.removeAll { !prefix.isPrefix(ofSecret: String($0.arn.split(separator: ":").last ?? "")) }
+        list.secrets.removeAll { !prefix.isPrefix(ofSecret: ARN($0.arn)?.resource(after: "secret:") ?? "") }
         return list
     }
 }

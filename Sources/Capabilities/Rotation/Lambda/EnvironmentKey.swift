@@ -2,6 +2,7 @@ internal import API
 internal import Access
 internal import AuditRecords
 internal import Crypto
+internal import Encodings
 internal import FoundationEssentials
 internal import KMS
 internal import Keyring
@@ -96,7 +97,7 @@ struct EnvironmentKey: Codable, Sendable {
     }
 
     /// The last field of the ARN: `alias/NAME` or `key/ID`.
-    var resourceName: String { String(arn.split(separator: ":").last ?? "") }
+    var resourceName: String { ARN(arn)?.resource ?? arn }
 
     /// Nil if there are no variables.
     var keyGeneration: KeyGeneration? {

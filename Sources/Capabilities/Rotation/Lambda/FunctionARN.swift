@@ -1,4 +1,5 @@
 internal import API
+internal import Encodings
 package import State
 
 /// The ARN of a function in this region: `arn:aws:lambda:REGION:ACCOUNT:function:NAME`.
@@ -23,19 +24,20 @@ package struct FunctionARN: CustomStringConvertible, Sendable {
 
     /// - Parameter account: If given, `text` may also be `NAME` or `ACCOUNT:function:NAME`.
     package init?(_ text: String, of account: AccountID? = nil, in scope: ARNScope) {
-        let arnPrefix = ["arn", scope.partition, "lambda", scope.region]
-        var fields = text.split(separator: ":", omittingEmptySubsequences: false).map(String.init)
-        if let account, fields.count <= 4 {
-            fields = arnPrefix + (fields.count <= 2 ? ["\(account)", "function"] : []) + fields
+        var text = text
+        if let account, case let colons = text.utf8.count(where: { $0 == UInt8(ascii: ":") }), colons < 4 {
+            text = "arn:\(scope.partition):lambda:\(scope.region):" + (colons < 2 ? "\(account):function:" : "") + text
         }
-        guard (7...8).contains(fields.count), fields.starts(with: arnPrefix), let owner = AccountID(fields[4]),
-            fields[5] == "function",
-            fields[6...].allSatisfy({
+        guard let arn = ARN(text),
+            (arn.partition, arn.service, arn.region) == (scope.partition, "lambda", scope.region),
+            case let fields = arn.resourceFields, (2...3).contains(fields.count), fields[0] == "function",
+            let owner = AccountID(arn.account),
+            fields[1...].allSatisfy({
                 (1...128).contains($0.utf8.count) && $0.utf8.allSatisfy(Self.allowedCharacters.contains)
             })
         else { return nil }
-        self.init(FunctionKey(account: owner, name: fields[6]), in: scope)
-        qualifier = fields.dropFirst(7).first
+        self.init(FunctionKey(account: owner, name: fields[1]), in: scope)
+        qualifier = fields.dropFirst(2).first
     }
 
     var qualified: String { description + (qualifier.map { ":" + $0 } ?? "") }

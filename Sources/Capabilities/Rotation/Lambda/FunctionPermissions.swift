@@ -1,4 +1,5 @@
 internal import API
+internal import Encodings
 internal import JSON
 package import Policies
 internal import Secrets
@@ -153,8 +154,7 @@ enum AddPermission: FunctionOperation {
 
     /// - Returns: Nil if the principal is not a user or role.
     private static func uniqueID(of principal: String, _ identities: IdentityCache) throws(APIError) -> String? {
-        guard principal.split(separator: ":").last.map({ $0.hasPrefix("user/") || $0.hasPrefix("role/") }) == true
-        else { return nil }
+        guard let type = ARN(principal)?.resourcePath[0], type == "user" || type == "role" else { return nil }
         do throws(APIError) { return try identities.id(ofPrincipal: principal) } catch {
             throw error.code == .malformedPolicyDocument ? invalidPrincipal : error
         }

@@ -1,5 +1,6 @@
 internal import API
 package import ByteCodec
+internal import Encodings
 internal import Keyring
 internal import LMDB
 internal import Secrets
@@ -43,11 +44,10 @@ package struct RegionalFunctionKey: Hashable, Sendable {
 extension SecretRotation {
     /// The function that the settings name. For a replica or a dormant rotation, it is in another region.
     var functionSource: RegionalFunctionKey? {
-        guard let fields = settings?.function.split(separator: ":"), fields.count >= 7,
-            let account = AccountID(String(fields[4]))
+        guard let arn = ARN(settings?.function ?? ""), let account = AccountID(arn.account),
+            let name = arn.resourceFields.dropFirst().first
         else { return nil }
-        return RegionalFunctionKey(
-            region: String(fields[3]), key: FunctionKey(account: account, name: String(fields[6])))
+        return RegionalFunctionKey(region: arn.region, key: FunctionKey(account: account, name: name))
     }
 }
 

@@ -1,4 +1,5 @@
 package import API
+internal import Encodings
 internal import KMS
 
 /// The forms of `KmsKeyId` (behaviour 2.4, 3.1, 5): key id, key ARN, alias name, alias ARN. The text is kept and shown as it was given.
@@ -14,10 +15,9 @@ package enum KMSKeyID {
     package static func check(_ text: String) throws(APIError) {
         if text.isEmpty || isAlias(text[...]) || isKey(text[...]) { return }
         let isARN = text.hasPrefix("arn:")
-        let fields = text.split(separator: ":", omittingEmptySubsequences: false)
-        guard isARN, fields.count == 6, fields[1].hasPrefix("aws"), fields[2] == "kms", !fields[3].isEmpty,
-            fields[4].utf8.count == 12, fields[4].utf8.allSatisfy({ (UInt8(ascii: "0")...UInt8(ascii: "9")).contains($0) }),
-            isResource(fields[5])
+        guard let arn = ARN(text), arn.partition.hasPrefix("aws"), arn.service == "kms", !arn.region.isEmpty,
+            arn.account.utf8.count == 12, arn.account.utf8.allSatisfy({ (UInt8(ascii: "0")...UInt8(ascii: "9")).contains($0) }),
+            isResource(arn.resource[...])
         else {
             throw APIError(
                 .invalidParameter, "The operation failed because of an invalid KMS key: \(isARN ? "Invalid arn \(text)" : "Invalid keyId '\(text)'")")

@@ -1,5 +1,6 @@
 internal import AgentConfig
 internal import CommandLine
+internal import Encodings
 internal import SecretReader
 
 /// A `VAR=REFERENCE` assignment, from `--env` or from a line of `--env-file`.
@@ -78,7 +79,7 @@ extension VariableAssignment {
         let reference = try ValueReference.parse(text)
         let source = reference.source
         guard source.kind == .secret else { return reference }
-        let name = String(source.id.split(separator: ":").last ?? "")
+        let name = ARN(source.id)?.resource(after: "secret:") ?? source.id
         let isARN = name != source.id
         // These are the limits of Secrets Manager. An ARN has seven more characters after the name.
         guard name.hasOnlySecretNameCharacters, name.count <= (isARN ? 519 : 512), !text.hasPrefix(source.id + "://"),

@@ -1,3 +1,4 @@
+internal import Encodings
 internal import Policies
 
 /// One key's grants indexed by grantee, so that authorization examines only the grants that may apply to the caller.
@@ -57,7 +58,6 @@ struct GrantIndex: Sendable {
     /// The index key for a grantee. A unique ID or a session ARN matches only callers with exactly that name. Any other
     /// ARN may match any caller in its account, so it is indexed by account.
     private static func lookupName(of grantee: String) -> String {
-        let fields = grantee.split(separator: ":", maxSplits: 5, omittingEmptySubsequences: false)
-        return fields.count == 6 && fields[2] != "sts" ? String(fields[4]) : grantee
+        if let arn = ARN(grantee), arn.service != "sts" { arn.account } else { grantee }
     }
 }

@@ -1,5 +1,6 @@
 import ByteCodec
 import Crypto
+internal import Encodings
 package import Secrets
 package import State
 
@@ -14,10 +15,7 @@ package struct FunctionKey: Hashable, Sendable {
     }
 
     /// Extracts NAME, the seventh field of `arn:aws:lambda:REGION:ACCOUNT:function:NAME`.
-    static func name(in arn: String) -> String {
-        arn.utf8.split(separator: UInt8(ascii: ":")).dropFirst(6).first.map { String(decoding: $0, as: UTF8.self) }
-            ?? ""
-    }
+    static func name(in arn: String) -> String { ARN(arn)?.resourceFields.dropFirst().first ?? "" }
 
     var rowKey: ShortBytes { StateKeys.identity(account: account, Array(name.utf8)) }
 }

@@ -1,3 +1,4 @@
+internal import Encodings
 package import State
 
 /// A `SecretId` of a request, understood: a name, a full ARN, or an ARN without its suffix.
@@ -29,14 +30,12 @@ package enum SecretIdentifier: Hashable, Sendable {
     }
 
     private static func parse(arn text: String, in scope: ARNScope) -> SecretIdentifier? {
-        // A name holds no colon, so an ARN has exactly these seven fields.
-        let fields = text.utf8.split(separator: UInt8(ascii: ":"), omittingEmptySubsequences: false).map { String(Substring($0)) }
-        guard fields.count == 7, fields[2] == "secretsmanager", fields[5] == "secret" else { return nil }
-        guard let account = AccountID(fields[4]) else { return nil }
-        let partition = fields[1]
-        let region = fields[3]
-        let target = fields[6].utf8
-        let whole = SecretName(fields[6])
+        guard let arn = ARN(text), arn.service == "secretsmanager", let rest = arn.resource(after: "secret:") else { return nil }
+        guard let account = AccountID(arn.account) else { return nil }
+        let partition = arn.partition
+        let region = arn.region
+        let target = rest.utf8
+        let whole = SecretName(rest)
         var identifier = whole.map { SecretIdentifier.partialARN(account: account, name: $0) }
         if let hyphen = target.index(target.endIndex, offsetBy: -ARNSuffix.characterCount - 1, limitedBy: target.startIndex),
             target[hyphen] == UInt8(ascii: "-"), let suffix = ARNSuffix(String(Substring(target[target.index(after: hyphen)...]))) {
