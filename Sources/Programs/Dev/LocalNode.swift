@@ -1,3 +1,4 @@
+internal import AWSClient
 internal import CommandLine
 internal import Crypto
 internal import FoundationEssentials
@@ -182,7 +183,7 @@ struct LocalNode: Sendable {
     /// Explains why the node exited before it served.
     var startupFailureMessage: String {
         let output = logTail
-        guard output.contains("was removed from the cluster") else {
+        guard ErrorPhrase.nodeRemoved.occurs(in: output) else {
             let reason = output.split(separator: "\n").last.map { ": \($0)" } ?? ""
             return "node \(number) ended as it started\(reason)"
         }

@@ -98,13 +98,13 @@ struct SecretRotate: AsyncParsableCommand {
         }
         let newVersion = UUID().uuidString.lowercased()
         var answer = try await rotate(to: newVersion)
-        // AWS has no error code of its own for an unfinished rotation. Its own token resumes it.
-        if answer.message?.contains("previous rotation isn't complete") == true {
+        // An unfinished rotation resumes with its own token.
+        if ErrorPhrase.rotationUnfinished.occurs(in: answer.message) {
             let pendingVersion = SecretMetadata(try await secret.call("DescribeSecret")).pendingVersion
             answer = try await rotate(to: pendingVersion ?? newVersion)
         }
         // Like AWS, RotateSecret reports a missing function as one that it may not invoke.
-        if let function, answer.message?.contains("cannot invoke the specified Lambda function") == true {
+        if let function, ErrorPhrase.cannotInvoke.occurs(in: answer.message) {
             let lookup = try? await client.lambda(.GET, "/\(function.percentEncoded)/configuration")
             guard lookup?.status != 404 else {
                 throw CommandFailure("there is no function '\(function)'; 'conclave function list' shows the functions")

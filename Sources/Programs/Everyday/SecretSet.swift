@@ -136,8 +136,7 @@ struct SecretSet: AsyncParsableCommand {
             if error.code == SingleSecretClient.notFoundCode { absence = error }
         }
         let firstValue = JSONValue.object([JSONMember(name: member, value: .secret(bytes))]).asValue
-        // AWS has no error code of its own for a secret without a value.
-        if absence?.description.contains("for staging label") == true {
+        if ErrorPhrase.noValue.occurs(in: absence?.description) {
             if var outcome = try await secret.storeFirst(firstValue) {
                 (outcome.created, outcome.changed, outcome.added) = (false, true, true)
                 return (outcome, nil)

@@ -92,8 +92,7 @@ struct SingleSecretClient {
     }
 
     private mutating func addingHint(_ failure: ClientFailure) async -> CommandFailure {
-        // AWS has no error code of its own for a deleted secret.
-        if failure.code == "InvalidRequestException", failure.description.contains("marked for deletion") {
+        if failure.code == "InvalidRequestException", ErrorPhrase.secretDeleted.occurs(in: failure.description) {
             return CommandFailure("\(failure)\n'conclave secret restore \(id)' brings it back.")
         }
         // A caller whose access is limited to certain names gets AccessDeniedException for a mistyped one.

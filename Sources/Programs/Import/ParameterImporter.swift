@@ -132,7 +132,7 @@ struct ParameterImporter {
                 json.member("Value", "-")
                 json.member("KeyId", "conclave-import-asks-for-the-right")
             }
-            if answer.message?.hasPrefix("KeyId is required") != true { try answer.requireParameterSuccess() }
+            if !ErrorPhrase.keyWithoutSecureString.occurs(in: answer.message) { try answer.requireParameterSuccess() }
         }
         guard let labels = plan.labels.values.first else { return }
         let answer = try await attachLabels(Int(Int32.max), labels, name)

@@ -1,3 +1,4 @@
+internal import AWSClient
 internal import CommandLine
 internal import Node
 internal import Operator
@@ -16,7 +17,7 @@ extension BackupRecord {
     /// - Parameter lostSchedule: The schedule that a restore has dropped.
     func findings(at now: Timestamp, hasSnapshotStore: Bool, lostSchedule: BackupSchedule? = nil) -> [Finding] {
         let isDirectoryMissing =
-            !hasSnapshotStore || saveProgress.failure?.reason.contains(SharedSnapshots.noDirectoryMessage) == true
+            !hasSnapshotStore || ErrorPhrase.noSnapshotStore.occurs(in: saveProgress.failure?.reason)
         let setupAdvice = isDirectoryMissing ? SharedSnapshots.directoryAdvice : ""
         if schedule == nil, let lostSchedule {
             return [

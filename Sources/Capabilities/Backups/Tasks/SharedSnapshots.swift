@@ -9,9 +9,6 @@ internal import Telemetry
 
 /// Manages the scheduled snapshots in the store that the nodes of a cluster share. Thread-safe.
 final class SharedSnapshots: Sendable {
-    /// Part of the error text of a node without a snapshot store. The cluster records a failure only as text, so other
-    /// nodes recognize this cause by these words.
-    static let noDirectoryMessage = "this node has no snapshot-directory"
     /// Setup instructions that the backup findings put before their suggested command if a node has no snapshot store.
     static let directoryAdvice =
         "Set snapshot-directory or snapshot-url to the same place on every node, and restart each node "
@@ -51,7 +48,7 @@ final class SharedSnapshots: Sendable {
     func requireSnapshotStore() throws -> any SnapshotStore {
         guard let snapshotStore = settings.store else {
             throw CommandFailure(
-                "\(Self.noDirectoryMessage) and no snapshot-url; name the same place in the configuration of every node, and restart it"
+                "this node has no snapshot-directory and no snapshot-url; name the same place in the configuration of every node, and restart it"
             )
         }
         return snapshotStore

@@ -1,3 +1,4 @@
+internal import AWSClient
 internal import Audit
 internal import CommandLine
 internal import Operator
@@ -43,10 +44,12 @@ struct PastRefusal: Encodable {
             } catch {
                 refusal.problem = "\(error)"
             }
-            if refusal.answer?.allowed == true, message.contains(" session policy") {
+            if refusal.answer?.allowed == true, ErrorPhrase.sessionPolicy.occurs(in: message) {
                 refusal.answer = nil
                 refusal.problem = "only the session's own policy refuses it, and no node stores that"
-            } else if refusal.answer?.allowed == true, record.service == "conclave", !message.contains("perform:") {
+            } else if refusal.answer?.allowed == true, record.service == "conclave",
+                !ErrorPhrase.policyDenial.occurs(in: message)
+            {
                 refusal.answer = nil
                 refusal.problem = "no policy refused it; the message above gives the cause"
             }

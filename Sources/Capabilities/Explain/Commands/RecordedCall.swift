@@ -1,3 +1,4 @@
+internal import AWSClient
 internal import Audit
 internal import JSON
 
@@ -52,7 +53,7 @@ struct RecordedCall {
         var action = service == "signin" ? "SignIn" : word(after: "perform:") ?? "\(service):\(record.action)"
         var resource = word(after: "resource:").flatMap { $0.hasPrefix("arn:") ? $0 : nil }
         var context = callerContext.merging(requestContext) { $1 }
-        if message.contains("(conclave:RemovesProtection)") { context["conclave:RemovesProtection"] = ["true"] }
+        if ErrorPhrase.removesProtection.occurs(in: message) { context["conclave:RemovesProtection"] = ["true"] }
         // The query for a secret's value includes its key. Any other call names the key in its input, or uses several.
         if !action.hasSuffix("SecretValue"), let keyRefusal = details["keyRefused"]?.text?.split(separator: " "),
             let item = details["keyRefusedFor"]?.text?.split(separator: " ").last.map(String.init)

@@ -26,8 +26,12 @@ package final class FunctionSessions: RunnerSessionIssuer {
         }
     }
 
-    package func clarify(_ refusal: String, of action: Action, to principal: Principal) -> String {
-        FunctionRole.clarifyDenial(refusal, of: action, to: principal)
+    package func sessionRule(for action: Action, of principal: Principal) -> String? {
+        guard principal.session?.policy?.hasPrefix(FunctionRole.policyPrefix) == true else { return nil }
+        let rule =
+            action.name.hasPrefix("kms:")
+            ? "use KMS keys only through Secrets Manager" : "read secrets, and change only the one that it rotates"
+        return "a rotation function may \(rule), whatever its role allows"
     }
 
     package func everySecond() {}

@@ -116,20 +116,6 @@ struct FunctionRole {
         return values
     }
 
-    /// Rewrites a denial by a step's session policy to state the rule, because that policy is generated and users never
-    /// see it.
-    static func clarifyDenial(_ refusal: String, of action: Action, to principal: Principal) -> String {
-        let denialSuffix = "with an explicit deny in a session policy"
-        guard refusal.hasSuffix(denialSuffix), principal.session?.policy?.hasPrefix(policyPrefix) == true else {
-            return refusal
-        }
-        let rule =
-            action.name.hasPrefix("kms:")
-            ? "use KMS keys only through Secrets Manager" : "read secrets, and change only the one that it rotates"
-        return refusal.dropLast(denialSuffix.count)
-            + "because a rotation function may \(rule), whatever its role allows"
-    }
-
     /// The session policy of a rotation step. It uses explicit denies, because another secret's policy could grant what
     /// is merely omitted. KMS keys are usable only through Secrets Manager. CreateSecret is denied separately, because
     /// a new secret could be named to match the end of the ARN.
@@ -139,7 +125,7 @@ struct FunctionRole {
         policyPrefix + "\"\(secret)\"}]}"
     }
 
-    private static let policyPrefix = """
+    static let policyPrefix = """
         {"Version":"2012-10-17","Statement":[{"Effect":"Allow","Action":"*","Resource":"*"},\
         {"Effect":"Deny","Action":"secretsmanager:CreateSecret","Resource":"*"},\
         {"Effect":"Deny","Action":"kms:*","Resource":"*","Condition":{"Null":{"kms:ViaService":"true"}}},\

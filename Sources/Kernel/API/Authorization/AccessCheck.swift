@@ -98,7 +98,9 @@ package struct AccessCheck {
         let principal = attributes.call.principal
         guard !isLockoutExemption(action) else { return nil }
         let decision = try decide(action)
-        guard var refusal = decision.refusal(of: action, to: principal.arn, on: displayName) else { return nil }
+        guard !decision.isAllowed else { return nil }
+        let rule = attributes.call.services.authorizer.runnerSessions?.sessionRule(for: action, of: principal)
+        var refusal = decision.refusal(of: action, to: principal.arn, on: displayName, sessionRule: rule) ?? ""
         if decision == .implicitlyDenied(lacking: .identity), customDecision == nil,
             let command = attributes.permissions.grants?.requestCommand(
                 for: AccessRequest(caller: attributes.permissions.caller, action: action, resource: name),
@@ -109,8 +111,7 @@ package struct AccessCheck {
         if let primaryRegion, decide(action, in: nil).isAllowed {
             refusal += " (evaluated for the primary of this standby replica, in \(primaryRegion))"
         }
-        return attributes.call.services.authorizer.runnerSessions?.clarify(refusal, of: action, to: principal)
-            ?? refusal
+        return refusal
     }
 
     /// - Throws: AccessDeniedException with AWS's message.

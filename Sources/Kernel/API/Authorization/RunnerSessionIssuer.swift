@@ -11,7 +11,6 @@ package protocol RunnerSessionIssuer: Component {
     /// - Throws: UnrecognizedClientException if the claim has ended.
     func requireActiveClaim(_ claim: Session.RunnerClaim, _ call: Call) throws(APIError) -> Reply<Call>
 
-    /// Returns a clearer message if a session policy that this component wrote caused the refusal; otherwise `refusal`
-    /// unchanged.
-    func clarify(_ refusal: String, of action: Action, to principal: Principal) -> String
+    /// States what the principal's session policy forbids, if this component wrote it, since users never see that policy.
+    func sessionRule(for action: Action, of principal: Principal) -> String?
 }

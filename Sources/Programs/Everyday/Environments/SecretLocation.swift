@@ -70,9 +70,7 @@ struct SecretLocation {
         let results = try await client.read([reference])
         do throws(ClientFailure) { return .value(try results.version(of: reference)) } catch {
             if error.code == SingleSecretClient.notFoundCode { return .missing }
-            // AWS has no error code of its own for a deleted secret.
-            if error.description.contains("marked for deletion") { return .deleted }
-            return .unreadable(reason: error.description)
+            return ErrorPhrase.secretDeleted.occurs(in: "\(error)") ? .deleted : .unreadable(reason: error.description)
         }
     }
 

@@ -165,7 +165,7 @@ struct VariableFetcher: Sendable {
                     "cannot read the secret for \(assignment.variable) in \(assignment.location ?? "--env"): the cluster refuses: \(failure.code ?? "no reason given")"
             }
             if isMissingOrDenied { text += "; the text after '=' must name a secret that you may read" }
-            if failure.description.contains("conclave access request '") {
+            if ErrorPhrase.accessRequestable.occurs(in: failure.description) {
                 text += ". You can request access: conclave access request NAME --reason TEXT"
             }
         }

@@ -6,12 +6,17 @@ extension Decision {
     ///
     /// - Parameter caller: The caller's ARN, as GetCallerIdentity reports it.
     /// - Parameter resource: The resource as the caller wrote it; nil for actions without a resource.
+    /// - Parameter sessionRule: What to name as the reason instead of a Deny in a session policy.
     /// - Returns: Nil if the request is allowed.
-    package func refusal(of action: Action, to caller: String, on resource: String?) -> String? {
+    package func refusal(of action: Action, to caller: String, on resource: String?, sessionRule: String? = nil)
+        -> String?
+    {
         let reason: String
         switch self {
         case .allowed: return nil
         case .implicitlyDenied(let kind): reason = "because no \(kind.displayName) allows the \(action.name) action"
+        case .explicitlyDenied(let statement) where statement.kind == .session && sessionRule != nil:
+            reason = "because \(sessionRule ?? "")"
         case .explicitlyDenied(let statement):
             let article = statement.kind == .identity ? "an" : "a"
             reason =
