@@ -44,7 +44,7 @@ struct ParameterFormatTests {
             labels: [ParameterLabel(name: "l", version: 4)], tags: [tag])
         var row: [UInt8] = []
         var olderRow: [UInt8] = []
-        record.encode(to: &row)
+        record.write(to: &row)
         let parts: [[UInt8]] = [
             [1], idBytes, uint64Bytes(1), uint64Bytes(2), uint64Bytes(3), versionBytes, [1, 1, 0x6C], uint64Bytes(4),
             [1, 1, 0x74, 1, 0x75],
@@ -55,9 +55,9 @@ struct ParameterFormatTests {
             let cut = Array(row.prefix(count))
             #expect((try? ParameterRecord(decoding: cut.span.bytes)) == nil)
         }
-        OlderVersion(id: id, version: version).encode(to: &olderRow)
+        OlderVersion(id: id, version: version).write(to: &olderRow)
         #expect(olderRow == [1] + idBytes + versionBytes)
-        #expect(ParameterCounts(standard: 2, advanced: 3).encoded.array == [1, 0, 0, 0, 2, 0, 0, 0, 3])
+        #expect(ParameterCounts(standard: 2, advanced: 3).encoded == [1, 0, 0, 0, 2, 0, 0, 0, 3])
     }
 
     @Test func `a row does not reveal the length of a value under a KMS key`() {

@@ -19,11 +19,11 @@ package struct ArchivedParameter: Equatable, Sendable {
         bytes.write(number)
         bytes.write(versionNumber)
         bytes.write(labels: labels)
-        bytes.write(list: tags) { $0.write($1) }
+        bytes.write(list: tags)
     }
 }
 
-extension ArchivedParameter {
+extension ArchivedParameter: ByteCodable {
     package init(from reader: inout ByteReader) throws(DecodingFailure) {
         self.init(
             id: try reader.parameterID(), number: try reader.number(), versionNumber: try reader.number(),

@@ -17,9 +17,8 @@ extension ParameterQueries {
     {
         var rows: [(key: [UInt8], id: ParameterID, number: UInt64)] = []
         let start: Start<[UInt8]> = key.map { .after($0) } ?? .edge
-        try store.tables.parameters.raw.forEach(prefix: RawSpan(), from: start, in: txn) { key, sealed in
-            let record = try parameter(sealed: sealed, at: key)
-            rows.append((key.withUnsafeBytes { [UInt8]($0) }, record.id, record.parameterNumber))
+        try store.scan(ParameterRecord.all, from: start, in: txn) { key, record in
+            rows.append((key.bytes, record.id, record.parameterNumber))
             return rows.count < limit ? .continue : .stop
         }
         return rows

@@ -49,9 +49,7 @@ package struct WholeParameter: Sendable {
 /// The encoding for a temporary file.
 extension WholeParameter {
     package func encode(to bytes: inout [UInt8]) {
-        var recordBytes: [UInt8] = []
-        record.encode(to: &recordBytes)
-        bytes.write(field: recordBytes, length: .uint32)
+        bytes.write(field: record.encoded, length: .uint32)
         bytes.write(list: olderVersions) { $0.write($1) }
     }
 
@@ -120,8 +118,7 @@ extension ParameterQueries {
     package func ids(changedAfter time: Timestamp) throws -> [ParameterID] {
         var ids: [ParameterID] = []
         try store.environment.read { txn in
-            try store.tables.parameters.raw.forEach(in: txn) { key, sealed in
-                let record = try parameter(sealed: sealed, at: key)
+            try store.scan(ParameterRecord.all, in: txn) { _, record in
                 if record.changedAt > time { ids.append(record.id) }
                 return .continue
             }

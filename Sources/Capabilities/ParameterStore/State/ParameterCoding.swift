@@ -3,12 +3,13 @@ internal import Keyring
 package import State
 
 /// A parameter's row: `format | id | parameter number | log index | time | newest version | labels | tags`.
-extension ParameterRecord {
+extension ParameterRecord: StateRow {
+    package static let table = TableDescription.parameters
     private static let formatVersion: UInt8 = 1
     /// The row ends with ``withheldVersions``. Since ``FeatureLevel/v0_10``.
     private static let withheldFormatVersion: UInt8 = 2
 
-    func encode(to bytes: inout [UInt8]) {
+    package func write(to bytes: inout [UInt8]) {
         bytes.write(withheldVersions.isEmpty ? Self.formatVersion : Self.withheldFormatVersion)
         bytes.write(id)
         bytes.write(parameterNumber)
@@ -16,21 +17,18 @@ extension ParameterRecord {
         bytes.write(changedAt)
         bytes.write(currentVersion) { $0.write($1) }
         bytes.write(labels: labels)
-        bytes.write(list: tags) { $0.write($1) }
-        if !withheldVersions.isEmpty { bytes.write(list: withheldVersions) { $0.write($1) } }
+        bytes.write(list: tags)
+        if !withheldVersions.isEmpty { bytes.write(list: withheldVersions) }
     }
 
-    init(decoding bytes: RawSpan) throws(DecodingFailure) {
-        self = try ByteReader.decode(bytes) { reader throws(DecodingFailure) in
-            let format = try reader.number(UInt8.self)
-            guard format == Self.formatVersion || format == Self.withheldFormatVersion else { throw .unknownValue }
-            return ParameterRecord(
-                id: try reader.parameterID(), parameterNumber: try reader.number(), changeIndex: try reader.number(),
-                changedAt: try reader.timestamp(),
-                currentVersion: try reader.parameterVersion(),
-                labels: try reader.parameterLabels(), tags: try reader.parameterTags(),
-                withheldVersions: format == Self.formatVersion ? [] : try reader.parameterVersionNumbers())
-        }
+    package init(from reader: inout ByteReader) throws(DecodingFailure) {
+        let format = try reader.number(UInt8.self)
+        guard format == Self.formatVersion || format == Self.withheldFormatVersion else { throw .unknownValue }
+        self.init(
+            id: try reader.read(), parameterNumber: try reader.read(), changeIndex: try reader.read(),
+            changedAt: try reader.timestamp(), currentVersion: try reader.parameterVersion(),
+            labels: try reader.parameterLabels(), tags: try reader.parameterTags(),
+            withheldVersions: format == Self.formatVersion ? [] : try reader.parameterVersionNumbers())
     }
 }
 
@@ -52,39 +50,36 @@ struct OlderVersion: Equatable {
         }
     }
 
-    func encode(to bytes: inout [UInt8]) {
+    func write(to bytes: inout [UInt8]) {
         bytes.write(Self.formatVersion)
         bytes.write(id)
         bytes.write(version) { $0.write($1) }
     }
 }
 
-extension OlderVersion {
-    init(decoding bytes: RawSpan) throws(DecodingFailure) {
-        self = try ByteReader.decode(bytes) { reader throws(DecodingFailure) in
-            try reader.expect(Self.formatVersion)
-            return OlderVersion(id: try reader.parameterID(), version: try reader.parameterVersion())
-        }
+extension OlderVersion: ByteCodable {
+    init(from reader: inout ByteReader) throws(DecodingFailure) {
+        try reader.expect(Self.formatVersion)
+        self.init(id: try reader.read(), version: try reader.parameterVersion())
     }
 }
 
 /// An account's row: `format | standard (4) | advanced (4)`.
-extension ParameterCounts {
+extension ParameterCounts: StateRow {
     private static let formatVersion: UInt8 = 1
 
-    var encoded: ShortBytes {
-        ShortBytes {
-            $0.write(Self.formatVersion)
-            $0.write(standard)
-            $0.write(advanced)
-        }
+    static let table = TableDescription.parameterCounts
+    static func key(_ account: AccountID) -> RowKey<Self> { makeKey { $0.write(account) } }
+
+    init(from reader: inout ByteReader) throws(DecodingFailure) {
+        try reader.expect(Self.formatVersion)
+        self.init(standard: try reader.read(), advanced: try reader.read())
     }
 
-    init(decoding bytes: RawSpan) throws(DecodingFailure) {
-        self = try ByteReader.decode(bytes) { reader throws(DecodingFailure) in
-            try reader.expect(Self.formatVersion)
-            return ParameterCounts(standard: try reader.number(), advanced: try reader.number())
-        }
+    func write(to bytes: inout [UInt8]) {
+        bytes.write(Self.formatVersion)
+        bytes.write(standard)
+        bytes.write(advanced)
     }
 }
 
@@ -95,18 +90,16 @@ private func paddingCount(after count: Int) -> Int {
     (blobBlockByteCount - count % blobBlockByteCount) % blobBlockByteCount
 }
 
+extension ParameterID: ByteCodable {
+    package init(from reader: inout ByteReader) throws(DecodingFailure) { self = try reader.parameterID() }
+    package func write(to bytes: inout [UInt8]) { bytes.write(self) }
+}
+
 /// Encodings shared by rows and commands.
 extension ByteWriter {
     package mutating func write(_ id: ParameterID) {
         write(id.account)
         write(id.name.path)
-    }
-
-    mutating func write(_ labels: [ParameterLabel]) {
-        write(list: labels) {
-            $0.write($1.name)
-            $0.write($1.version)
-        }
     }
 
     mutating func write(_ settings: ParameterSettings) {
@@ -191,11 +184,11 @@ extension ByteReader {
     }
 
     package mutating func parameterVersionNumbers() throws(DecodingFailure) -> [Int64] {
-        try list(max: Int(ParameterRecord.versionsMax)) { reader throws(DecodingFailure) in try reader.number() }
+        try list(max: Int(ParameterRecord.versionsMax))
     }
 
     package mutating func parameterTags() throws(DecodingFailure) -> [Tag] {
-        try list(max: ParameterRecord.tagsMax) { reader throws(DecodingFailure) in try reader.tag() }
+        try list(max: ParameterRecord.tagsMax)
     }
 
     mutating func parameterSettings() throws(DecodingFailure) -> ParameterSettings {

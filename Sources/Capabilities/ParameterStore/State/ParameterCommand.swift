@@ -71,24 +71,24 @@ extension ParameterCommand: TaggedValue {
             bytes.write(put.settings)
             bytes.write(put.value)
             bytes.write(put.author)
-            bytes.write(optional: put.description) { $0.write($1) }
+            bytes.write(optional: put.description)
             bytes.write(optional: put.policies) { $0.write(list: $1) { $0.write($1) } }
-            bytes.write(list: put.tags) { $0.write($1) }
+            bytes.write(list: put.tags)
         case .delete(let ids, let withoutKey):
             writeHeader(withoutKey.isEmpty ? .delete : .deleteExpectingNoKey)
-            bytes.write(list: ids) { $0.write($1) }
-            if !withoutKey.isEmpty { bytes.write(list: withoutKey) { $0.write($1) } }
+            bytes.write(list: ids)
+            if !withoutKey.isEmpty { bytes.write(list: withoutKey) }
         case .label(let id, let version, let labels):
             writeHeader(.label, id)
-            bytes.write(optional: version) { $0.write($1) }
-            bytes.write(list: labels) { $0.write($1) }
+            bytes.write(version)
+            bytes.write(list: labels)
         case .unlabel(let id, let version, let labels):
             writeHeader(.unlabel, id)
             bytes.write(version)
-            bytes.write(list: labels) { $0.write($1) }
+            bytes.write(list: labels)
         case .tag(let id, let tags):
             writeHeader(.tag, id)
-            bytes.write(list: tags) { $0.write($1) }
+            bytes.write(list: tags)
         case .untag(let id, let keys):
             writeHeader(.untag, id)
             bytes.write(list: keys) { $0.write($1) }
@@ -104,9 +104,6 @@ extension ParameterCommand: TaggedValue {
         func labels(_ reader: inout ByteReader) throws(DecodingFailure) -> [String] {
             try reader.list(max: Self.countMax) { reader throws(DecodingFailure) in try reader.parameterLabel() }
         }
-        func ids(_ reader: inout ByteReader) throws(DecodingFailure) -> [ParameterID] {
-            try reader.list(max: Self.countMax) { reader throws(DecodingFailure) in try reader.parameterID() }
-        }
         switch try reader.enumCase() as Case {
         case .put:
             self = .put(
@@ -120,15 +117,13 @@ extension ParameterCommand: TaggedValue {
                     description: try reader.optionalText(max: ByteReader.parameterTextBytesMax),
                     policies: try reader.optional { reader throws(DecodingFailure) in try reader.parameterPolicies() },
                     tags: try reader.parameterTags()))
-        case .delete: self = .delete(try ids(&reader))
+        case .delete: self = .delete(try reader.list(max: Self.countMax))
         case .deleteExpectingNoKey:
-            let (all, withoutKey) = (try ids(&reader), try ids(&reader))
+            let all: [ParameterID] = try reader.list(max: Self.countMax)
+            let withoutKey: [ParameterID] = try reader.list(max: Self.countMax)
             guard !withoutKey.isEmpty else { throw .unknownValue }
             self = .delete(all, expectingNoKey: withoutKey)
-        case .label:
-            let id = try reader.parameterID()
-            let version = try reader.optional { reader throws(DecodingFailure) in try reader.number(Int64.self) }
-            self = .label(id, version: version, try labels(&reader))
+        case .label: self = .label(try reader.read(), version: try reader.read(), try labels(&reader))
         case .unlabel: self = .unlabel(try reader.parameterID(), version: try reader.number(), try labels(&reader))
         case .tag: self = .tag(try reader.parameterID(), try reader.parameterTags())
         case .untag:

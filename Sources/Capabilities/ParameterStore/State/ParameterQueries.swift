@@ -57,22 +57,18 @@ package struct ParameterQueries: Sendable {
     func counts(of account: AccountID, in txn: borrowing some Transaction & ~Copyable) throws
         -> ParameterCounts
     {
-        guard let row = try store.tables.parameterCounts.raw.get(StateKeys.account(account).span.bytes, in: txn) else {
-            return ParameterCounts()
-        }
-        return try store.decode(store.tables.parameterCounts) { try ParameterCounts(decoding: row) }
+        try store.get(ParameterCounts.key(account), in: txn) ?? ParameterCounts()
     }
 
     /// Returns the counts of every account that has ever had a parameter.
     func counts() throws -> [(account: AccountID, counts: ParameterCounts)] {
         var results: [(account: AccountID, counts: ParameterCounts)] = []
         try store.environment.read { txn in
-            try store.tables.parameterCounts.raw.forEach(in: txn) { key, row in
-                guard let account = StateKeys.number(decoding: key).flatMap(AccountID.init(rawValue:)) else {
-                    throw StoreError.corrupted(table: store.tables.parameterCounts.name)
+            try store.scan(ParameterCounts.all, in: txn) { key, counts in
+                let account = try store.decode(store.tables.parameterCounts) {
+                    try AccountID(decoding: key.bytes.span.bytes)
                 }
-                results.append(
-                    (account, try store.decode(store.tables.parameterCounts) { try ParameterCounts(decoding: row) }))
+                results.append((account, counts))
                 return .continue
             }
         }

@@ -6,7 +6,7 @@ package enum ParameterState {
         StateDescription(
             commands: [ParameterCommand.self], answers: [ParameterAnswer.self], refusals: [ParameterFailure.self],
             tables: [.parameters, .parameterVersions, .parameterCounts, .parameterPolicies, .parameterRemovals],
-            context: ParameterObserverList(observers),
+            rows: [ParameterRecord.self, ParameterCounts.self], context: ParameterObserverList(observers),
             salvage: { try $0.salvageParameters() },
             listOverdueDeletions: { try $0.parameters.expired(by: $1, limit: $2) })
     }

@@ -28,7 +28,7 @@ extension Salvage {
         try store.environment.write { txn in
             for (account, counts) in counts {
                 try tables.parameterCounts.raw.put(
-                    StateKeys.account(account).span.bytes, counts.encoded.span.bytes, in: &txn)
+                    ParameterCounts.key(account).bytes.span.bytes, counts.encoded.span.bytes, in: &txn)
                 try recreateAccountRow(account, in: &txn)
             }
         }

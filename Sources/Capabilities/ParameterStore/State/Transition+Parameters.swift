@@ -81,7 +81,7 @@ extension Transition {
                 tables.parameterVersions, key: OlderVersion.key(of: record.parameterNumber, number).span.bytes, in: &txn
             ) { bytes in
                 guard let version else { return bytes += OlderVersion.lostRow }
-                OlderVersion(id: record.id, version: version).encode(to: &bytes)
+                OlderVersion(id: record.id, version: version).write(to: &bytes)
             }
         }
         if let oldest = oldNumbers?.lowerBound, !record.retainedVersions.contains(oldest) {
@@ -243,7 +243,7 @@ extension Transition {
     }
 
     mutating func writeRow(_ record: ParameterRecord, in txn: inout WriteTransaction) throws {
-        try seal(tables.parameters, key: record.id.key.span.bytes, in: &txn) { record.encode(to: &$0) }
+        try seal(tables.parameters, key: record.id.key.span.bytes, in: &txn) { record.write(to: &$0) }
     }
 
     mutating func writeOlderVersion(
@@ -251,7 +251,7 @@ extension Transition {
     ) throws {
         let key = OlderVersion.key(of: record.parameterNumber, version.number)
         try seal(tables.parameterVersions, key: key.span.bytes, in: &txn) {
-            OlderVersion(id: record.id, version: version).encode(to: &$0)
+            OlderVersion(id: record.id, version: version).write(to: &$0)
         }
     }
 
@@ -303,9 +303,7 @@ extension Transition {
             guard counts[old] > 0 else { throw StoreError.corrupted(table: tables.parameterCounts.name) }
             counts[old] -= 1
         }
-        try put(
-            tables.parameterCounts, key: StateKeys.account(account).span.bytes, value: counts.encoded.span.bytes,
-            in: &txn)
+        try put(counts, at: ParameterCounts.key(account), in: &txn)
     }
 }
 

@@ -101,28 +101,24 @@ extension ValueContext {
 
 /// Rewraps the data keys of values during a rotation of the cluster's keys.
 extension SweepRule {
-    static let parameters = rewrapping(.parameters) { row, transition, bytes in
+    static let parameters = rewrapping(.parameters) { row, transition in
         var record = try ParameterRecord(decoding: row.span.bytes)
         try record.currentVersion.rewrapDataKey(of: record.id, in: transition)
-        record.encode(to: &bytes)
+        return record.encoded
     }
 
-    static let parameterVersions = rewrapping(.parameterVersions) { row, transition, bytes in
-        guard row != OlderVersion.lostRow else { return bytes += row }
+    static let parameterVersions = rewrapping(.parameterVersions) { row, transition in
+        guard row != OlderVersion.lostRow else { return row }
         var older = try OlderVersion(decoding: row.span.bytes)
         try older.version.rewrapDataKey(of: older.id, in: transition)
-        older.encode(to: &bytes)
+        return older.encoded
     }
 
     private static func rewrapping(
-        _ table: SweptTable, _ rewrap: @escaping @Sendable ([UInt8], Transition, inout [UInt8]) throws -> Void
+        _ table: SweptTable, _ rewrap: @escaping @Sendable ([UInt8], Transition) throws -> [UInt8]
     ) -> SweepRule {
         SweepRule(table, allowsConcurrentReads: true) { row, transition, txn in
-            try transition.reseal(row, in: &txn) { plaintext, currentTransition in
-                var bytes: [UInt8] = []
-                try rewrap(plaintext, currentTransition, &bytes)
-                return bytes
-            }.cost
+            try transition.reseal(row, in: &txn) { try rewrap($0, $1) }.cost
         }
     }
 }
@@ -147,8 +143,7 @@ extension ParameterQueries {
     func verifyAll() throws -> TableCheck {
         var check = TableCheck(rowCount: 0, valueCount: 0, destroyedValueCount: 0)
         try store.environment.read { txn in
-            try store.tables.parameters.raw.forEach(in: txn) { key, sealed in
-                let record = try parameter(sealed: sealed, at: key)
+            try store.scan(ParameterRecord.all, in: txn) { _, record in
                 check.rowCount += 1
                 for number in record.retainedVersions {
                     guard let version = try version(number, of: record, in: txn) else { continue }
