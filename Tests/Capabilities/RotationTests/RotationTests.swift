@@ -222,8 +222,8 @@ struct RotationTests {
         #expect(try kinds() == [.started])
 
         var bytes: [UInt8] = []
-        bytes.write(FunctionCommand.resumeAllRotations)
-        #expect(bytes == [9] && Command.function(.resumeAllRotations).level == .v0_9)
+        FunctionCommand.resumeAllRotations.write(to: &bytes)
+        #expect(bytes.dropFirst() == [9] && Command.function(.resumeAllRotations).level == .v0_9)
     }
 
     @Test func `a check is encoded after its rotation`() throws {
@@ -271,7 +271,7 @@ struct RotationTests {
         var row: [UInt8] = []
         row.write(rotation)
         #expect(row == expected)
-        #expect(try fixture.store.rotations.decodeRotation(in: row) == rotation)
+        #expect(try SecretRotation(decoding: row.span.bytes) == rotation)
     }
 
     @Test func `commands and rows have a stable encoding`() throws {

@@ -1,4 +1,5 @@
 internal import API
+internal import ByteCodec
 internal import FoundationEssentials
 package import JSON
 package import Policies
@@ -110,7 +111,8 @@ extension FunctionQueries {
     ///
     /// - Returns: Nil if it has no policy. The policy's bytes are only for comparing.
     package func policy(inRow row: [UInt8], of account: AccountID) throws -> (arn: String, policy: [UInt8])? {
-        let function = try LambdaFunction(try decodeFunction(in: row), of: account, in: store.scope)
+        let stored = try store.decode(store.tables[.functions]) { try StoredFunction(decoding: row.span.bytes) }
+        let function = try LambdaFunction(stored, of: account, in: store.scope)
         guard !function.content.permissions.isEmpty else { return nil }
         let encoder = JSONEncoder()
         encoder.outputFormatting = .sortedKeys

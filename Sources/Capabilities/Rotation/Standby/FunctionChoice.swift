@@ -47,7 +47,7 @@ extension RotationQueries {
         for source: RegionalFunctionKey, prefersOwnFunction: Bool, in txn: borrowing some Transaction & ~Copyable
     ) throws -> FunctionChoice {
         let name = source.key.name
-        let own = try store.functions.function(source.key, in: txn).map {
+        let own = try store.get(StoredFunction.key(source.key), in: txn).map {
             try LambdaFunction($0, of: source.key.account, in: store.scope)
         }
         if let own, source.region == store.scope.region { return .own(own, equalTo: nil) }
@@ -73,7 +73,7 @@ extension RotationQueries {
         }
         guard
             try store.functions.hasRoom(
-                at: source.key.rowKey, among: StateKeys.account(source.key.account),
+                at: StoredFunction.key(source.key), among: StoredFunction.all(of: source.key.account),
                 codeByteCount: Int(copy.code?.partCount ?? 0) * StateLimits.functionPayloadBytesMax, in: txn)
         else { return .refused(reason: "The account has no room for the function '\(name)'. Delete unused functions.") }
         return .copy(copy)

@@ -12,24 +12,17 @@ extension FunctionQueries {
     func functionCopy(_ source: RegionalFunctionKey, in txn: borrowing some Transaction & ~Copyable) throws
         -> LambdaFunction?
     {
-        try store.open(store.tables.functions, key: source.copyRowKey.span.bytes, in: txn).map {
-            try LambdaFunction(try decodeFunction(in: $0), of: source.key.account, in: store.scope)
+        try store.get(StoredFunction.key(copyOf: source), in: txn).map {
+            try LambdaFunction($0, of: source.key.account, in: store.scope)
         }
     }
 
     package func copyKeys(from region: String, in txn: borrowing some Transaction & ~Copyable) throws
         -> [FunctionKey]
     {
-        var keys: [FunctionKey] = []
-        let prefix = RegionalFunctionKey.copyPrefix(of: region)
-        try store.tables.functions.raw.forEach(prefix: prefix.span.bytes, in: txn) { row, _ in
-            keys.append(
-                try ByteReader.decode(row.extracting(droppingFirst: prefix.count)) { reader throws(DecodingFailure) in
-                    try reader.functionKey()
-                })
-            return .continue
+        try store.keys(StoredFunction.copies(from: region), in: txn).compactMap {
+            try RegionalFunctionKey(copyRowKey: $0.bytes)?.key
         }
-        return keys
     }
 
     /// Whether the copy has this version, and its variables are under the key that their alias names now.
@@ -58,11 +51,10 @@ extension FunctionQueries {
     )
         throws -> Bool
     {
-        var prefix = RegionalFunctionKey.copyPrefix(of: source.region)
-        prefix.write(source.key.account)
-        return try hasRoom(
-            at: source.copyRowKey, among: prefix, codeByteCount: Int(partCount) * StateLimits.functionPayloadBytesMax,
-            in: txn)
+        try hasRoom(
+            at: StoredFunction.key(copyOf: source),
+            among: StoredFunction.copies(from: source.region, of: source.key.account),
+            codeByteCount: Int(partCount) * StateLimits.functionPayloadBytesMax, in: txn)
     }
 
     /// The functions that dormant rotations name. Their region can neither replace nor delete their copies.
@@ -82,11 +74,9 @@ extension FunctionQueries {
     ) throws -> Set<FunctionKey> {
         var unused = keys
         guard !unused.isEmpty else { return [] }
-        try store.tables.rotations.raw.forEach(in: txn) { key, sealed in
-            let rotation = try store.rotations.decodeRotation(
-                in: try store.keyring.openRecord(sealed, table: store.tables.rotations.name, key: key))
+        try store.scan(SecretRotation.all, in: txn) { key, rotation in
             if let source = rotation.functionSource, source.region == region, unused.contains(source.key),
-                let number = StateKeys.number(decoding: key), try isSelected(number)
+                let number = StateKeys.number(decoding: key.bytes.span.bytes), try isSelected(number)
             {
                 unused.remove(source.key)
             }
@@ -140,9 +130,7 @@ extension Transition {
     package mutating func putCopiedCode(_ id: CodeID, part: UInt16, _ bytes: [UInt8], in txn: inout WriteTransaction)
         throws
     {
-        guard part < id.partCount, try !tables.code.raw.contains(id.rowKey(part: part).span.bytes, in: txn) else {
-            return
-        }
+        guard part < id.partCount, try !store.contains(CodePart.key(id, part: part), in: txn) else { return }
         _ = try execute(FunctionCommand.putCode(id, part: part, bytes), in: &txn)
     }
 
@@ -150,7 +138,7 @@ extension Transition {
     package mutating func putFunctionCopy(
         _ copy: StoredFunction?, of source: RegionalFunctionKey, in txn: inout WriteTransaction
     ) throws {
-        let existingCopy = try storedCopy(source, in: txn)
+        let existingCopy = try store.get(StoredFunction.key(copyOf: source), in: txn)
         // New code must be a pending upload, so that a copy never shares the code of a function.
         if let id = copy?.code, id != existingCopy?.code {
             let alarm = Alarm.upload(id, of: source.key.account).key(at: id.deadline)
@@ -163,7 +151,7 @@ extension Transition {
             let audited = copy ?? existingCopy
         else { return }
         let function = try LambdaFunction(audited, of: source.key.account, in: store.scope)
-        try replace(existingCopy, with: copy, at: source.copyRowKey, in: &txn)
+        try replace(existingCopy, with: copy, at: StoredFunction.key(copyOf: source), in: &txn)
         audit(copy == nil ? .functionCopyDeleted : .functionCopyStored, function, from: source.region)
     }
 
@@ -173,9 +161,7 @@ extension Transition {
         -> Bool
     {
         var isFound = false
-        try tables.rotations.raw.forEach(in: txn) { key, sealed in
-            let rotation = try store.rotations.decodeRotation(
-                in: try store.keyring.openRecord(sealed, table: tables.rotations.name, key: key))
+        try store.scan(SecretRotation.all, in: txn) { _, rotation in
             isFound = rotation.dormancy?.role == .primary && rotation.functionSource == source
             return isFound ? .stop : .continue
         }
@@ -186,9 +172,7 @@ extension Transition {
     package mutating func removeUnusedFunctionCopies(from region: String, in txn: inout WriteTransaction) throws {
         var unused = Set(try store.functions.copyKeys(from: region, in: txn))
         guard !unused.isEmpty else { return }
-        try tables.rotations.raw.forEach(in: txn) { key, sealed in
-            let rotation = try store.rotations.decodeRotation(
-                in: try store.keyring.openRecord(sealed, table: tables.rotations.name, key: key))
+        try store.scan(SecretRotation.all, in: txn) { _, rotation in
             if rotation.isEnabledOrDormant, let source = rotation.functionSource, source.region == region {
                 unused.remove(source.key)
             }
@@ -211,11 +195,12 @@ extension Transition {
         case .own: return true
         case .refused: return false
         case .copy(let function):
-            guard var copy = try storedCopy(source, in: txn) else { return false }
+            guard var copy = try store.get(StoredFunction.key(copyOf: source), in: txn) else { return false }
             copy.revision = VersionID(LambdaFunction.activatedRevisionPrefix + "\(index)")
-            try replace(try store.functions.function(source.key, in: txn), with: nil, at: source.key.rowKey, in: &txn)
-            try delete(tables.functions, key: source.copyRowKey.span.bytes, in: &txn)
-            try seal(tables.functions, key: source.key.rowKey.span.bytes, in: &txn) { [copy] in $0.write(copy) }
+            let key = StoredFunction.key(source.key)
+            try replace(try store.get(key, in: txn), with: nil, at: key, in: &txn)
+            try delete(StoredFunction.key(copyOf: source), in: &txn)
+            try put(copy, at: key, in: &txn)
             audit(.functionCopyActivated, function, from: source.region)
             return true
         }
@@ -227,11 +212,5 @@ extension Transition {
             action, of: "conclave",
             ["region": region, "role": content.role, "handler": content.handler, "codeSha256": content.codeHash]
         ) { $0.add(.resource, copy.arn.description) }
-    }
-
-    private func storedCopy(_ source: RegionalFunctionKey, in txn: borrowing WriteTransaction) throws -> StoredFunction?
-    {
-        try store.open(tables.functions, key: source.copyRowKey.span.bytes, in: txn).map(
-            store.functions.decodeFunction(in:))
     }
 }

@@ -122,20 +122,33 @@ extension FunctionQueries {
     }
 }
 
-extension ByteWriter {
-    package mutating func write(_ export: FunctionExport) {
-        write(export.key)
-        write(export.version)
-        write(optional: export.keyName) { $0.write($1) }
-        write(field: export.content)
+extension FunctionExport: ByteCodable {
+    package init(from reader: inout ByteReader) throws(DecodingFailure) {
+        key = try reader.read()
+        version = try reader.read()
+        keyName = try reader.optionalText(max: StateLimits.kmsKeyIDBytesMax)
+        content = try reader.field(max: StateLimits.functionPayloadBytesMax)
+    }
+
+    package func write(to bytes: inout some ByteWriter) {
+        key.write(to: &bytes)
+        bytes.write(version)
+        bytes.write(optional: keyName) { $0.write($1) }
+        bytes.write(field: content)
     }
 }
 
+extension ByteWriter {
+    package mutating func write(_ value: FunctionKey) { value.write(to: &self) }
+    package mutating func write(_ value: CodeID) { value.write(to: &self) }
+    package mutating func write(_ value: FunctionExport) { value.write(to: &self) }
+    package mutating func write(_ value: ReplicatedRotation) { value.write(to: &self) }
+}
+
 extension ByteReader {
-    package mutating func functionExport() throws(DecodingFailure) -> FunctionExport {
-        FunctionExport(
-            key: try functionKey(), version: try versionID(),
-            keyName: try optionalText(max: StateLimits.kmsKeyIDBytesMax),
-            content: try field(max: StateLimits.functionPayloadBytesMax))
-    }
+    package mutating func functionKey() throws(DecodingFailure) -> FunctionKey { try read() }
+    package mutating func codeID() throws(DecodingFailure) -> CodeID { try read() }
+    package mutating func functionExport() throws(DecodingFailure) -> FunctionExport { try read() }
+    package mutating func replicatedRotation() throws(DecodingFailure) -> ReplicatedRotation { try read() }
+    package mutating func function() throws(DecodingFailure) -> StoredFunction { try read() }
 }

@@ -1,7 +1,6 @@
 internal import API
 package import ByteCodec
 internal import Encodings
-internal import Keyring
 internal import LMDB
 internal import Secrets
 internal import State
@@ -16,27 +15,12 @@ package struct RegionalFunctionKey: Hashable, Sendable {
         self.key = key
     }
 
-    /// Decodes a ``copyRowKey``. Returns nil for the key of one of this region's own functions.
+    /// Decodes the row key of a copy. Returns nil for the key of one of this region's own functions.
     package init?(copyRowKey row: [UInt8]) throws {
-        guard row.first == .max else { return nil }
+        guard row.first == StoredFunction.copyMarker else { return nil }
         self = try ByteReader.decode(row.span.bytes) { reader throws(DecodingFailure) in
-            try reader.expect(UInt8.max)
-            return Self(region: try reader.text(), key: try reader.functionKey())
-        }
-    }
-
-    /// The row of this region's copy in the table `functions`. No account's key starts with 0xFF, so the Lambda API
-    /// can neither see, invoke nor change a copy.
-    var copyRowKey: ShortBytes {
-        var row = Self.copyPrefix(of: region)
-        row.write(key)
-        return row
-    }
-
-    static func copyPrefix(of region: String) -> ShortBytes {
-        ShortBytes {
-            $0.write(UInt8.max)
-            $0.write(region)
+            try reader.expect(StoredFunction.copyMarker)
+            return Self(region: try reader.text(), key: try reader.read())
         }
     }
 }
@@ -62,8 +46,7 @@ struct RotationFunctionGroup: RowGroup {
     static func groups(ofRow key: [UInt8], value: RawSpan, in store: StateStore, _ txn: borrowing ReadTransaction)
         throws -> [Self: Timestamp]
     {
-        let rotation = try store.rotations.decodeRotation(
-            in: try store.keyring.openRecord(value, table: table.name, key: key.span.bytes))
+        let rotation = try store.decode(SecretRotation.self, stored: value, at: key.span.bytes)
         guard let source = rotation.functionSource else { return [:] }
         return [
             Self(source: source, isDormant: rotation.dormancy?.role == .primary): Timestamp(millisecondsSince1970: 0)
@@ -77,20 +60,15 @@ extension FunctionKey: Comparable {
     }
 }
 
-extension ByteWriter {
-    package mutating func write(_ key: FunctionKey) {
-        write(key.account)
-        write(key.name)
+extension FunctionKey: ByteCodable {
+    package init(from reader: inout ByteReader) throws(DecodingFailure) {
+        self.init(account: try reader.read(), name: try reader.text())
+        // Validates the name, since it may come from another region.
+        guard StringShape(1...64, pattern: FunctionARN.namePattern).isSatisfied(by: name) else { throw .unknownValue }
     }
-}
 
-extension ByteReader {
-    /// Validates the name, since it may come from another region.
-    package mutating func functionKey() throws(DecodingFailure) -> FunctionKey {
-        let key = FunctionKey(account: try account(), name: try text())
-        guard StringShape(1...64, pattern: FunctionARN.namePattern).isSatisfied(by: key.name) else {
-            throw .unknownValue
-        }
-        return key
+    package func write(to bytes: inout some ByteWriter) {
+        bytes.write(account)
+        bytes.write(name)
     }
 }

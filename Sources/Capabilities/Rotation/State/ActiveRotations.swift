@@ -1,4 +1,3 @@
-internal import Keyring
 package import LMDB
 package import State
 
@@ -31,11 +30,9 @@ extension RotationQueries {
     {
         let isPaused = try store.areRotationsPaused(in: txn)
         var rotations: [(secretNumber: UInt64, activity: RotationActivity)] = []
-        try store.tables.rotations.raw.forEach(in: txn) { key, sealed in
-            let rotation = try decodeRotation(
-                in: try store.keyring.openRecord(sealed, table: store.tables.rotations.name, key: key))
+        try store.scan(SecretRotation.all, in: txn) { key, rotation in
             let isHeld = rotation.login?.holdsRotation == true || isPaused && rotation.settings?.isEnabled == true
-            if isHeld || rotation.isActive, let number = StateKeys.number(decoding: key) {
+            if isHeld || rotation.isActive, let number = StateKeys.number(decoding: key.bytes.span.bytes) {
                 let isFailing = rotation.run.map { $0.failureCount > 0 && $0.phase != .paused } ?? false
                 rotations.append((number, isHeld ? .held : isFailing ? .failing : .running))
             }

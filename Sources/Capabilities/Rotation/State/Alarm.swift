@@ -19,25 +19,19 @@ struct Alarm {
 
     /// Fires when a rotation, or its next attempt, is due.
     static func rotation(_ record: SecretRecord) -> Alarm {
-        var alarm = Alarm(kind: .rotation, targetNumber: record.number)
-        alarm.encodedTarget.write(record.account)
-        alarm.encodedTarget.write(record.reference)
-        return alarm
+        Alarm(
+            kind: .rotation, targetNumber: record.number,
+            encodedTarget: record.account.encoded + record.reference.encoded)
     }
 
     /// Fires when an invocation reaches its deadline.
     static func invocation(_ key: InvocationKey) -> Alarm {
-        var alarm = Alarm(kind: .invocation, targetNumber: key.number)
-        alarm.encodedTarget.write(key)
-        return alarm
+        Alarm(kind: .invocation, targetNumber: key.number, encodedTarget: key.encoded)
     }
 
     /// Fires when uploaded code is still not attached to a function at its deadline.
     static func upload(_ id: CodeID, of account: AccountID) -> Alarm {
-        var alarm = Alarm(kind: .upload, targetNumber: id.nonce)
-        alarm.encodedTarget.write(account)
-        alarm.encodedTarget.write(id)
-        return alarm
+        Alarm(kind: .upload, targetNumber: id.nonce, encodedTarget: account.encoded + id.encoded)
     }
 
     /// Builds a rotation's alarm for key lookup only, when just the secret's number is known.
@@ -126,9 +120,9 @@ extension ByteReader {
     ) {
         switch kind {
         case .rotation: return (try account(), .rotation(try reference(), .startIfDue(token: .random())))
-        case .upload: return (try account(), .function(.dropUpload(try codeID())))
+        case .upload: return (try account(), .function(.dropUpload(try read())))
         case .invocation:
-            let key = try invocationKey()
+            let key = try read(InvocationKey.self)
             return (key.account, .function(.expireInvocation(key)))
         }
     }

@@ -82,7 +82,7 @@ extension RotationQueries {
         of function: String, in account: AccountID, _ txn: borrowing some Transaction & ~Copyable
     ) throws -> LoginCheckSupport {
         let key = FunctionKey(account: account, name: FunctionKey.name(in: function))
-        guard let stored = try store.functions.function(key, in: txn) else { return .unsupported }
+        guard let stored = try store.get(StoredFunction.key(key), in: txn) else { return .unsupported }
         let handler = try LambdaFunction(stored, of: account, in: store.scope).content.handler
         if handler == BuiltInFunction.generated.handler { return .noLogin }
         return handler.hasPrefix(BuiltInFunction.prefix) && handler != BuiltInFunction.url.handler

@@ -1,5 +1,4 @@
 internal import ByteCodec
-internal import Keyring
 internal import LMDB
 internal import Secrets
 package import State
@@ -36,8 +35,7 @@ struct RotationGroup: RowGroup {
     static func groups(ofRow key: [UInt8], value: RawSpan, in store: StateStore, _ txn: borrowing ReadTransaction)
         throws -> [Self: Timestamp]
     {
-        let rotation = try store.rotations.decodeRotation(
-            in: try store.keyring.openRecord(value, table: table.name, key: key.span.bytes))
+        let rotation = try store.decode(SecretRotation.self, stored: value, at: key.span.bytes)
         if let dormancy = rotation.dormancy {
             guard rotation.isDormant else { return [:] }
             let kind: Kind = dormancy.role == .replica ? .dormantAtPrimary : .dormant

@@ -86,19 +86,17 @@ package struct RotationQueries: Sendable {
     package func rotation(of secretNumber: UInt64, in txn: borrowing some Transaction & ~Copyable) throws
         -> SecretRotation?
     {
-        try store.open(store.tables.rotations, key: StateKeys.number(secretNumber).span.bytes, in: txn).map(
-            decodeRotation(in:))
+        // Avoids the allocation of a `RowKey`, since every change of a secret probes this table.
+        let table = store.tables.rotations
+        guard let row = try store.open(table, key: StateKeys.number(secretNumber).span.bytes, in: txn) else {
+            return nil
+        }
+        return try store.decode(table) { try SecretRotation(decoding: row.span.bytes) }
     }
 
     /// Returns the secret's rotation, or an empty one if none is stored.
     func rotation(of record: SecretRecord, in txn: borrowing some Transaction & ~Copyable) throws -> SecretRotation {
         try rotation(of: record.number, in: txn)
             ?? SecretRotation(currentVersion: record.version(labelled: .current)?.id)
-    }
-
-    func decodeRotation(in row: [UInt8]) throws -> SecretRotation {
-        try store.decode(store.tables.rotations) {
-            try ByteReader.decode(row.span.bytes) { reader throws(DecodingFailure) in try reader.rotation() }
-        }
     }
 }

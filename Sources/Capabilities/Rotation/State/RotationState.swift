@@ -7,14 +7,13 @@ package import State
 package enum RotationState {
     package static let description = StateDescription(
         commands: [SecretRotationCommand.self, FunctionCommand.self], refusals: [RotationFailure.self],
-        tables: [.rotations, .functions, .code, .invocations, .alarms], salvage: { try $0.salvageRotations() })
+        tables: [.rotations, .functions, .code, .invocations, .alarms],
+        rows: [SecretRotation.self, StoredFunction.self, CodePart.self, Invocation.self],
+        salvage: { try $0.salvageRotations() })
 }
 
 extension StateTables {
     var rotations: StateTable { self[.rotations] }
-    var functions: StateTable { self[.functions] }
-    var code: StateTable { self[.code] }
-    var invocations: StateTable { self[.invocations] }
     var alarms: StateTable { self[.alarms] }
 }
 
@@ -24,7 +23,7 @@ extension TableDescription {
     /// Account and name -> sealed ``StoredFunction``.
     package static let functions = TableDescription(
         "functions", snapshotOrder: 18, sweep: .sealed(.functions), verify: nil)
-    /// ``CodeID`` and part index -> a sealed part of a function's zip file.
+    /// ``CodeID`` and part index -> sealed ``CodePart``.
     static let code = TableDescription("code", snapshotOrder: 19, sweep: .sealed(.code), verify: nil)
     /// ``InvocationKey`` -> sealed ``Invocation``.
     static let invocations = TableDescription(

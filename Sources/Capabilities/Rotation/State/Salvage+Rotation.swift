@@ -1,4 +1,3 @@
-internal import ByteCodec
 internal import LMDB
 internal import Secrets
 internal import State
@@ -7,21 +6,22 @@ extension Salvage {
     /// Rebuilds the alarms from the rotations and the invocations.
     func salvageRotations() throws {
         let tables = store.tables
-        reportLostRows(of: tables.functions, content: "rotation functions")
-        if !missingRows(tables.code).isEmpty {
+        reportLostRows(of: tables[.functions], content: "rotation functions")
+        if !missingRows(tables[.code]).isEmpty {
             reportLoss("rotation functions", "some have lost their code; upload it again")
         }
         try clear(tables.alarms)
-        try forEachKey(tables.invocations) { key, txn in
-            guard let row = try store.open(tables.invocations, key: key.span.bytes, in: txn) else { return }
-            let invocation = try store.functions.decodeInvocation(in: row)
+        try forEachKey(tables[.invocations]) { key, txn in
+            guard let invocation = try store.get(RowKey<Invocation>(stored: key), in: txn) else { return }
             if let deadline = invocation.deadline {
                 try Alarm.invocation(invocation.key).store(at: deadline, in: tables, &txn)
             }
         }
         try updateSecrets { record, txn in
             guard let rotation = try store.rotations.rotation(of: record.number, in: txn) else {
-                guard missingRows(tables.rotations).keys.contains(StateKeys.number(record.number).array) else { return }
+                guard missingRows(tables.rotations).keys.contains(SecretRotation.key(record.number).bytes) else {
+                    return
+                }
                 return reportLoss(store.secrets.arn(of: record).description, "its rotation settings are lost")
             }
             if let dueTime = rotation.dueAt(secret: record.number) {

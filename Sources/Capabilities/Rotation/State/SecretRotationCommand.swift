@@ -21,7 +21,7 @@ extension SecretRotationCommand: StateCommand {
     package static let tags = [21]
 
     package init(tag: Int, from reader: inout ByteReader) throws(DecodingFailure) {
-        self.init(secret: try reader.reference(), command: try reader.rotationCommand())
+        self.init(secret: try reader.read(), command: try reader.read())
     }
 
     package func write(to bytes: inout [UInt8]) {

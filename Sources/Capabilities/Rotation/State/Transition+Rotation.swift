@@ -1,4 +1,3 @@
-import ByteCodec
 import LMDB
 import Secrets
 import State
@@ -168,7 +167,7 @@ extension Transition {
         guard let oldRotation = try store.rotations.rotation(of: record.number, in: txn) else { return }
         if let key = oldRotation.invocation ?? oldRotation.check?.invocation { try cancelIfUnclaimed(key, in: &txn) }
         try moveAlarm(.rotation(record), from: oldRotation.dueAt(secret: record.number), to: nil, in: &txn)
-        try delete(tables.rotations, key: StateKeys.number(record.number).span.bytes, in: &txn)
+        try delete(SecretRotation.key(record.number), in: &txn)
     }
 
     // MARK: Rows
@@ -221,7 +220,7 @@ extension Transition {
         try moveAlarm(
             .rotation(record), from: oldRotation.dueAt(secret: record.number),
             to: newRotation.dueAt(secret: record.number), in: &txn)
-        try seal(tables.rotations, key: StateKeys.number(record.number).span.bytes, in: &txn) { $0.write(newRotation) }
+        try put(newRotation, at: SecretRotation.key(record.number), in: &txn)
     }
 
     /// Records the new events in the audit trail, under AWS's event names. A function's error text is omitted, since it

@@ -272,7 +272,7 @@ extension RotationQueries {
     {
         let fallback = "'conclave rotation show' has the function's error."
         guard let event, let key = FunctionARN(function, in: store.scope)?.key,
-            let storedFunction = try store.functions.function(key, in: txn)
+            let storedFunction = try store.get(StoredFunction.key(key), in: txn)
         else { return fallback }
         let content = try LambdaFunction(storedFunction, of: key.account, in: store.scope).content
         guard content.changedAt <= event.at.millisecondsSince1970,

@@ -116,7 +116,7 @@ struct StandbyRotationFormatTests {
         #expect(bytes { $0.write(dormant) } == [1, 102, 0, 2, 0])
         let row = bytes { $0.write(rotation) }
         #expect(row.first == 4)
-        let decoded = try ByteReader.decode(row.span.bytes) { reader throws(DecodingFailure) in try reader.rotation() }
+        let decoded = try SecretRotation(decoding: row.span.bytes)
         #expect(decoded == rotation)
     }
 }

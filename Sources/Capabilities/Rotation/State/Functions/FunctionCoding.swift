@@ -1,170 +1,223 @@
 package import ByteCodec
 import Secrets
-import State
+package import State
 
 private let rowFormat: UInt8 = 1
 
-/// Binary encoding of functions and invocations. Members are written in declaration order, and an enum case's values
-/// follow its tag number.
-extension ByteWriter {
-    mutating func write(_ command: FunctionCommand) {
-        switch command {
-        case .putCode(let id, let part, let bytes):
-            write(UInt8(1))
-            write(id)
-            write(part)
-            write(field: bytes)
+extension FunctionCommand {
+    package init(tag: Int, from reader: inout ByteReader) throws(DecodingFailure) {
+        switch try reader.number(UInt8.self) {
+        case 1: self = .putCode(try reader.read(), part: try reader.read(), try reader.field())
+        case 2: self = .dropUpload(try reader.read())
+        case 3:
+            self = .putFunction(
+                name: try reader.functionNameOrARN(), expectedRevision: try reader.read(), try reader.read())
+        case 4:
+            self = .invoke(
+                function: try reader.functionNameOrARN(), number: try reader.read(), payload: try reader.text(),
+                isSynchronous: try reader.flag())
+        case 5: self = .claimInvocation(try reader.read(), try reader.read(), until: try reader.read())
+        case 6:
+            self = .completeInvocation(
+                try reader.read(), nonce: try reader.read(), secret: try reader.read(), try reader.read())
+        case 7: self = .expireInvocation(try reader.read())
+        case 8: self = .removeInvocation(try reader.read())
+        case 9: self = .resumeAllRotations
+        default: throw .unknownValue
+        }
+    }
+
+    package func write(to bytes: inout [UInt8]) {
+        bytes.write(UInt8(Self.tags[0]))
+        switch self {
+        case .putCode(let id, let part, let content):
+            bytes.write(UInt8(1))
+            bytes.write(id)
+            bytes.write(part)
+            bytes.write(field: content)
         case .dropUpload(let id):
-            write(UInt8(2))
-            write(id)
+            bytes.write(UInt8(2))
+            bytes.write(id)
         case .putFunction(let name, let expectedRevision, let function):
-            write(UInt8(3))
-            write(name)
-            write(optional: expectedRevision) { $0.write($1) }
-            write(optional: function) { $0.write($1) }
+            bytes.write(UInt8(3))
+            bytes.write(name)
+            bytes.write(expectedRevision)
+            bytes.write(function)
         case .invoke(let function, let number, let payload, let isSynchronous):
-            write(UInt8(4))
-            write(function)
-            write(number)
-            write(payload)
-            write(isSynchronous)
+            bytes.write(UInt8(4))
+            bytes.write(function)
+            bytes.write(number)
+            bytes.write(payload)
+            bytes.write(isSynchronous)
         case .claimInvocation(let key, let claim, let deadline):
-            write(UInt8(5))
-            write(key)
-            write(claim)
-            write(deadline)
+            bytes.write(UInt8(5))
+            bytes.write(key)
+            bytes.write(claim)
+            bytes.write(deadline)
         case .completeInvocation(let key, let nonce, let secret, let result):
-            write(UInt8(6))
-            write(key)
-            write(nonce)
-            write(optional: secret) { $0.write($1) }
-            write(result)
+            bytes.write(UInt8(6))
+            bytes.write(key)
+            bytes.write(nonce)
+            bytes.write(secret)
+            bytes.write(result)
         case .expireInvocation(let key):
-            write(UInt8(7))
-            write(key)
+            bytes.write(UInt8(7))
+            bytes.write(key)
         case .removeInvocation(let key):
-            write(UInt8(8))
-            write(key)
-        case .resumeAllRotations: write(UInt8(9))
+            bytes.write(UInt8(8))
+            bytes.write(key)
+        case .resumeAllRotations: bytes.write(UInt8(9))
+        }
+    }
+}
+
+extension StoredFunction: StateRow {
+    package static let table = TableDescription.functions
+    /// Begins the key of a copy of another region's function. No account's key starts with it, so the Lambda API can
+    /// neither see, invoke nor change a copy.
+    static let copyMarker = UInt8.max
+
+    static func all(of account: AccountID) -> RowKey<Self> { makeKey { $0.write(account) } }
+    static func key(_ key: FunctionKey) -> RowKey<Self> { makeKey { $0 += key.account.encoded + key.name.utf8 } }
+
+    static func copies(from region: String, of account: AccountID? = nil) -> RowKey<Self> {
+        makeKey {
+            $0.write(copyMarker)
+            $0.write(region)
+            if let account { $0.write(account) }
         }
     }
 
-    package mutating func write(_ function: StoredFunction) {
-        write(rowFormat)
-        write(function.revision)
-        write(optional: function.code) { $0.write($1) }
-        write(field: function.content)
+    static func key(copyOf source: RegionalFunctionKey) -> RowKey<Self> {
+        RowKey(stored: copies(from: source.region).bytes + source.key.encoded)
     }
 
-    package mutating func write(_ id: CodeID) {
-        write(id.deadline)
-        write(id.nonce)
-        write(id.partCount)
+    package init(from reader: inout ByteReader) throws(DecodingFailure) {
+        try reader.expect(rowFormat)
+        self.init(revision: try reader.read(), code: try reader.read(), content: try reader.field())
     }
 
-    mutating func write(_ invocation: Invocation) {
-        write(rowFormat)
-        write(invocation.key)
-        switch invocation.purpose {
+    package func write(to bytes: inout [UInt8]) {
+        bytes.write(rowFormat)
+        bytes.write(revision)
+        bytes.write(code)
+        bytes.write(field: content)
+    }
+}
+
+extension CodeID: ByteCodable {
+    package init(from reader: inout ByteReader) throws(DecodingFailure) {
+        self.init(deadline: try reader.read(), nonce: try reader.read(), partCount: try reader.read())
+    }
+
+    package func write(to bytes: inout some ByteWriter) {
+        bytes.write(deadline)
+        bytes.write(nonce)
+        bytes.write(partCount)
+    }
+}
+
+extension Invocation: StateRow {
+    package static let table = TableDescription.invocations
+
+    /// - Parameter isClaimed: Nil selects both waiting and claimed invocations.
+    static func all(of account: AccountID, isClaimed: Bool? = nil) -> RowKey<Self> {
+        makeKey {
+            $0.write(account)
+            if let isClaimed { $0.write(isClaimed) }
+        }
+    }
+
+    /// Groups waiting invocations by function, so that a runner skips a function it does not serve with one seek.
+    static func key(waiting key: InvocationKey) -> RowKey<Self> {
+        var bytes = all(of: key.account, isClaimed: false).bytes
+        bytes.write(key.function)
+        bytes.write(key.number)
+        return RowKey(stored: bytes)
+    }
+
+    static func key(claimed number: UInt64, of account: AccountID) -> RowKey<Self> {
+        RowKey(stored: all(of: account, isClaimed: true).bytes + number.encoded)
+    }
+
+    var rowKey: RowKey<Self> { claim == nil ? Self.key(waiting: key) : Self.key(claimed: key.number, of: key.account) }
+
+    package init(from reader: inout ByteReader) throws(DecodingFailure) {
+        try reader.expect(rowFormat)
+        key = try reader.read()
+        switch try reader.number(UInt8.self) {
+        case 1:
+            purpose = .rotationStep(
+                try reader.enumCase(), of: try reader.read(), try reader.read(), isTest: try reader.flag())
+        case 2: purpose = .directCall(payload: try reader.text(), isSynchronous: try reader.flag())
+        case 3: purpose = .pendingResult(try reader.read())
+        default: throw .unknownValue
+        }
+        deadline = try reader.read()
+        claim = try reader.read()
+    }
+
+    package func write(to bytes: inout [UInt8]) {
+        bytes.write(rowFormat)
+        bytes.write(key)
+        switch purpose {
         case .rotationStep(let step, let secret, let token, let isTest):
-            write(UInt8(1))
-            write(step.rawValue)
-            write(secret)
-            write(token)
-            write(isTest)
+            bytes.write(UInt8(1))
+            bytes.write(step.rawValue)
+            bytes.write(secret)
+            bytes.write(token)
+            bytes.write(isTest)
         case .directCall(let payload, let isSynchronous):
-            write(UInt8(2))
-            write(payload)
-            write(isSynchronous)
+            bytes.write(UInt8(2))
+            bytes.write(payload)
+            bytes.write(isSynchronous)
         case .pendingResult(let result):
-            write(UInt8(3))
-            write(result)
+            bytes.write(UInt8(3))
+            bytes.write(result)
         }
-        write(optional: invocation.deadline) { $0.write($1) }
-        write(optional: invocation.claim) { $0.write($1) }
+        bytes.write(deadline)
+        bytes.write(claim)
+    }
+}
+
+extension InvocationKey: ByteCodable {
+    package init(from reader: inout ByteReader) throws(DecodingFailure) {
+        self.init(account: try reader.read(), function: try reader.functionNameOrARN(), number: try reader.read())
     }
 
-    mutating func write(_ key: InvocationKey) {
-        write(key.account)
-        write(key.function)
-        write(key.number)
+    package func write(to bytes: inout [UInt8]) {
+        bytes.write(account)
+        bytes.write(function)
+        bytes.write(number)
+    }
+}
+
+extension InvocationClaim: ByteCodable {
+    package init(from reader: inout ByteReader) throws(DecodingFailure) {
+        self.init(nonce: try reader.read(), receiptID: try reader.text(), runnerName: try reader.text())
     }
 
-    private mutating func write(_ claim: InvocationClaim) {
-        write(claim.nonce)
-        write(claim.receiptID)
-        write(claim.runnerName)
+    package func write(to bytes: inout [UInt8]) {
+        bytes.write(nonce)
+        bytes.write(receiptID)
+        bytes.write(runnerName)
+    }
+}
+
+extension InvocationResult: ByteCodable {
+    package init(from reader: inout ByteReader) throws(DecodingFailure) {
+        self.init(isError: try reader.flag(), text: try reader.text(), log: try reader.text())
     }
 
-    private mutating func write(_ result: InvocationResult) {
-        write(result.isError)
-        write(result.text)
-        write(result.log)
+    package func write(to bytes: inout [UInt8]) {
+        bytes.write(isError)
+        bytes.write(text)
+        bytes.write(log)
     }
 }
 
 extension ByteReader {
-    mutating func functionCommand() throws(DecodingFailure) -> FunctionCommand {
-        switch try number(UInt8.self) {
-        case 1: .putCode(try codeID(), part: try number(), try field())
-        case 2: .dropUpload(try codeID())
-        case 3:
-            .putFunction(
-                name: try functionNameOrARN(), expectedRevision: try flag() ? try versionID() : nil,
-                try flag() ? try function() : nil)
-        case 4:
-            .invoke(
-                function: try functionNameOrARN(), number: try number(), payload: try text(), isSynchronous: try flag())
-        case 5: .claimInvocation(try invocationKey(), try claim(), until: try timestamp())
-        case 6:
-            .completeInvocation(
-                try invocationKey(), nonce: try number(), secret: try flag() ? try name() : nil, try result())
-        case 7: .expireInvocation(try invocationKey())
-        case 8: .removeInvocation(try invocationKey())
-        case 9: .resumeAllRotations
-        default: throw .unknownValue
-        }
-    }
-
-    /// Reads a function name or ARN.
     mutating func functionNameOrARN() throws(DecodingFailure) -> String {
         try text(max: StateLimits.functionARNBytesMax)
-    }
-
-    package mutating func function() throws(DecodingFailure) -> StoredFunction {
-        try expect(rowFormat)
-        return StoredFunction(revision: try versionID(), code: try flag() ? try codeID() : nil, content: try field())
-    }
-
-    package mutating func codeID() throws(DecodingFailure) -> CodeID {
-        CodeID(deadline: try timestamp(), nonce: try number(), partCount: try number())
-    }
-
-    mutating func invocation() throws(DecodingFailure) -> Invocation {
-        try expect(rowFormat)
-        return Invocation(
-            key: try invocationKey(), purpose: try purpose(), deadline: try flag() ? try timestamp() : nil,
-            claim: try flag() ? try claim() : nil)
-    }
-
-    mutating func invocationKey() throws(DecodingFailure) -> InvocationKey {
-        InvocationKey(account: try account(), function: try functionNameOrARN(), number: try number())
-    }
-
-    private mutating func purpose() throws(DecodingFailure) -> Invocation.Purpose {
-        switch try number(UInt8.self) {
-        case 1: .rotationStep(try enumCase(), of: try reference(), try versionID(), isTest: try flag())
-        case 2: .directCall(payload: try text(), isSynchronous: try flag())
-        case 3: .pendingResult(try result())
-        default: throw .unknownValue
-        }
-    }
-
-    private mutating func claim() throws(DecodingFailure) -> InvocationClaim {
-        InvocationClaim(nonce: try number(), receiptID: try text(), runnerName: try text())
-    }
-
-    private mutating func result() throws(DecodingFailure) -> InvocationResult {
-        InvocationResult(isError: try flag(), text: try text(), log: try text())
     }
 }

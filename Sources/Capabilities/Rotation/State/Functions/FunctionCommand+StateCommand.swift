@@ -1,5 +1,4 @@
 package import AuditRecords
-package import ByteCodec
 package import Crypto
 package import LMDB
 internal import Secrets
@@ -11,15 +10,6 @@ extension Command {
 
 extension FunctionCommand: StateCommand {
     package static let tags = [22]
-
-    package init(tag: Int, from reader: inout ByteReader) throws(DecodingFailure) {
-        self = try reader.functionCommand()
-    }
-
-    package func write(to bytes: inout [UInt8]) {
-        bytes.write(UInt8(Self.tags[0]))
-        bytes.write(self)
-    }
 
     package var level: FeatureLevel {
         switch self {

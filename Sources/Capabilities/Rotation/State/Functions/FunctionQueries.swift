@@ -1,5 +1,4 @@
 import ByteCodec
-import Keyring
 import LMDB
 import Secrets
 package import State
@@ -12,24 +11,13 @@ extension StateStore {
 package struct FunctionQueries: Sendable {
     package let store: StateStore
 
-    package func function(_ key: FunctionKey) throws -> StoredFunction? {
-        try store.environment.read { txn in try function(key, in: txn) }
-    }
+    package func function(_ key: FunctionKey) throws -> StoredFunction? { try store.get(StoredFunction.key(key)) }
 
     /// Returns an account's functions, sorted by name.
     package func list(of account: AccountID, after name: String = "", limit: Int = .max) throws -> [StoredFunction] {
-        try store.environment.read { txn in
-            var storedFunctions: [StoredFunction] = []
-            let prefix = StateKeys.account(account)
-            let start = FunctionKey(account: account, name: name).rowKey.array
-            try store.tables.functions.raw.forEach(prefix: prefix.span.bytes, from: .after(start), in: txn) {
-                key, sealed in
-                storedFunctions.append(
-                    try decodeFunction(
-                        in: try store.keyring.openRecord(sealed, table: store.tables.functions.name, key: key)))
-                return storedFunctions.count < limit ? .continue : .stop
-            }
-            return storedFunctions
+        let start = StoredFunction.key(FunctionKey(account: account, name: name)).bytes
+        return try store.environment.read { txn in
+            try store.rows(StoredFunction.all(of: account), from: .after(start), limit: limit, in: txn)
         }
     }
 
@@ -43,50 +31,28 @@ package struct FunctionQueries: Sendable {
     {
         try store.environment.read { txn in
             try hasRoom(
-                at: key.rowKey, among: StateKeys.account(key.account), codeByteCount: codeByteCount,
+                at: StoredFunction.key(key), among: StoredFunction.all(of: key.account), codeByteCount: codeByteCount,
                 functionsMax: functionsMax, codeByteCountMax: codeByteCountMax, in: txn)
         }
     }
 
     /// Applies the limits to the rows that start with `prefix`.
     func hasRoom(
-        at rowKey: ShortBytes, among prefix: ShortBytes, codeByteCount: Int,
+        at rowKey: RowKey<StoredFunction>, among prefix: RowKey<StoredFunction>, codeByteCount: Int,
         functionsMax: Int = FunctionCode.functionsMax,
         codeByteCountMax: Int = FunctionCode.accountByteCountMax, in txn: borrowing some Transaction & ~Copyable
     ) throws -> Bool {
-        let targetRowKey = rowKey.array
         let partCountMax = (codeByteCountMax - codeByteCount) / StateLimits.functionPayloadBytesMax
-        let mustCountCode = try store.tables.code.raw.count(in: txn) > partCountMax
-        var count = 0
+        let otherKeys = try store.keys(prefix, in: txn).filter { $0 != rowKey }
         var partCount = 0
-        try store.tables.functions.raw.forEach(prefix: prefix.span.bytes, in: txn) { row, sealed in
-            guard !row.withUnsafeBytes({ $0.elementsEqual(targetRowKey) }) else { return .continue }
-            count += 1
-            guard mustCountCode else { return .continue }
-            partCount += Int(
-                try decodeFunction(
-                    in: try store.keyring.openRecord(sealed, table: store.tables.functions.name, key: row)
-                ).code?
-                .partCount ?? 0)
-            return .continue
+        if try store.tables[.code].raw.count(in: txn) > partCountMax {
+            for key in otherKeys { partCount += Int(try store.get(key, in: txn)?.code?.partCount ?? 0) }
         }
-        return count < functionsMax && partCount <= partCountMax
+        return otherKeys.count < functionsMax && partCount <= partCountMax
     }
 
     package func code(_ id: CodeID, part: UInt16) throws -> [UInt8]? {
-        try store.environment.read { txn in
-            try store.open(store.tables.code, key: id.rowKey(part: part).span.bytes, in: txn)
-        }
-    }
-
-    func function(_ key: FunctionKey, in txn: borrowing some Transaction & ~Copyable) throws -> StoredFunction? {
-        try store.open(store.tables.functions, key: key.rowKey.span.bytes, in: txn).map(decodeFunction(in:))
-    }
-
-    func decodeFunction(in row: [UInt8]) throws -> StoredFunction {
-        try store.decode(store.tables.functions) {
-            try ByteReader.decode(row.span.bytes) { reader throws(DecodingFailure) in try reader.function() }
-        }
+        try store.get(CodePart.key(id, part: part))?.content
     }
 
     // MARK: Invocations
@@ -96,22 +62,12 @@ package struct FunctionQueries: Sendable {
     }
 
     package func claimedInvocation(of account: AccountID, number: UInt64) throws -> Invocation? {
-        try store.environment.read { txn in try invocation(row: InvocationKey.claimedRowKey(account, number), in: txn) }
+        try store.get(Invocation.key(claimed: number, of: account))
     }
 
     /// Returns the invocations that runners are executing or have just finished.
     package func claimedInvocations(of account: AccountID) throws -> [Invocation] {
-        try store.environment.read { txn in
-            var invocations: [Invocation] = []
-            let prefix = InvocationKey.prefix(account, isClaimed: true)
-            try store.tables.invocations.raw.forEach(prefix: prefix.span.bytes, in: txn) { key, sealed in
-                invocations.append(
-                    try decodeInvocation(
-                        in: try store.keyring.openRecord(sealed, table: store.tables.invocations.name, key: key)))
-                return .continue
-            }
-            return invocations
-        }
+        try store.rows(Invocation.all(of: account, isClaimed: true))
     }
 
     /// Returns the next unclaimed invocations, in the order in which they run. Costs one seek per function that has
@@ -130,7 +86,8 @@ package struct FunctionQueries: Sendable {
                 let name = functionKeys.first?.function
             {
                 if functions?.contains(name) ?? true { keys += functionKeys }
-                start = .after(InvocationKey(account: account, function: name, number: .max).waitingRowKey.array)
+                let lastKey = InvocationKey(account: account, function: name, number: .max)
+                start = .after(Invocation.key(waiting: lastKey).bytes)
             }
             return try keys.sorted { $0.number < $1.number }.prefix(limit).compactMap { try invocation($0, in: txn) }
         }
@@ -141,8 +98,8 @@ package struct FunctionQueries: Sendable {
         in txn: borrowing ReadTransaction
     ) throws -> [InvocationKey] {
         var keys: [InvocationKey] = []
-        let prefix = InvocationKey.prefix(account, isClaimed: false)
-        try store.tables.invocations.raw.forEach(prefix: prefix.span.bytes, from: start, in: txn) { row, _ in
+        let prefix = Invocation.all(of: account, isClaimed: false).bytes
+        try store.tables[.invocations].raw.forEach(prefix: prefix.span.bytes, from: start, in: txn) { row, _ in
             let key = try ByteReader.decode(row.extracting(droppingFirst: prefix.count)) {
                 reader throws(DecodingFailure) in
                 InvocationKey(account: account, function: try reader.functionNameOrARN(), number: try reader.number())
@@ -160,29 +117,13 @@ package struct FunctionQueries: Sendable {
     }
 
     func hasRoomForInvocation(in account: AccountID, _ txn: borrowing WriteTransaction) throws -> Bool {
-        var count = 0
-        let prefix = StateKeys.account(account)
-        try store.tables.invocations.raw.forEach(prefix: prefix.span.bytes, in: txn) { _, _ in
-            count += 1
-            return count < StateLimits.invocationsPerAccountMax ? .continue : .stop
-        }
-        return count < StateLimits.invocationsPerAccountMax
+        let countMax = StateLimits.invocationsPerAccountMax
+        return try store.keys(Invocation.all(of: account), limit: countMax, in: txn).count < countMax
     }
 
     func invocation(_ key: InvocationKey, in txn: borrowing some Transaction & ~Copyable) throws -> Invocation? {
-        if let waiting = try invocation(row: key.waitingRowKey, in: txn) { return waiting }
-        return try invocation(row: InvocationKey.claimedRowKey(key.account, key.number), in: txn).flatMap {
-            $0.key == key ? $0 : nil
-        }
-    }
-
-    private func invocation(row: ShortBytes, in txn: borrowing some Transaction & ~Copyable) throws -> Invocation? {
-        try store.open(store.tables.invocations, key: row.span.bytes, in: txn).map(decodeInvocation(in:))
-    }
-
-    func decodeInvocation(in row: [UInt8]) throws -> Invocation {
-        try store.decode(store.tables.invocations) {
-            try ByteReader.decode(row.span.bytes) { reader throws(DecodingFailure) in try reader.invocation() }
-        }
+        if let waiting = try store.get(Invocation.key(waiting: key), in: txn) { return waiting }
+        let claimed = try store.get(Invocation.key(claimed: key.number, of: key.account), in: txn)
+        return claimed?.key == key ? claimed : nil
     }
 }

@@ -1,4 +1,3 @@
-import ByteCodec
 package import Secrets
 package import State
 
@@ -14,28 +13,6 @@ package struct InvocationKey: Equatable, Sendable {
         self.account = account
         self.function = function
         self.number = number
-    }
-
-    /// The row key while unclaimed. Waiting invocations are grouped by function, so that a runner can skip the
-    /// functions it does not serve with one seek each.
-    var waitingRowKey: ShortBytes {
-        var row = Self.prefix(account, isClaimed: false)
-        row.write(function)
-        row.write(number)
-        return row
-    }
-
-    static func claimedRowKey(_ account: AccountID, _ number: UInt64) -> ShortBytes {
-        var row = prefix(account, isClaimed: true)
-        row.write(number)
-        return row
-    }
-
-    static func prefix(_ account: AccountID, isClaimed: Bool) -> ShortBytes {
-        ShortBytes {
-            $0.write(account)
-            $0.write(isClaimed)
-        }
     }
 }
 
@@ -85,6 +62,4 @@ package struct Invocation: Equatable, Sendable {
     /// When the invocation expires. Nil for an unclaimed rotation step, which waits for a runner indefinitely.
     package var deadline: Timestamp?
     package var claim: InvocationClaim?
-
-    var rowKey: ShortBytes { claim == nil ? key.waitingRowKey : InvocationKey.claimedRowKey(key.account, key.number) }
 }

@@ -16,8 +16,6 @@ package struct FunctionKey: Hashable, Sendable {
 
     /// Extracts NAME, the seventh field of `arn:aws:lambda:REGION:ACCOUNT:function:NAME`.
     static func name(in arn: String) -> String { ARN(arn)?.resourceFields.dropFirst().first ?? "" }
-
-    var rowKey: ShortBytes { StateKeys.identity(account: account, Array(name.utf8)) }
 }
 
 /// Identifies one upload of a zip file, which is replicated through the log in parts.
@@ -26,13 +24,6 @@ package struct CodeID: Equatable, Sendable {
     var deadline: Timestamp
     var nonce: UInt64
     package var partCount: UInt16
-
-    func rowKey(part: UInt16) -> ShortBytes {
-        ShortBytes {
-            $0.write(self)
-            $0.write(part)
-        }
-    }
 }
 
 extension CodeID {
@@ -40,6 +31,18 @@ extension CodeID {
         self.init(
             deadline: now.adding(milliseconds: 3_600_000), nonce: SecureRandom.identifier().low, partCount: partCount)
     }
+}
+
+/// One part of a function's zip file.
+struct CodePart: StateRow {
+    static let table = TableDescription.code
+    static func key(_ id: CodeID, part: UInt16) -> RowKey<Self> { makeKey { $0 += id.encoded + part.encoded } }
+
+    let content: [UInt8]
+
+    init(content: [UInt8]) { self.content = content }
+    init(from reader: inout ByteReader) throws(DecodingFailure) { content = try reader.rest() }
+    func write(to bytes: inout [UInt8]) { bytes += content }
 }
 
 /// A function as stored in the replicated state. The API layer enforces Lambda's rules before it proposes a change; as

@@ -8,7 +8,7 @@ extension Transition {
     mutating func execute(_ command: FunctionCommand, in txn: inout WriteTransaction) throws -> Outcome {
         switch command {
         case .putCode(let id, let part, let bytes):
-            try seal(tables.code, key: id.rowKey(part: part).span.bytes, plaintext: bytes.span.bytes, in: &txn)
+            try put(CodePart(content: bytes), at: CodePart.key(id, part: part), in: &txn)
             try moveAlarm(.upload(id, of: mutation.account), from: nil, to: id.deadline, in: &txn)
         case .dropUpload(let id): try dropUpload(id, of: mutation.account, in: &txn)
         case .putFunction(let name, let expectedRevision, let function):
@@ -50,27 +50,27 @@ extension Transition {
     private mutating func put(
         _ function: StoredFunction?, as key: FunctionKey, _ expectedRevision: VersionID?, in txn: inout WriteTransaction
     ) throws {
-        let existingFunction = try store.functions.function(key, in: txn)
+        let existingFunction = try store.get(StoredFunction.key(key), in: txn)
         guard existingFunction?.revision == expectedRevision else { throw StoreFailure.rotation(.functionChanged) }
-        try replace(existingFunction, with: function, at: key.rowKey, in: &txn)
+        try replace(existingFunction, with: function, at: StoredFunction.key(key), in: &txn)
     }
 
     /// Writes or deletes a row of the table `functions`, attaches its uploaded code, and deletes the code that it had.
     mutating func replace(
-        _ existingFunction: StoredFunction?, with function: StoredFunction?, at rowKey: ShortBytes,
+        _ existingFunction: StoredFunction?, with function: StoredFunction?, at rowKey: RowKey<StoredFunction>,
         in txn: inout WriteTransaction
     ) throws {
         if let id = function?.code, id != existingFunction?.code {
             for part in 0..<id.partCount {
-                guard try tables.code.raw.contains(id.rowKey(part: part).span.bytes, in: txn) else {
+                guard try store.contains(CodePart.key(id, part: part), in: txn) else {
                     throw StoreFailure.rotation(.codeIncomplete)
                 }
             }
             try moveAlarm(.upload(id, of: mutation.account), from: id.deadline, to: nil, in: &txn)
         }
         if let id = existingFunction?.code, id != function?.code { try removeCode(id, of: mutation.account, in: &txn) }
-        guard let function else { return try delete(tables.functions, key: rowKey.span.bytes, in: &txn) }
-        try seal(tables.functions, key: rowKey.span.bytes, in: &txn) { $0.write(function) }
+        guard let function else { return try delete(rowKey, in: &txn) }
+        try put(function, at: rowKey, in: &txn)
     }
 
     /// Deletes uploaded code, unless a function references it.
@@ -80,7 +80,7 @@ extension Transition {
     }
 
     private mutating func removeCode(_ id: CodeID, of account: AccountID, in txn: inout WriteTransaction) throws {
-        for part in 0..<id.partCount { try delete(tables.code, key: id.rowKey(part: part).span.bytes, in: &txn) }
+        for part in 0..<id.partCount { try delete(CodePart.key(id, part: part), in: &txn) }
         try moveAlarm(.upload(id, of: account), from: id.deadline, to: nil, in: &txn)
     }
 
@@ -90,7 +90,7 @@ extension Transition {
     var invocationWaitDeadline: Timestamp { mutation.at.adding(milliseconds: StateLimits.invocationWaitMilliseconds) }
 
     mutating func add(_ invocation: Invocation, in txn: inout WriteTransaction) throws {
-        try seal(tables.invocations, key: invocation.rowKey.span.bytes, in: &txn) { $0.write(invocation) }
+        try put(invocation, at: invocation.rowKey, in: &txn)
         try moveAlarm(.invocation(invocation.key), from: nil, to: invocation.deadline, in: &txn)
     }
 
@@ -129,7 +129,7 @@ extension Transition {
     }
 
     private mutating func remove(_ invocation: Invocation, in txn: inout WriteTransaction) throws {
-        try delete(tables.invocations, key: invocation.rowKey.span.bytes, in: &txn)
+        try delete(invocation.rowKey, in: &txn)
         try moveAlarm(.invocation(invocation.key), from: invocation.deadline, to: nil, in: &txn)
     }
 }
