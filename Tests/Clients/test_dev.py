@@ -134,7 +134,10 @@ def test_unwritable_audit_trail_is_reported_and_nodes_still_run(dev: Callable[..
 
 
 @LONG
-def test_restart_needs_the_old_peer_ports_and_replaces_a_lost_node(dev: Callable[..., Dev], tmp_path: Path) -> None:
+@pytest.mark.parametrize("lost_node", ["node-1", "node-2"])
+def test_restart_needs_the_old_peer_ports_and_replaces_a_lost_node(
+    dev: Callable[..., Dev], tmp_path: Path, lost_node: str
+) -> None:
     directory = tmp_path / "kept"
     first = dev("--directory", directory, "--nodes", "3")
     addresses = [(first.environment_file.parent / f"node-{number}" / "peer-listen").read_text() for number in (1, 2, 3)]
@@ -148,10 +151,21 @@ def test_restart_needs_the_old_peer_ports_and_replaces_a_lost_node(dev: Callable
     ] == addresses
 
     # A node that has lost its data joins as a new node, and the other nodes' data is still available.
-    shutil.rmtree(first.environment_file.parent / "node-2" / "data")
+    shutil.rmtree(first.environment_file.parent / lost_node / "data")
     second = dev("--directory", directory)
     assert "is lost; to forget it: conclave cluster remove" in second.text
     assert "Hello from Conclave" in second.shell(*second.lines[:2])
+
+
+@LONG
+def test_cluster_without_any_data_is_not_replaced(dev: Callable[..., Dev], tmp_path: Path) -> None:
+    directory = tmp_path / "kept"
+    first = dev("--directory", directory)
+    assert first.end() == 0
+    environment = first.environment_file.read_text()
+    shutil.rmtree(first.environment_file.parent / "node-1" / "data")
+    assert "put it back" in refusal(conclave("dev", "--directory", directory))
+    assert first.environment_file.read_text() == environment
 
 
 def occupy_port(running: Dev, node: int, name: str) -> socket.socket:

@@ -238,17 +238,13 @@ def test_the_data_of_a_removed_node_is_thrown_away_by_its_operator_alone(cluster
         wait_for(lambda: not process.exists(), STOP_SECONDS, "the end of the removed node")
 
     cluster("up")
-    remove(3, by=1)
-    for _ in range(2):
-        remedy = re.search(r"rm -r .*", cluster("up", fails=True))
-        assert remedy and (data(3) / "keyring").exists()
-    subprocess.run(remedy.group(), shell=True, check=True, timeout=10)
-    assert "node 3 joined" in cluster("up")
-
-    remove(1, by=2)
-    for _ in range(2):
-        assert "rm -r" not in cluster("up", fails=True), "without the first node's data, `up` would make another cluster"
-        assert (data(1) / "keyring").exists()
+    for number in (3, 1):
+        remove(number, by=2)
+        for _ in range(2):
+            remedy = re.search(r"rm -r .*", cluster("up", fails=True))
+            assert remedy and (data(number) / "keyring").exists()
+        subprocess.run(remedy.group(), shell=True, check=True, timeout=10)
+        assert f"node {number} joined" in cluster("up")
 
 
 def test_a_number_of_nodes_that_cannot_be_is_refused(cluster):

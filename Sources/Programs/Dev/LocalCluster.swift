@@ -49,6 +49,8 @@ struct LocalCluster {
 
     var environment: ClientEnvironment { ClientEnvironment(file: folder + "/env") }
     var caFile: String { folder + "/ca.pem" }
+    /// The data directory for admin requests: that of the first node that still has its data.
+    private var memberDirectory: DataDirectory { nodes.map(\.directory).first(where: \.hasNode) ?? nodes[0].directory }
 
     func endpoints() throws(CommandFailure) -> [APIEndpoint] {
         var endpoints: [APIEndpoint] = []
@@ -137,11 +139,11 @@ struct LocalCluster {
                     "'\(folder)' holds a cluster, but the file 'env' with its root key is gone; put it back, or remove '\(folder)' to start over"
                 )
             }
-            // Do not initialize again: the new cluster would replace one whose other nodes may still be alive.
-            guard let first = nodes.first, first.directory.hasNode else {
+            // Do not initialize again: a new cluster would replace the root key and CA of the missing data.
+            guard nodes.contains(where: \.directory.hasNode) else {
                 throw CommandFailure(
-                    "the data of node 1 is gone from '\(folder)', and the other nodes, which may hold secrets, are found through it; "
-                        + "put it back, or remove '\(folder)' to start over")
+                    "the data of node 1 is gone from '\(folder)'; put it back, "
+                        + "or remove that folder, with the secrets of all its nodes, to start over")
             }
             return nil
         }
@@ -200,10 +202,10 @@ struct LocalCluster {
     private mutating func join(_ number: Int) async throws {
         if number > nodes.count { try addNode() }
         let index = number - 1
-        let answer = try AdminClient(directory: nodes[0].directory).sendRequest(
+        let answer = try AdminClient(directory: memberDirectory).sendRequest(
             ClusterRequest.createToken(validSeconds: 3_600))
         guard case .secret(let token)? = try JSONReader.read(answer.bytes, secretMembers: ["token"])["token"] else {
-            throw CommandFailure("node 1 runs another version; stop it first")
+            throw CommandFailure("the node in '\(memberDirectory.path)' runs another version; stop it first")
         }
         await Self.stop([nodes[index]])
         var ports = knownPorts
@@ -287,7 +289,7 @@ struct LocalCluster {
     ///
     /// - Parameter isAcceptable: Whether a status short of healthy is acceptable.
     private func waitUntilHealthy(orElse isAcceptable: (ClusterStatus) -> Bool) async throws {
-        let adminClient = AdminClient(directory: nodes[0].directory)
+        let adminClient = AdminClient(directory: memberDirectory)
         let members = nodes.filter(\.directory.hasNode)
         try await wait(for: members) {
             guard members.allSatisfy(\.hasServed), let status = try? adminClient.status().status else { return false }
@@ -309,7 +311,7 @@ struct LocalCluster {
             }
             guard ContinuousClock.now < deadline else {
                 throw CommandFailure(
-                    "the cluster does not serve after a minute; see: conclave cluster status --data-dir '\(self.nodes[0].directory.path)'"
+                    "the cluster does not serve after a minute; see: conclave cluster status --data-dir '\(memberDirectory.path)'"
                 )
             }
             try await Task.sleep(for: Self.pollInterval)

@@ -187,10 +187,6 @@ struct LocalNode: Sendable {
             let reason = output.split(separator: "\n").last.map { ": \($0)" } ?? ""
             return "node \(number) ended as it started\(reason)"
         }
-        guard number > 1 else {
-            return
-                "the cluster has removed node 1, through which the others are found. They run on their own; for a new cluster choose another directory"
-        }
         return
             "the cluster has removed node \(number). To put a new one in its place, throw its data away and start again: rm -r \(directory.path.shellQuoted)"
     }
