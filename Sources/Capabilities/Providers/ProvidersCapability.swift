@@ -1,6 +1,7 @@
 package import API
 package import ArgumentParser
 internal import AuditRecords
+internal import ByteCodec
 internal import ClusterIdentity
 internal import Node
 package import Operator
@@ -11,13 +12,13 @@ internal import Synchronization
 package struct ProvidersCapability: SimpleCapability {
     package static var stateDescription: StateDescription {
         StateDescription(
-            commands: [ProviderCommand.self],
+            commands: [ProviderCommand.self], rows: [ProviderRule.self, ProviderRecord.self],
             comparisonRules: [
-                .decoding("cluster", prefix: ProviderRow.rule.key("")) { key, row, _ in
-                    let name = String(decoding: key.dropFirst(ProviderRow.rule.key("").count), as: UTF8.self)
-                    return RowSummary(type: "allowed-provider", name: name, attributes: ["settings": row])
+                .decoding(ProviderRule.self) { key, rule, _ in
+                    let name = String(decoding: key.suffix, as: UTF8.self)
+                    return RowSummary(type: "allowed-provider", name: name, attributes: ["settings": rule.encoded])
                 },
-                .exempt("cluster", prefix: ProviderRow.record.key(""), because: "the leader fetches the keys again"),
+                .exempt(ProviderRecord.self, because: "the leader fetches the keys again"),
             ])
     }
     package static var services: [Service] { [] }
@@ -51,13 +52,13 @@ package struct ProvidersCapability: SimpleCapability {
     }
 
     package func findings() async throws -> [Finding] {
-        try node.store.providerRecords().compactMap { $0.record.finding(at: providers.handle.now) }
+        try node.store.rows(ProviderRecord.all).compactMap { $0.finding(at: providers.handle.now) }
     }
 
     /// The allowed issuers, except those that the cluster needs for itself.
     package func clientIssuers() throws -> [String] {
         let ownIssuers = try node.capabilities.compactMap { try ($0 as? any IssuerUser)?.issuerInUse() }
-        return try node.store.providerRecords().map(\.record.issuer).filter { !ownIssuers.contains($0) }
+        return try node.store.rows(ProviderRecord.all).map(\.issuer).filter { !ownIssuers.contains($0) }
     }
 
     package func close() async {}

@@ -18,7 +18,7 @@ struct ProviderStateTests {
     }
 
     private func apply(_ command: ProviderCommand) throws -> Outcome { try fixture.apply(Command(command)) }
-    private var record: ProviderRecord { get throws { try #require(try fixture.store.providerRecord("i")) } }
+    private var record: ProviderRecord { get throws { try #require(try fixture.store.get(ProviderRecord.key("i"))) } }
 
     @Test("a slow fetch restores neither a withdrawn key nor a removed issuer")
     func slowFetch() throws {

@@ -50,7 +50,8 @@ struct GrantQuery: Codable, Sendable {
         }
         let warnings =
             try peopleWarnings(planner, in: account, services)
-            + repositoryWarnings(planner, allowed: node.providerNames + store.providerSettings().map(\.settings.name))
+            + repositoryWarnings(
+                planner, allowed: node.providerNames + ProviderSettings.all(in: store).map(\.settings.name))
         var seen: Set<String> = []
         plan.remarks.warnings += warnings.filter { seen.insert($0).inserted }
         return plan

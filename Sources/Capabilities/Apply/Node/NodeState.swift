@@ -31,7 +31,7 @@ struct NodeState: Codable {
 extension NodeState {
     init(_ store: StateStore) throws {
         self.init(
-            providers: try store.providerSettings(), schedule: try store.scheduleSettings(),
+            providers: try ProviderSettings.all(in: store), schedule: try store.scheduleSettings(),
             receivers: try store.receiverSettings().map { Managed(item: $0.settings, managedBy: $0.managedBy) },
             accounts: try store.accounts().map(\.description), blocker: try store.applyBlocker())
         guard let (settings, secret) = try store.signInClient() else { return }

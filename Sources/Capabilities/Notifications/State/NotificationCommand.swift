@@ -55,7 +55,7 @@ extension NotificationCommand: StateCommand {
         case .setManagedBy(let name, let files):
             bytes.write(Kind.setManagedBy.rawValue)
             bytes.write(name)
-            bytes.write(managedBy: files)
+            bytes.write(list: files)
         }
     }
 

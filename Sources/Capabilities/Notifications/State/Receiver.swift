@@ -81,7 +81,7 @@ extension Receiver {
         bytes.write(optional: caCertificates) { $0.write($1) }
         bytes.write(addedAt)
         bytes.write(field: wrappedSecrets)
-        if let managedBy { bytes.write(managedBy: managedBy) }
+        if let managedBy { bytes.write(list: managedBy) }
     }
 }
 

@@ -9,7 +9,8 @@ extension IdentityProviders {
     /// hosts and CA from `settings`.
     package func allowForSignIn(_ issuer: String, _ settings: ProviderConnectionSettings) async throws {
         var rule = ProviderRule(issuer: issuer, isImplied: true)
-        if let operatorRule = try ProviderRule.canonicalName(of: issuer).flatMap(handle.store.providerRule),
+        if let name = ProviderRule.canonicalName(of: issuer),
+            let operatorRule = try handle.store.get(ProviderRule.key(name)),
             !operatorRule.isImplied
         {
             rule = operatorRule
@@ -27,8 +28,9 @@ extension IdentityProviders {
     ///
     /// - Parameter issuer: The issuer that sign-in uses now, if any.
     package func removeUnusedSignInRules(except issuer: String?, _ identities: IdentityCache) async throws {
-        for (name, _) in try handle.store.providerRecords() where name != issuer.flatMap(ProviderRule.canonicalName) {
-            guard var rule = try handle.store.providerRule(name), rule.isImplied else { continue }
+        for (name, _) in try ProviderRecord.list(in: handle.store)
+        where name != issuer.flatMap(ProviderRule.canonicalName) {
+            guard var rule = try handle.store.get(ProviderRule.key(name)), rule.isImplied else { continue }
             let isInUse = try issuersInUse().contains { ProviderRule.canonicalName(of: $0) == name }
             if try isInUse || identities.providers(ofIssuer: rule.issuer).contains(where: { $0.keySet == nil }) {
                 rule.isImplied = false

@@ -44,7 +44,8 @@ enum IssuerRequest: AdminRequest {
             switch self {
             case .list:
                 return AdminHandler.Response(
-                    json: AllowedIssuers(providers: try node.store.providerRecords().map { try summary($1.issuer) }))
+                    json: AllowedIssuers(
+                        providers: try node.store.rows(ProviderRecord.all).map { try summary($0.issuer) }))
             case .allow(let rule):
                 if let problem = rule.validationError(allowsShortIntervals: services.allowsShortSchedules) {
                     throw CommandFailure(problem)

@@ -35,14 +35,14 @@ package struct ProviderSettings: Codable, Equatable, Sendable {
     }
 }
 
-extension StateStore {
-    package func providerSettings() throws -> [ProviderSettings.Stored] {
-        try providerRecords().compactMap { try providerRule($0.name) }.map { rule in
+extension ProviderSettings {
+    package static func all(in store: StateStore) throws -> [Stored] {
+        try ProviderRecord.list(in: store).compactMap { try store.get(ProviderRule.key($0.name)) }.map { rule in
             var settings = ProviderSettings(
                 issuer: rule.issuer, connection: .init(hosts: Set(rule.hosts).sorted(), authorities: rule.authorities))
             settings.keysUrl = rule.keysURL
             settings.refreshSeconds = rule.refreshSeconds
-            return ProviderSettings.Stored(
+            return Stored(
                 settings: settings, isOnlyForSignIn: rule.isImplied, hasTokenFile: rule.tokenFile != nil,
                 managedBy: rule.managedBy ?? [])
         }

@@ -31,7 +31,7 @@ package final class IdentityProviders: Component {
 
     /// Whether the operator has allowed the issuer in this region.
     package func allows(_ issuer: String) throws -> Bool {
-        try ProviderRule.canonicalName(of: issuer).flatMap(handle.store.providerRecord) != nil
+        try ProviderRule.canonicalName(of: issuer).flatMap { try handle.store.get(ProviderRecord.key($0)) } != nil
     }
 
     // MARK: Keys
@@ -134,7 +134,8 @@ package final class IdentityProviders: Component {
 
     func rule(of issuer: String) throws(ProviderFailure) -> ProviderRule {
         do {
-            guard let name = ProviderRule.canonicalName(of: issuer), let rule = try handle.store.providerRule(name)
+            guard let name = ProviderRule.canonicalName(of: issuer),
+                let rule = try handle.store.get(ProviderRule.key(name))
             else {
                 throw ProviderFailure.notAllowed(issuer: issuer)
             }
@@ -144,7 +145,8 @@ package final class IdentityProviders: Component {
 
     func record(of issuer: String) throws(ProviderFailure) -> (name: String, record: ProviderRecord) {
         do {
-            guard let name = ProviderRule.canonicalName(of: issuer), let record = try handle.store.providerRecord(name)
+            guard let name = ProviderRule.canonicalName(of: issuer),
+                let record = try handle.store.get(ProviderRecord.key(name))
             else {
                 throw ProviderFailure.notAllowed(issuer: issuer)
             }

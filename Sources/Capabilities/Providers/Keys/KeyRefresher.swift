@@ -18,7 +18,8 @@ struct KeyRefresher: LeaderTask {
         // Each issuer has its own task, so that one that hangs does not delay the others.
         await withDiscardingTaskGroup { group in
             await PeriodicTask("refresh the keys of providers", state, providers.logger).run(every: .seconds(1)) {
-                for (name, record) in try state.store.providerRecords() where record.isRefreshDue(at: state.now) {
+                for (name, record) in try ProviderRecord.list(in: state.store) where record.isRefreshDue(at: state.now)
+                {
                     let key = "\(record.revision) \(name)"
                     guard tryBeginFetch(key, in: schedule) else { continue }
                     group.addTask {

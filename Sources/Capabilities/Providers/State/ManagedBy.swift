@@ -15,14 +15,8 @@ package enum ManagedBy {
     }
 }
 
-extension ByteWriter {
-    package mutating func write(managedBy names: [String]) { write(list: names) { $0.write($1) } }
-}
-
 extension ByteReader {
     package mutating func managedBy() throws(DecodingFailure) -> [String] {
-        try list(max: ManagedBy.countMax) { reader throws(DecodingFailure) in
-            try reader.text(max: ManagedBy.nameByteCountMax)
-        }
+        try texts(max: ManagedBy.countMax, bytesMax: ManagedBy.nameByteCountMax)
     }
 }

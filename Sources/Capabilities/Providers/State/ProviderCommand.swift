@@ -38,13 +38,10 @@ extension ProviderCommand: StateCommand {
         guard let kind = Kind(rawValue: try reader.number()) else { throw .unknownValue }
         let name = try reader.issuer()
         switch kind {
-        case .allow:
-            self = .allow(
-                name, try reader.providerRule(),
-                try reader.optional { reader throws(DecodingFailure) in try reader.publishedDocuments() })
+        case .allow: self = .allow(name, try reader.read(), try reader.read())
         case .setManagedBy: self = .setManagedBy(name, try reader.managedBy())
         case .remove: self = .remove(name)
-        case .storeDocuments: self = .storeDocuments(name, basis: try reader.number(), try reader.publishedDocuments())
+        case .storeDocuments: self = .storeDocuments(name, basis: try reader.number(), try reader.read())
         case .recordAttempt:
             self = .recordAttempt(name, basis: try reader.number(), failure: try reader.providerFailure())
         }
@@ -60,10 +57,10 @@ extension ProviderCommand: StateCommand {
         case .allow(let name, let rule, let published):
             writeHeader(.allow, name)
             bytes.write(rule)
-            bytes.write(optional: published) { $0.write($1) }
+            bytes.write(published)
         case .setManagedBy(let name, let files):
             writeHeader(.setManagedBy, name)
-            bytes.write(managedBy: files)
+            bytes.write(list: files)
         case .remove(let name): writeHeader(.remove, name)
         case .storeDocuments(let name, let basis, let published):
             writeHeader(.storeDocuments, name)
@@ -72,7 +69,7 @@ extension ProviderCommand: StateCommand {
         case .recordAttempt(let name, let basis, let failure):
             writeHeader(.recordAttempt, name)
             bytes.write(basis)
-            bytes.write(optional: failure) { $0.write($1) }
+            bytes.write(optional: failure)
         }
     }
 
@@ -104,14 +101,14 @@ extension ProviderCommand: StateCommand {
         switch self {
         case .allow(let name, let rule, let published): try transition.allowProvider(name, rule, published, in: &txn)
         case .setManagedBy(let name, let files):
-            guard var rule = try transition.store.providerRule(name, in: txn) else { throw StoreFailure.expired }
-            rule.managedBy = files
-            let key = ProviderRow.rule.key(name)
-            try transition.seal(transition.tables.cluster, key: key.span.bytes, in: &txn) { $0.write(rule) }
-        case .remove(let name):
-            for key in [ProviderRow.rule.key(name), ProviderRow.record.key(name)] {
-                try transition.delete(transition.tables.cluster, key: key.span.bytes, in: &txn)
+            guard var rule = try transition.store.get(ProviderRule.key(name), in: txn) else {
+                throw StoreFailure.expired
             }
+            rule.managedBy = files
+            try transition.put(rule, at: ProviderRule.key(name), in: &txn)
+        case .remove(let name):
+            try transition.delete(ProviderRule.key(name), in: &txn)
+            try transition.delete(ProviderRecord.key(name), in: &txn)
         case .storeDocuments(let name, let basis, let published):
             var record = try transition.requireProviderRecord(name, at: basis, in: txn)
             if record.published?.keySet != published.keySet {
@@ -121,12 +118,12 @@ extension ProviderCommand: StateCommand {
             record.published = published
             record.fetchedAt = transition.mutation.at
             record.failure = nil
-            try transition.save(record, as: name, in: &txn)
+            try transition.put(record, at: ProviderRecord.key(name), in: &txn)
         case .recordAttempt(let name, let basis, let failure):
             var record = try transition.requireProviderRecord(name, at: basis, in: txn)
             record.failure = failure
             if failure == nil { record.fetchedAt = transition.mutation.at }
-            try transition.save(record, as: name, in: &txn)
+            try transition.put(record, at: ProviderRecord.key(name), in: &txn)
         }
         return .done
     }
@@ -140,31 +137,25 @@ extension Transition {
     fileprivate mutating func allowProvider(
         _ name: String, _ rule: ProviderRule, _ published: PublishedDocuments?, in txn: inout WriteTransaction
     ) throws {
-        let existingRecord = try store.providerRecord(name, in: txn)
-        guard try existingRecord != nil || store.providerNames(in: txn).count < ProviderRule.countMax else {
+        let existingRecord = try store.get(ProviderRecord.key(name), in: txn)
+        guard try existingRecord != nil || store.keys(ProviderRecord.all, in: txn).count < ProviderRule.countMax else {
             throw StoreFailure.expired
         }
-        let key = ProviderRow.rule.key(name)
-        try seal(tables.cluster, key: key.span.bytes, in: &txn) { $0.write(rule) }
+        try put(rule, at: ProviderRule.key(name), in: &txn)
         let record = ProviderRecord(
             issuer: rule.issuer, refreshSeconds: rule.refreshSeconds, revision: index,
             published: published ?? existingRecord?.published,
             fetchedAt: published == nil ? existingRecord?.fetchedAt : mutation.at,
             failure: published == nil ? existingRecord?.failure : nil)
-        try save(record, as: name, in: &txn)
+        try put(record, at: ProviderRecord.key(name), in: &txn)
     }
 
     fileprivate func requireProviderRecord(_ name: String, at basis: UInt64, in txn: borrowing WriteTransaction) throws
         -> ProviderRecord
     {
-        guard let record = try store.providerRecord(name, in: txn), record.revision == basis else {
+        guard let record = try store.get(ProviderRecord.key(name), in: txn), record.revision == basis else {
             throw StoreFailure.expired
         }
         return record
-    }
-
-    fileprivate mutating func save(_ record: ProviderRecord, as name: String, in txn: inout WriteTransaction) throws {
-        let key = ProviderRow.record.key(name)
-        try seal(tables.cluster, key: key.span.bytes, in: &txn) { $0.write(record) }
     }
 }

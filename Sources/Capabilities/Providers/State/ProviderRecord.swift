@@ -1,5 +1,6 @@
 internal import Access
 internal import ByteCodec
+internal import LMDB
 internal import State
 
 /// The documents that a provider has published, as they are stored.
@@ -11,12 +12,12 @@ struct PublishedDocuments: Equatable, Sendable {
 }
 
 /// The fetch state and keys of an allowed issuer. It is stored apart from the ``ProviderRule``, because verifying a
-/// token does not need the rule's CA certificates.
+/// token does not need the rule's CA certificates. Neither row is replicated to other regions.
 struct ProviderRecord: Equatable, Sendable {
     /// `issuer` and `refreshSeconds` are copies of the rule's values.
     var issuer: String
     var refreshSeconds: Int64
-    /// The log index at which the rule or ``publishedDocuments`` last changed.
+    /// The log index at which the rule or ``published`` last changed.
     var revision: UInt64
     /// The last fetched documents; nil until a fetch has succeeded. They never expire, so a provider outage does not
     /// block tokens.
@@ -30,30 +31,82 @@ private let format: UInt8 = 1
 /// The format of a rule that ends with ``ProviderRule/managedBy``, from feature level 10 on.
 private let managedRuleFormat: UInt8 = 2
 
-extension ByteWriter {
-    mutating func write(_ rule: ProviderRule) {
-        write(rule.managedBy == nil ? format : managedRuleFormat)
-        write(rule.issuer)
-        write(list: rule.hosts) { $0.write($1) }
-        for text in [rule.authorities, rule.tokenFile, rule.keysURL] { write(optional: text) { $0.write($1) } }
-        write(rule.refreshSeconds)
-        write(rule.isImplied)
-        if let files = rule.managedBy { write(managedBy: files) }
+extension ProviderRule: StateRow {
+    static let table = TableDescription.cluster
+    static let prefix = Array("provider-rule/".utf8)
+
+    /// - Parameter name: The issuer's ``canonicalName(of:)``.
+    static func key(_ name: String) -> RowKey<Self> { makeKey { $0 += name.utf8 } }
+
+    init(from reader: inout ByteReader) throws(DecodingFailure) {
+        let textMax = Self.textByteCountMax
+        let ruleFormat: UInt8 = try reader.number()
+        guard ruleFormat == format || ruleFormat == managedRuleFormat else { throw .unknownValue }
+        self.init(
+            issuer: try reader.issuer(), hosts: try reader.texts(max: Self.hostCountMax, bytesMax: textMax),
+            authorities: try reader.optionalText(max: Self.caByteCountMax),
+            tokenFile: try reader.optionalText(max: textMax), keysURL: try reader.optionalText(max: textMax),
+            refreshSeconds: try reader.number(), isImplied: try reader.flag(),
+            managedBy: ruleFormat == format ? nil : try reader.managedBy())
     }
 
-    mutating func write(_ published: PublishedDocuments) {
-        write(optional: published.discovery) { $0.write($1) }
-        write(published.keySet)
+    func write(to bytes: inout [UInt8]) {
+        bytes.write(managedBy == nil ? format : managedRuleFormat)
+        bytes.write(issuer)
+        bytes.write(list: hosts)
+        for text in [authorities, tokenFile, keysURL] { bytes.write(optional: text) }
+        bytes.write(refreshSeconds)
+        bytes.write(isImplied)
+        if let managedBy { bytes.write(list: managedBy) }
+    }
+}
+
+extension ProviderRecord: StateRow {
+    static let table = TableDescription.cluster
+    static let prefix = Array("provider-keys/".utf8)
+
+    /// - Parameter name: The issuer's ``ProviderRule/canonicalName(of:)``.
+    static func key(_ name: String) -> RowKey<Self> { makeKey { $0 += name.utf8 } }
+
+    /// Returns all records, sorted by name.
+    static func list(in store: StateStore) throws -> [(name: String, record: ProviderRecord)] {
+        var records: [(name: String, record: ProviderRecord)] = []
+        try store.environment.read { txn in
+            try store.scan(all, in: txn) { key, record in
+                records.append((String(decoding: key.suffix, as: UTF8.self), record))
+                return .continue
+            }
+        }
+        return records
     }
 
-    mutating func write(_ record: ProviderRecord) {
-        write(format)
-        write(record.issuer)
-        write(record.refreshSeconds)
-        write(record.revision)
-        write(optional: record.published) { $0.write($1) }
-        write(optional: record.fetchedAt) { $0.write($1) }
-        write(optional: record.failure) { $0.write($1) }
+    init(from reader: inout ByteReader) throws(DecodingFailure) {
+        try reader.expect(format)
+        self.init(
+            issuer: try reader.issuer(), refreshSeconds: try reader.number(), revision: try reader.number(),
+            published: try reader.read(), fetchedAt: try reader.read(), failure: try reader.providerFailure())
+    }
+
+    func write(to bytes: inout [UInt8]) {
+        bytes.write(format)
+        bytes.write(issuer)
+        bytes.write(refreshSeconds)
+        bytes.write(revision)
+        bytes.write(published)
+        bytes.write(fetchedAt)
+        bytes.write(optional: failure)
+    }
+}
+
+extension PublishedDocuments: ByteCodable {
+    init(from reader: inout ByteReader) throws(DecodingFailure) {
+        discovery = try reader.optionalText(max: DiscoveryDocument.byteCountMax)
+        keySet = try reader.text(max: JSONWebKeySet.byteCountMax)
+    }
+
+    func write(to bytes: inout [UInt8]) {
+        bytes.write(optional: discovery)
+        bytes.write(keySet)
     }
 }
 
@@ -62,35 +115,5 @@ extension ByteReader {
 
     mutating func providerFailure() throws(DecodingFailure) -> String? {
         try optionalText(max: 4 * ProviderFailure.characterCountMax)
-    }
-
-    mutating func providerRule() throws(DecodingFailure) -> ProviderRule {
-        let textMax = ProviderRule.textByteCountMax
-        let ruleFormat: UInt8 = try number()
-        guard ruleFormat == format || ruleFormat == managedRuleFormat else { throw .unknownValue }
-        return ProviderRule(
-            issuer: try issuer(),
-            hosts: try list(max: ProviderRule.hostCountMax) { reader throws(DecodingFailure) in
-                try reader.text(max: textMax)
-            },
-            authorities: try optionalText(max: ProviderRule.caByteCountMax),
-            tokenFile: try optionalText(max: textMax),
-            keysURL: try optionalText(max: textMax), refreshSeconds: try number(), isImplied: try flag(),
-            managedBy: ruleFormat == format ? nil : try managedBy())
-    }
-
-    mutating func publishedDocuments() throws(DecodingFailure) -> PublishedDocuments {
-        PublishedDocuments(
-            discovery: try optionalText(max: DiscoveryDocument.byteCountMax),
-            keySet: try text(max: JSONWebKeySet.byteCountMax))
-    }
-
-    mutating func providerRecord() throws(DecodingFailure) -> ProviderRecord {
-        try expect(format)
-        return ProviderRecord(
-            issuer: try issuer(), refreshSeconds: try number(), revision: try number(),
-            published: try optional { reader throws(DecodingFailure) in try reader.publishedDocuments() },
-            fetchedAt: try optional { reader throws(DecodingFailure) in try reader.timestamp() },
-            failure: try providerFailure())
     }
 }

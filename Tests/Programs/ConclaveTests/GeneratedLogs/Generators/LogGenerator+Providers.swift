@@ -9,7 +9,7 @@ extension LogGenerator {
         let documents = PublishedDocuments(discovery: maybe("{}"), keySet: uniqueName())
         try propose(
             80, .allow(name, ProviderRule(issuer: "https://" + name, authorities: maybe("CA")), maybe(documents)))
-        let revision = try store.providerRecord(name)?.revision ?? 0
+        let revision = try store.get(ProviderRecord.key(name))?.revision ?? 0
         try propose(60, .recordAttempt(name, basis: revision, failure: maybe("timeout")))
         try propose(60, .storeDocuments(name, basis: revision, documents))
         try propose(60, .setManagedBy(name, [commonName()]))
