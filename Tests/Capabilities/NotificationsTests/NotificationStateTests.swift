@@ -38,10 +38,10 @@ struct NotificationStateTests {
         let state = DeliveryState(pendingMessage: Message(timestamp: "T", events: [Event(type: .test)]))
         let save = NotificationCommand.saveDeliveryState(name: "a", id: old.id, json: JSONText.bytes(state))
         for command in [.add(old), save] { #expect(try apply(command) == .done) }
-        #expect(try fixture.store.deliveryState(of: old) == state)
+        #expect(try old.deliveryState(in: fixture.store) == state)
         for command in [NotificationCommand.remove(name: "a"), .add(new)] { #expect(try apply(command) == .done) }
         #expect(try apply(save) == .failed(.expired))
-        #expect(try fixture.store.deliveryState(of: new) == DeliveryState())
+        #expect(try new.deliveryState(in: fixture.store) == DeliveryState())
     }
 
     @Test func keyRotationRewrapsEveryURLIncludingALateOne() throws {
@@ -56,7 +56,9 @@ struct NotificationStateTests {
         let keyring = fixture.store.keyring
         #expect(keyring.terms == 2...2)
         #expect(
-            try fixture.store.receivers().map { try $0.unwrap(with: keyring).url } == ["https://h/a", "https://h/b"])
+            try fixture.store.rows(Receiver.all).map { try $0.unwrap(with: keyring).url } == [
+                "https://h/a", "https://h/b",
+            ])
     }
 
     @Test func commandsHaveAStableEncoding() throws {

@@ -32,7 +32,7 @@ extension NodeState {
     init(_ store: StateStore) throws {
         self.init(
             providers: try ProviderSettings.all(in: store), schedule: try store.scheduleSettings(),
-            receivers: try store.receiverSettings().map { Managed(item: $0.settings, managedBy: $0.managedBy) },
+            receivers: try ReceiverSettings.all(in: store).map { Managed(item: $0.settings, managedBy: $0.managedBy) },
             accounts: try store.accounts().map(\.description), blocker: try store.applyBlocker())
         guard let (settings, secret) = try store.signInClient() else { return }
         let rule = provider(named: settings.issuerName).flatMap { $0.isOnlyForSignIn ? $0.settings : nil }

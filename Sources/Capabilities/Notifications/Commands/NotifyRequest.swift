@@ -93,7 +93,7 @@ enum NotifyRequest: AdminRequest {
         try validate()
         let handle = try node.services().stateHandle
         try await handle.catchUpUnlessStalled()
-        let receivers = try node.store.receivers()
+        let receivers = try node.store.rows(Receiver.all)
         let isPaused = try node.store.areRotationsPaused()
         func receiver(named name: String) throws -> Receiver {
             guard let receiver = receivers.first(where: { $0.name == name }) else {
@@ -121,7 +121,7 @@ enum NotifyRequest: AdminRequest {
                 ListResponse.Row(
                     name: $0.name, kind: $0.kind, host: $0.host, hasCa: $0.caCertificates != nil,
                     addedAt: $0.addedAt.secondsText,
-                    waitingSince: try node.store.deliveryState(of: $0).pendingMessage?.timestamp)
+                    waitingSince: try $0.deliveryState(in: node.store).pendingMessage?.timestamp)
             }
             return AdminHandler.Response(json: ListResponse(receivers: rows, paused: isPaused))
         case .test(let name):

@@ -37,11 +37,11 @@ package struct ReceiverSettings: Codable, Equatable, Sendable {
     }
 }
 
-extension StateStore {
-    package func receiverSettings() throws -> [(settings: ReceiverSettings, managedBy: [String])] {
-        try receivers().map {
+extension ReceiverSettings {
+    package static func all(in store: StateStore) throws -> [(settings: ReceiverSettings, managedBy: [String])] {
+        try store.rows(Receiver.all).map {
             var settings = ReceiverSettings(name: $0.name, kind: $0.kind, caCertificates: $0.caCertificates)
-            let url = try $0.unwrap(with: keyring).url
+            let url = try $0.unwrap(with: store.keyring).url
             settings.urlDigest = SHA256.hash(url.utf8.span.bytes).hex
             return (settings, $0.managedBy ?? [])
         }

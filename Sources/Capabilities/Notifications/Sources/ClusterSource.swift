@@ -33,7 +33,7 @@ struct ClusterSource: NotificationSource {
         // A leader that cannot catch up must announce why, even if it repeats the previous leader's messages.
         await NodeContext.withTimeout(Self.catchUpTimeout) { try await handle.catchUpUnlessStalled() }
         return try await runBlocking {
-            try handle.store.deliveryState(of: receiver).continued(on: handle.store.timeline().id)
+            try receiver.deliveryState(in: handle.store).continued(on: handle.store.timeline().id)
         }
     }
 

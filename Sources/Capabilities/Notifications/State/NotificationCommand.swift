@@ -77,8 +77,7 @@ extension NotificationCommand: StateCommand {
     func wrappedKeys(of account: AccountID) -> [WrappedKey] {
         switch self {
         case .add(let receiver):
-            WrappedKey.all(
-                [receiver.wrappedSecrets], in: .notifications, key: NotificationRow.receiver.key(receiver.name))
+            WrappedKey.all([receiver.wrappedSecrets], in: .notifications, key: Receiver.key(receiver.name).bytes)
         case .remove, .saveDeliveryState, .setManagedBy: []
         }
     }
@@ -86,34 +85,24 @@ extension NotificationCommand: StateCommand {
     func resourceFingerprint(in transition: Transition, _ txn: borrowing WriteTransaction) -> Digest? { nil }
 
     func apply(in transition: inout Transition, _ txn: inout WriteTransaction) throws -> Outcome {
-        let table = transition.tables.notifications
-        let receivers = try transition.store.receivers(in: txn)
+        let receivers = try transition.store.rows(Receiver.all, in: txn)
         switch self {
         case .add(let receiver):
             guard receivers.count < Receiver.countMax, !receivers.contains(where: { $0.name == receiver.name }) else {
                 throw StoreFailure.expired
             }
-            let key = NotificationRow.receiver.key(receiver.name)
-            try transition.seal(table, key: key.span.bytes, in: &txn, receiver.write)
+            try transition.put(receiver, at: Receiver.key(receiver.name), in: &txn)
         case .setManagedBy(let name, let files):
             guard var receiver = receivers.first(where: { $0.name == name }) else { throw StoreFailure.expired }
             receiver.managedBy = files
-            let key = NotificationRow.receiver.key(name)
-            try transition.seal(table, key: key.span.bytes, in: &txn) {
-                receiver.write(to: &$0)
-            }
+            try transition.put(receiver, at: Receiver.key(name), in: &txn)
         case .remove(let name):
-            for key in [NotificationRow.receiver.key(name), NotificationRow.deliveryState.key(name)] {
-                try transition.delete(table, key: key.span.bytes, in: &txn)
-            }
+            try transition.delete(Receiver.key(name), in: &txn)
+            try transition.delete(StoredDeliveryState.key(name), in: &txn)
         case .saveDeliveryState(let name, let id, let json):
             guard receivers.contains(where: { $0.name == name && $0.id == id }) else { throw StoreFailure.expired }
-            let key = NotificationRow.deliveryState.key(name)
-            try transition.seal(table, key: key.span.bytes, in: &txn) {
-                $0.write(NotificationRow.deliveryStateFormat)
-                $0.write(id)
-                $0.write(raw: json)
-            }
+            let row = StoredDeliveryState(receiverID: id, json: json)
+            try transition.put(row, at: StoredDeliveryState.key(name), in: &txn)
         }
         return .done
     }

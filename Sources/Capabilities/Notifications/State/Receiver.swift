@@ -60,7 +60,12 @@ struct Receiver: Equatable, Sendable {
     }
 }
 
-extension Receiver {
+extension Receiver: StateRow {
+    static let table = TableDescription.notifications
+    static let prefix: [UInt8] = [1]
+
+    static func key(_ name: String) -> RowKey<Self> { makeKey { $0 += name.utf8 } }
+
     init(from reader: inout ByteReader) throws(DecodingFailure) {
         let format: UInt8 = try reader.number()
         guard format == Self.format || format == Self.managedFormat else { throw .unknownValue }
@@ -78,7 +83,7 @@ extension Receiver {
     func write(to bytes: inout [UInt8]) {
         bytes.write(managedBy == nil ? Self.format : Self.managedFormat)
         for text in [name, id, kind.rawValue, host] { bytes.write(text) }
-        bytes.write(optional: caCertificates) { $0.write($1) }
+        bytes.write(optional: caCertificates)
         bytes.write(addedAt)
         bytes.write(field: wrappedSecrets)
         if let managedBy { bytes.write(list: managedBy) }

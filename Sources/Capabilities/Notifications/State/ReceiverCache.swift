@@ -32,7 +32,7 @@ final class ReceiverCache: Sendable {
     func refresh(from store: StateStore) throws {
         // A superseded cluster must report itself, since clients may still read old values from it.
         let isSilent = try store.areRotationsPaused() && store.timeline().role != .superseded
-        let current = isSilent ? [] : try store.receivers()
+        let current = isSilent ? [] : try store.rows(Receiver.all)
         guard !store.environment.hasSeenDamage else { return }
         receivers.withLock { $0 = current }
         if current.isEmpty {
@@ -55,12 +55,12 @@ final class ReceiverCache: Sendable {
         let reader = try FileReader.salvaging(directory.stateDirectory)
         guard reader.hasChecksums else { throw StateDamage(cause: "its checksums are missing or outdated") }
         guard try !reader.areRotationsPaused() else { return [] }
-        let table = TableDescription.notifications.name
+        let table = Receiver.table.name
         var receivers: [Receiver] = []
         try reader.forEachRow(of: table) { key, sealed in
-            guard key.array.first == NotificationRow.receiver.rawValue else { return }
+            guard key.array.starts(with: Receiver.prefix) else { return }
             let row = try keyring.openRecord(sealed, table: table, key: key)
-            receivers.append(try ByteReader.decode(row.span.bytes, Receiver.init(from:)))
+            receivers.append(try Receiver(decoding: row.span.bytes))
         }
         return receivers
     }

@@ -10,7 +10,7 @@ extension LogGenerator {
             caCertificates: maybe("CA"), addedAt: now, wrappedSecrets: [])
         newReceiver.wrap(url: "https://hooks.example/", with: keyring)
         try propose(90, .add(newReceiver))
-        guard let receiver = pickIfAny(try store.receivers()) else { return }
+        guard let receiver = pickIfAny(try store.rows(Receiver.all)) else { return }
         try propose(70, .saveDeliveryState(name: receiver.name, id: receiver.id, json: Array("{}".utf8)))
         try propose(60, .setManagedBy(name: receiver.name, [commonName()]))
         try propose(40, .remove(name: receiver.name))
