@@ -18,10 +18,8 @@ package struct KubernetesCapability: Capability, IssuerUser {
 
     package static var stateDescription: StateDescription {
         StateDescription(
-            commands: [PodsCommand.self], observers: [PodTrustObserver()],
-            comparisonRules: [
-                .exempt("cluster", prefix: "pods".utf8, because: "a restore ends the trust in pods")
-            ])
+            commands: [PodsCommand.self], rows: [PodTrust.self], observers: [PodTrustObserver()],
+            comparisonRules: [.exempt(PodTrust.self, because: "a restore ends the trust in pods")])
     }
     package static var services: [Service] { [] }
     package static var auditActions: [any DocumentedAuditAction] { KubernetesAuditAction.allCases }
@@ -80,7 +78,7 @@ package struct KubernetesCapability: Capability, IssuerUser {
     }
 
     package func issuerInUse() throws -> String? {
-        try node.store.podTrust().flatMap { $0.usesFetchedKeys ? $0.issuer : nil }
+        try node.store.get(PodTrust.key).flatMap { $0.usesFetchedKeys ? $0.issuer : nil }
     }
 
     private func blockedIssuerFindings() throws -> [Finding] {

@@ -4,33 +4,40 @@ internal import LMDB
 internal import Requests
 internal import State
 
-/// Maintains the ID of the log's history, in one row of the `cluster` table. After a restore or the loss of a quorum,
-/// the same log indexes refer to different entries, so the history gets a new ID. A cluster without the row is in its
-/// first history.
-struct LogHistory: StateObserver {
-    private static let key = ShortBytes { $0.write(raw: "history".utf8.span.bytes) }
+/// The ID of the log's history. After a restore or the loss of a quorum, the same log indexes refer to different
+/// entries, so the history gets a new ID. A cluster without this row is in its first history.
+struct LogHistory {
+    fileprivate static let idByteCount = 16
+
+    let id: [UInt8]
+
+    /// Returns the whole row, to which cursors are bound; empty in the first history.
+    static func currentID(in store: StateStore) throws -> [UInt8] { try store.get(key)?.encoded ?? [] }
+}
+
+extension LogHistory: SingleRow {
+    static let table = TableDescription.cluster
+    static let prefix = Array("history".utf8)
     private static let format: UInt8 = 1
 
-    static func currentID(in store: StateStore) throws -> [UInt8] {
-        let key = key
-        return try store.environment.read { txn in
-            try store.open(store.tables.cluster, key: key.span.bytes, in: txn) ?? []
-        }
+    init(from reader: inout ByteReader) throws(DecodingFailure) {
+        try reader.expect(Self.format)
+        id = try reader.bytes(Self.idByteCount)
     }
 
+    func write(to bytes: inout [UInt8]) { bytes += [Self.format] + id }
+}
+
+struct LogHistoryObserver: StateObserver {
     func handle(_ event: StateEvent, in transition: inout Transition, _ txn: inout WriteTransaction) throws {
         guard case .refounded(isRestored: false) = event, transition.mutation.level >= .v0_9 else { return }
-        let key = Self.key
         let id = transition.mutation.id
-        try transition.seal(transition.tables.cluster, key: key.span.bytes, in: &txn) {
-            $0.write(Self.format)
-            $0.write(id.high)
-            $0.write(id.low)
-        }
+        try transition.put(LogHistory(id: id.high.encoded + id.low.encoded), in: &txn)
     }
 
     /// Assigns a new ID at any feature level, since the snapshot may be older than the cursors that its cluster issued.
     func separateFromOriginal(_ store: StateStore, in txn: inout WriteTransaction) throws {
-        try store.sealOutsideLog([Self.format] + SecureRandom.bytes(16), in: store.tables.cluster, key: Self.key, &txn)
+        let history = LogHistory(id: SecureRandom.bytes(LogHistory.idByteCount))
+        try store.sealOutsideLog(history, at: LogHistory.key, &txn)
     }
 }

@@ -16,10 +16,8 @@ package protocol WatchKindProvider: Sendable {
 package struct WatchCapability<Main: WatchKindProvider>: SimpleCapability {
     package static var stateDescription: StateDescription {
         StateDescription(
-            observers: [LogHistory()],
-            comparisonRules: [
-                .exempt("cluster", prefix: "history".utf8, because: "a restore starts a new history")
-            ])
+            rows: [LogHistory.self], observers: [LogHistoryObserver()],
+            comparisonRules: [.exempt(LogHistory.self, because: "a restore starts a new history")])
     }
     package static var services: [Service] { [service] }
     package static var auditActions: [any DocumentedAuditAction] { [] }

@@ -32,9 +32,9 @@ struct PodAdmissionTests {
         next.keySet = "l"
         #expect(try fixture.apply(.pods(.trust(next))) == .done)
         #expect(try admit("q", trust) == refused(.podNotTrusted))
-        #expect(try fixture.store.podTrust() == next)
+        #expect(try fixture.store.get(PodTrust.key) == next)
         #expect(try fixture.cluster(.refound(by: .survivor(NodeID(1)))) == .node(NodeID(1)))
-        #expect(try fixture.store.podTrust() == nil)
+        #expect(try fixture.store.get(PodTrust.key) == nil)
     }
 
     @Test("a pod is refused if two nodes have its name, and neither is removed")

@@ -28,7 +28,7 @@ final class PodAuthenticator: JoinAuthenticator {
         let trust: PodTrust?
         let nodes: [NodeRecord]
         do {
-            trust = try store.podTrust()
+            trust = try store.get(PodTrust.key)
             nodes = try store.nodes()
         } catch { throw .unavailable }
         guard let trust else { throw logAndRefuse("no pod may join by its token; see 'conclave cluster pods trust'") }

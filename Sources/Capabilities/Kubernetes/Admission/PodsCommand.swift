@@ -98,7 +98,7 @@ extension ByteWriter {
         switch command {
         case .trust(let trust):
             write(PodsCommandTag.trust.rawValue)
-            write(optional: trust) { $0.write(field: $1.encode()) }
+            write(optional: trust) { $0.write(field: $1.encoded) }
         case .admit(let pod):
             write(PodsCommandTag.admit.rawValue)
             write(pod.node)

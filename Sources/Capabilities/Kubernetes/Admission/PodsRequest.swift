@@ -33,7 +33,7 @@ enum PodsRequest: AdminRequest {
         switch self {
         case .show:
             try await node.member.catchUp()
-            return AdminHandler.Response(json: TrustedPods(try node.store.podTrust()))
+            return AdminHandler.Response(json: TrustedPods(try node.store.get(PodTrust.key)))
         case .trust(let trust): return try await Self.store(trust, on: node)
         case .trustByFetchedKeys(_, let text, let file):
             try await node.member.catchUp()

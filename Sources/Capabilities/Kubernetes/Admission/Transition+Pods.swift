@@ -1,4 +1,3 @@
-import ByteCodec
 import Encodings
 import LMDB
 import Raft
@@ -15,17 +14,12 @@ extension Transition {
 
     private mutating func trustPods(_ trust: PodTrust?, in txn: inout WriteTransaction) throws -> Outcome {
         _ = try cluster(in: txn)
-        let key = PodTrust.rowKey
-        if let trust {
-            try seal(tables.cluster, key: key.span.bytes, plaintext: trust.encode().span.bytes, in: &txn)
-        } else {
-            try delete(tables.cluster, key: key.span.bytes, in: &txn)
-        }
+        if let trust { try put(trust, in: &txn) } else { try delete(PodTrust.key, in: &txn) }
         return .done
     }
 
     private mutating func admitPod(_ command: AdmitPod, in txn: inout WriteTransaction) throws -> Outcome {
-        guard try store.podTrust(in: txn)?.digest == command.trustDigest else {
+        guard try store.get(PodTrust.key, in: txn)?.digest == command.trustDigest else {
             throw StoreFailure.cluster(.podNotTrusted)
         }
         let pod = command.node
@@ -59,7 +53,7 @@ extension Transition {
 /// Stops trusting pods when a cluster is refounded, since the pods of its former nodes may still be running.
 struct PodTrustObserver: StateObserver {
     func handle(_ event: StateEvent, in transition: inout Transition, _ txn: inout WriteTransaction) throws {
-        guard case .refounded = event, try transition.store.podTrust(in: txn) != nil else { return }
+        guard case .refounded = event, try transition.store.get(PodTrust.key, in: txn) != nil else { return }
         _ = try transition.execute(PodsCommand.trust(nil), in: &txn)
     }
 
