@@ -211,7 +211,7 @@ extension AccessQuery {
             }
         }
         let explanation = explainer.explanation
-        let typoNotes = explainer.typoNotes(try services.state.store.signInSettings())
+        let typoNotes = explainer.typoNotes(try services.state.store.signIn.settings())
         let isLockoutExemption =
             !explanation.decision.isAllowed
             && Authorizer.isLockoutExemption(action.action, of: caller.principal, resource.name)

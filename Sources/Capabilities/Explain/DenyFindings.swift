@@ -21,7 +21,7 @@ final class DenyFindings: Sendable {
     init(on node: NodeContext) { self.node = node }
 
     func all() throws -> [Finding] {
-        let signIn = try store.signInSettings()
+        let signIn = try store.signIn.settings()
         var cachedIssuers: [Issuer]?
         func issuers() throws -> [Issuer] {
             if let cachedIssuers { return cachedIssuers }

@@ -12,7 +12,7 @@ extension AccessQuery {
     /// one in each account where they have a grant. If the principal is a person's session, returns only that one.
     /// Empty for any other principal.
     func personSessions(_ services: Services, in account: AccountID?) throws -> ([QueriedCaller], isSignedIn: Bool) {
-        guard let settings = try services.state.store.signInSettings() else { return ([], false) }
+        guard let settings = try services.state.store.signIn.settings() else { return ([], false) }
         if try principal.hasPrefix("arn:") || QueriedCaller.arn(ofName: principal, services, in: account) != nil {
             return try personSession(behind: try QueriedCaller(principal, services, in: account), settings, services)
         }
@@ -42,7 +42,7 @@ extension AccessQuery {
         }
         let account = caller.account.basis.account
         let sourceIdentity = context.first { $0.key.lowercased() == "aws:sourceidentity" }?.value.first
-        let signIns = try services.state.store.signIns(at: caller.now) {
+        let signIns = try services.state.store.signIn.sessions(at: caller.now) {
             $0.person.name == sourceIdentity ?? name && $0.role.account == account
         }.sorted { $0.startedAt > $1.startedAt }
         // Only people can enter the shared role, so a sign-in to any role tells their teams. In another role, the
@@ -113,7 +113,7 @@ extension QueriedCaller {
     /// Returns the same person, signed in to the role that everybody with a grant shares.
     func inSharedRole(_ services: Services) throws -> QueriedCaller? {
         guard let person, let signIn = principal.session?.signIn,
-            let settings = try services.state.store.signInSettings()
+            let settings = try services.state.store.signIn.settings()
         else { return nil }
         return try QueriedCaller(of: person, signIn, inRole: AccessGrant.roleName, settings, services)
     }
@@ -154,7 +154,7 @@ extension Services {
     ///
     /// - Throws: ``CommandFailure`` if several people have the name.
     func signIns(of name: String, in account: AccountID?) throws -> [SignInSession] {
-        let matchingSessions = try state.store.signIns(at: now()) {
+        let matchingSessions = try state.store.signIn.sessions(at: now()) {
             $0.person.hasName(name) && [nil, $0.role.account].contains(account)
         }
         let verifiedSessions = matchingSessions.filter { $0.person.hasVerifiedName(name) }

@@ -22,7 +22,7 @@ struct SignInEvaluator {
     }
 
     func answer() throws -> AccessAnswer {
-        guard let settings = try services.state.store.signInSettings() else {
+        guard let settings = try services.state.store.signIn.settings() else {
             throw CommandFailure(SignInFailure.disabled.message)
         }
         let (person, note) = try person(settings)

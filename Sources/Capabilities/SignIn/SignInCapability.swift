@@ -45,7 +45,7 @@ package struct SignInCapability: SimpleCapability {
     package func addMetrics(to page: inout MetricsPage) { site.addMetrics(to: &page) }
 
     package func findings() async throws -> [Finding] {
-        guard let storedSettings = try node.store.storedSignInSettings() else { return [] }
+        guard let storedSettings = try node.store.get(StoredSignInSettings.key) else { return [] }
         let settings = storedSettings.settings
         let providers = try node.services().state.component(IdentityProviders.self)
         do throws(ProviderFailure) {
@@ -65,7 +65,7 @@ package struct SignInCapability: SimpleCapability {
     }
 
     /// Nil while sign-in is disabled.
-    package func issuer() throws -> String? { try node.store.storedSignInSettings()?.settings.issuer }
+    package func issuer() throws -> String? { try node.store.get(StoredSignInSettings.key)?.settings.issuer }
 
     package func close() async {}
 }

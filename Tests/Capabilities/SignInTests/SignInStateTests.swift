@@ -43,7 +43,7 @@ struct SignInStateTests {
     }
 
     private func subjects() throws -> [String] {
-        try fixture.store.signIns(at: fixture.now) { _ in true }.map(\.person.subject).sorted()
+        try fixture.store.signIn.sessions(at: fixture.now) { _ in true }.map(\.person.subject).sorted()
     }
 
     @Test("a code starts one session, only for the authorized role and before it expires")
@@ -87,7 +87,7 @@ struct SignInStateTests {
                 && apply(.redeemCode(foreign.id, role: "AROA", binding: "key")) == .done)
         let foreignChoice = try offer("a", in: other)
         #expect(try apply(.endInAccount(own.person.subjectDigest)) == .done)
-        #expect(try subjects() == ["a", "b"] && fixture.store.signIn(own.id) == nil)
+        #expect(try subjects() == ["a", "b"] && fixture.store.get(SignInSession.key(own.id)) == nil)
         #expect(
             try apply(.createPendingSession(own)) == .failed(.accessChanged)
                 && apply(.createPendingSession(foreignChoice)) == .done)
@@ -99,7 +99,9 @@ struct SignInStateTests {
     func limit() throws {
         let first = try begin("a")
         for _ in 0..<Transition.signInsPerPersonMax { try begin("a") }
-        #expect(try subjects().count == Transition.signInsPerPersonMax && fixture.store.signIn(first.id) == nil)
+        #expect(
+            try subjects().count == Transition.signInsPerPersonMax
+                && fixture.store.get(SignInSession.key(first.id)) == nil)
     }
 
     @Test("changing the client ID ends all sessions, and other settings end none")
@@ -116,14 +118,17 @@ struct SignInStateTests {
 
     @Test("a sweep removes only what has expired")
     func sweeping() throws {
-        let keys = [SignInKey.settings, SignInKey.sessions + (try begin("a").id), SignInKey.lastEnded(of: "bob")]
+        let keys = [
+            StoredSignInSettings.key.bytes, SignInSession.key(try begin("a").id).bytes,
+            SessionEnd.key(name: "bob").bytes,
+        ]
         #expect(
             try apply(.endPerson("bob")) == .done && apply(.removeExpiredRows(keys)) == .done
                 && fixture.rowCount("signIn") == 3)
         fixture.now = fixture.now.adding(days: 1)
         #expect(
             try apply(.removeExpiredRows(keys)) == .done && fixture.rowCount("signIn") == 1
-                && fixture.store.signInSettings() == settings)
+                && fixture.store.signIn.settings() == settings)
     }
 
     @Test("revoking a console session affects no other, and lasts until it would have expired")
@@ -136,15 +141,17 @@ struct SignInStateTests {
         let own = caller("1", openedWith: "a")
         let sibling = caller("2", openedWith: "a")
         let other = caller("3", openedWith: "b")
-        let key = SignInKey.revocation(of: own)
+        let key = SessionEnd.key(consoleSession: own).bytes
         let store = fixture.store
         #expect(try apply(.revokeConsoleSession(key, until: fixture.now.adding(days: 1))) == .done)
-        #expect(try [sibling, other].map { try store.revokedConsoleSessionCount(forAccessKeyOf: $0) } == [1, 0])
+        #expect(
+            try [sibling, other].map { try store.signIn.revokedConsoleSessionCount(forAccessKeyOf: $0) } == [1, 0])
         fixture.now = fixture.now.adding(days: 1)
         #expect(try apply(.removeExpiredRows([key])) == .done)
-        #expect(try [own, sibling, other].map { try store.isRevoked(consoleSession: $0) } == [true, false, false])
+        #expect(
+            try [own, sibling, other].map { try store.signIn.isRevoked(consoleSession: $0) } == [true, false, false])
         fixture.now = fixture.now.adding(days: 1)
-        #expect(try apply(.removeExpiredRows([key])) == .done && !store.isRevoked(consoleSession: own))
+        #expect(try apply(.removeExpiredRows([key])) == .done && !store.signIn.isRevoked(consoleSession: own))
     }
 
     @Test("a restored state keeps the settings, but no sessions or sealed messages")

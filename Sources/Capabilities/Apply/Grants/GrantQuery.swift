@@ -31,7 +31,7 @@ struct GrantQuery: Codable, Sendable {
             throw CommandFailure("there is no account \(account)")
         }
         let editor = GrantEditor(
-            identities: identities, signIn: try node.signIn ?? store.signInSettings(),
+            identities: identities, signIn: try node.signIn ?? store.signIn.settings(),
             now: services.now().millisecondsSince1970 / 1_000)
         guard let grants else { return GrantPlan(exporting: editor) }
         let planner = GrantPlanner(
@@ -62,7 +62,8 @@ struct GrantQuery: Codable, Sendable {
     {
         let editor = planner.editor
         guard let settings = editor.signIn else { return [] }
-        let sessions = try services.state.store.signIns(at: services.now(), limit: GrantWarnings.signInCountMax) {
+        let sessions = try services.state.store.signIn.sessions(at: services.now(), limit: GrantWarnings.signInCountMax)
+        {
             $0.role.account == account
         }
         var check = GrantWarnings(editor.identities, settings, signedIn: sessions.map(\.person), at: editor.now)

@@ -34,7 +34,7 @@ extension NodeState {
             providers: try ProviderSettings.all(in: store), schedule: try store.scheduleSettings(),
             receivers: try ReceiverSettings.all(in: store).map { Managed(item: $0.settings, managedBy: $0.managedBy) },
             accounts: try store.accounts().map(\.description), blocker: try store.applyBlocker())
-        guard let (settings, secret) = try store.signInClient() else { return }
+        guard let (settings, secret) = try store.signIn.client() else { return }
         let rule = provider(named: settings.issuerName).flatMap { $0.isOnlyForSignIn ? $0.settings : nil }
         signIn = DeclaredSignIn(
             settings: settings, connection: rule?.connection ?? .init(), isPublicClient: secret == nil,

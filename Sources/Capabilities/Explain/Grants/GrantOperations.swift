@@ -121,7 +121,7 @@ enum PutAccessGrant: GrantChange {
 
     static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<ClosureOutput> {
         try call.whenCurrent().flatMap { call throws(APIError) in
-            let grant = try makeGrant(input, call.store.runQuery { try $0.signInSettings() }, at: call.epochSeconds)
+            let grant = try makeGrant(input, call.store.runQuery { try $0.signIn.settings() }, at: call.epochSeconds)
             try requireUpgrade(for: grant, call)
             let replacement = try GrantReplacement(
                 grantID: input.replacedID, keepsExpiry: input.keepsExpiry, hasDuration: input.durationSeconds != nil)

@@ -46,11 +46,13 @@ package struct GrantWarnings {
 
     /// Reads the caller's account and its sign-ins. Returns nil while sign-in is not enabled.
     init?(_ call: Call, _ store: StateStore, ignoring replaced: AccessGrant? = nil) throws {
-        guard let settings = try store.signInSettings(),
+        guard let settings = try store.signIn.settings(),
             var identities = try call.services.identities.account(call.account)?.identities
         else { return nil }
         if let replaced { identities.removeGrants { $0.id == replaced.id } }
-        let sessions = try store.signIns(at: call.now, limit: Self.signInCountMax) { $0.role.account == call.account }
+        let sessions = try store.signIn.sessions(at: call.now, limit: Self.signInCountMax) {
+            $0.role.account == call.account
+        }
         self.init(identities, settings, signedIn: sessions.map(\.person), at: call.epochSeconds)
     }
 

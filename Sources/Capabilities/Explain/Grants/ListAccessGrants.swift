@@ -26,7 +26,7 @@ enum ListAccessGrants: Operation {
         let token = input.token ?? ""
         guard let cursor = Base64URL.decode(token.utf8.span.bytes) else { throw .invalidNextToken }
         return try call.readOffloaded { store in
-            let issuer = try store.signInSettings()?.issuerName
+            let issuer = try store.signIn.settings()?.issuerName
             let rows =
                 try call.services.identities.account(call.account).map { try grants(of: $0.identities, call) } ?? []
             let remaining = rows.map { (key: $0.sortKey, row: $0) }.filter { cursor.lexicographicallyPrecedes($0.key) }

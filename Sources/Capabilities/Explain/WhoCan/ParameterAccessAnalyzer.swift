@@ -40,7 +40,7 @@ struct ParameterAccessAnalyzer: AccessAnalyzer {
         arn = id.arn(in: services.scope)
         grantName = "ssm:" + path
         accountPrincipals = AccountPrincipals(
-            services: services, account: account, signInSettings: try services.state.store.signInSettings())
+            services: services, account: account, signInSettings: try services.state.store.signIn.settings())
         self.onlyAccount = onlyAccount
         var actions: [QueriedAction] = []
         for operation in service.operations {

@@ -41,7 +41,7 @@ struct SecretAccessAnalyzer: AccessAnalyzer {
         else { return nil }
         secretAttributes = services.identities.attributes(of: storedAttributes)
         accountPrincipals = AccountPrincipals(
-            services: services, account: account, signInSettings: try store.signInSettings())
+            services: services, account: account, signInSettings: try store.signIn.settings())
         self.record = record
         self.onlyAccount = onlyAccount
         let actionNames = services.offeredServices.flatMap { service in

@@ -50,10 +50,10 @@ struct DescribePerson: AdminQuery {
             try nextToken.map { try PageCursor.decode(Cursor.self, $0) } ?? Cursor(candidates: .init(for: person))
         let services = try node.services()
         let (store, account) = (node.store, viewer.account)
-        let settings = try store.signInSettings()
+        let settings = try store.signIn.settings()
         let (sessions, requests, endedRequests) = try await runBlocking {
             (
-                try store.signIns(at: services.now()) { account ?? $0.role.account == $0.role.account },
+                try store.signIn.sessions(at: services.now()) { account ?? $0.role.account == $0.role.account },
                 try store.openAccessRequests(in: account), try store.endedAccessRequests(in: account)
             )
         }

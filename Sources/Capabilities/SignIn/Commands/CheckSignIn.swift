@@ -34,7 +34,7 @@ struct CheckSignIn: AdminRequest {
     func answer(on node: NodeContext) async throws -> AdminHandler.Response {
         let services = try node.services()
         try await services.stateHandle.catchUpUnlessStalled()
-        guard let settings = try node.store.signInSettings() else {
+        guard let settings = try node.store.signIn.settings() else {
             throw CommandFailure("sign-in is not enabled; run 'conclave sign-in enable'")
         }
         let grants = try GrantSummary(issuer: settings.issuer, services)

@@ -60,7 +60,7 @@ enum SignInRequest: AdminRequest {
         let services = try node.services()
         let store = node.store
         try await services.stateHandle.catchUpUnlessStalled()
-        let sessions = try store.signIns(at: services.now()) { _ in true }
+        let sessions = try store.signIn.sessions(at: services.now()) { _ in true }
         let providers = services.state.component(IdentityProviders.self)
         let regions = try store.pairedClusters().map(\.name)
         switch self {
@@ -70,7 +70,7 @@ enum SignInRequest: AdminRequest {
                     settings, secret: secret, connectionSettings, isForced: isForced, sessionCount: sessions.count,
                     on: node))
         case .disable:
-            if try store.signInSettings() != nil { try await proposeAndPropagate(.configure(nil), on: node) }
+            if try store.signIn.settings() != nil { try await proposeAndPropagate(.configure(nil), on: node) }
             try await providers.removeUnusedSignInRules(except: nil, services.identities)
             return AdminHandler.Response(
                 json: EndSessionsResponse(endedSessions: sessions.count, otherRegions: regions))
@@ -80,7 +80,7 @@ enum SignInRequest: AdminRequest {
         case .endBySubject(let subject):
             let digest = Person.subjectDigest(ofSubject: subject)
             // Covers accounts without a session too, since the person may be on the role selection page.
-            if try store.signInSettings() != nil {
+            if try store.signIn.settings() != nil {
                 try await proposeAndPropagate(.endInAccount(digest), in: try store.accounts(), on: node)
             }
             let count = sessions.count { $0.person.subjectDigest == digest }
@@ -100,7 +100,7 @@ enum SignInRequest: AdminRequest {
             store.keyring.wrapCredential(
                 SecretBytes(copying: $0.utf8.span.bytes), accessKeyID: StoredSignInSettings.secretID, account: "")
         }
-        let previousSettings = try store.signInSettings()
+        let previousSettings = try store.signIn.settings()
         if let previousSettings, !previousSettings.isSameClient(as: settings), !isForced {
             try await Self.verifyProvider(settings, secret: secret, connectionSettings, services)
         }
@@ -124,7 +124,7 @@ enum SignInRequest: AdminRequest {
         guard (1...255).contains(name.utf8.count) else {
             throw CommandFailure("name the person as 'conclave sign-in sessions' shows them")
         }
-        if try store.signInSettings() != nil { try await proposeAndPropagate(.endPerson(name), on: node) }
+        if try store.signIn.settings() != nil { try await proposeAndPropagate(.endPerson(name), on: node) }
         let people = signedInPeople.filter { $0.hasName(name) }
         let subjects = Set(people.map(\.subject))
         // Until the cluster upgrade is finished, `apply` matches only verified names, so the sessions are also
@@ -136,7 +136,7 @@ enum SignInRequest: AdminRequest {
             endedSessions: signedInPeople.count { subjects.contains($0.subject) }, otherRegions: otherRegions)
         response.people = Set(people.map(\.name)).sorted()
         if subjects.isEmpty {
-            response.similarNames = try store.signInNames(similarNames: name, in: nil, at: services.now())
+            response.similarNames = try store.signIn.names(similarTo: name, in: nil, at: services.now())
         }
         return response
     }
@@ -164,7 +164,7 @@ enum SignInRequest: AdminRequest {
         }
         guard let failure else { return }
         try await providers.removeUnusedSignInRules(
-            except: try services.state.store.signInSettings()?.issuer, services.identities)
+            except: try services.state.store.signIn.settings()?.issuer, services.identities)
         throw CommandFailure(
             "the settings and sessions are kept, because the new \(failure.asOneLine) (--force skips this test)")
     }

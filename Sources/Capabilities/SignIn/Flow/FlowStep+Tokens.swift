@@ -12,7 +12,7 @@ internal import State
 extension FlowStep {
     /// `GET /v1/sign-in`: tells the console whether to offer sign-in. Works without a quorum.
     func describe() throws -> HTTPResponse {
-        let settings = try services.state.store.signInSettings()
+        let settings = try services.state.store.signIn.settings()
         return Self.response(isUnauthenticated: true) { json in
             json.member("enabled", settings != nil)
             guard let settings else { return }
@@ -132,7 +132,7 @@ extension FlowStep {
         let refreshToken = try signInService.ticketCipher.seal(
             RefreshTicket(sessionID: session.id, client: client), under: settings, until: session.endsAt)
         // `conclave login` lists the nodes in the profile. Renewals, which have no ID token, do not change the profile.
-        let endpoints = idToken == nil ? nil : try services.state.store.memberEndpoints()
+        let endpoints = idToken == nil ? nil : try services.state.store.signIn.memberEndpoints()
         return Self.response(isUnauthenticated: false) { json in
             json.object("accessToken") { json in
                 json.member("accessKeyId", credentials.accessKeyID)

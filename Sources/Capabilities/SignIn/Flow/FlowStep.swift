@@ -19,14 +19,14 @@ struct FlowStep {
     var signInService: SignInService { SignInService(services) }
 
     func settings() throws -> SignInSettings {
-        guard let settings = try services.state.store.signInSettings() else { throw SignInFailure.disabled }
+        guard let settings = try services.state.store.signIn.settings() else { throw SignInFailure.disabled }
         return settings
     }
 
     /// Like ``settings()``, but catches up with the cluster if there are none: this node may not have applied `sign-in
     /// enable` yet.
     func currentSettings() async throws -> SignInSettings {
-        if let settings = try services.state.store.signInSettings() { return settings }
+        if let settings = try services.state.store.signIn.settings() { return settings }
         try await catchUp()
         return try settings()
     }

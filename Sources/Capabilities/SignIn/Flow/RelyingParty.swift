@@ -101,7 +101,7 @@ struct RelyingParty: Sendable {
 
     private func clientSecret() throws -> String? {
         if case .explicit(let text) = secretSource { return text }
-        guard let (currentSettings, storedSecret) = try services.state.store.signInClient(),
+        guard let (currentSettings, storedSecret) = try services.state.store.signIn.client(),
             currentSettings.isSameClient(as: settings)
         else {
             throw SignInFailure.settingsChanged

@@ -3,6 +3,7 @@ internal import AuditTrail
 internal import HTTPServer
 internal import Logging
 internal import NIOCore
+internal import State
 internal import Synchronization
 internal import Telemetry
 
@@ -107,7 +108,7 @@ final class SignInSite: Site {
         let reason = refusal.reason.rawValue
         let origin = step.request.origin
         refusalCounts.withLock { $0[refusal.reason, default: 0] += 1 }
-        if refusal.cause != nil, let settings = try? step.services.state.store.storedSignInSettings() {
+        if refusal.cause != nil, let settings = try? step.services.state.store.get(StoredSignInSettings.key) {
             failureTracker.withLock { $0.recordFailure(refusal, under: settings, at: .now) }
         }
         if let cause = refusal.cause, let suppressedCount = logLimiter.withLock({ $0.admit(reason) }) {

@@ -66,7 +66,8 @@ enum EndConsoleSession: Operation {
     static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<NoOutput> {
         try call.whenCurrent().flatMap { call throws(APIError) in
             let session = try call.consoleSession()
-            guard let count = try? call.services.state.store.revokedConsoleSessionCount(forAccessKeyOf: call.principal)
+            let signIn = call.services.state.store.signIn
+            guard let count = try? signIn.revokedConsoleSessionCount(forAccessKeyOf: call.principal)
             else { throw .internalFailure }
             guard count < revokedCountMax else {
                 throw APIError(
@@ -75,7 +76,7 @@ enum EndConsoleSession: Operation {
             }
             let revokedUntil = Timestamp(millisecondsSince1970: session.consoleExpiryMax * 1_000)
             let command = SignInCommand.revokeConsoleSession(
-                SignInKey.revocation(of: call.principal), until: revokedUntil)
+                SessionEnd.key(consoleSession: call.principal).bytes, until: revokedUntil)
             return try call.state.propose(Command(command)).map { outcome throws(APIError) in
                 guard outcome == .done else {
                     throw APIError(.serviceUnavailable, "The cluster cannot revoke the session right now. Try again.")

@@ -71,8 +71,8 @@ enum EndSignInSessions: Operation {
     {
         var matches = Matches(otherRegions: try store.pairedClusters().map(\.name))
         try store.environment.read { txn in
-            try store.forEachSignIn(prefix: input.subject.map(Person.subjectDigest(ofSubject:)) ?? [], in: txn) {
-                session in
+            let prefix = SignInSession.key(input.subject.map(Person.subjectDigest(ofSubject:)) ?? [])
+            try store.scan(prefix, in: txn) { _, session in
                 if session.role.account == account, now < session.endsAt,
                     input.person.map(session.person.hasName) ?? true
                 {
@@ -82,10 +82,11 @@ enum EndSignInSessions: Operation {
             }
         }
         for prefix in matches.people.keys {
-            matches.sessionCount += try store.signIns(at: now, prefix: prefix) { $0.role.account == account }.count
+            matches.sessionCount += try store.signIn.sessions(at: now, prefix: prefix) { $0.role.account == account }
+                .count
         }
         if let name = input.person, matches.people.isEmpty {
-            matches.similarNames = try store.signInNames(similarNames: name, in: account, at: now)
+            matches.similarNames = try store.signIn.names(similarTo: name, in: account, at: now)
         }
         return matches
     }

@@ -180,6 +180,6 @@ extension Person {
             let stem = Session.SignIn.sessionNamePrefix(forInvalidName: text)
                 ?? (isUnverified ? text.prefix(51) + "-" : nil)
         else { return text }
-        return stem + Base64URL.encode(Array(SignInKey.digest(Array(subject.utf8)).prefix(9)))
+        return stem + Base64URL.encode(Array(SignInState.digest(Array(subject.utf8)).prefix(9)))
     }
 }

@@ -61,7 +61,7 @@ package struct Person: Equatable, Sendable {
     /// A digest of `sub` that starts the IDs of all of this person's sessions.
     var subjectDigest: [UInt8] { Self.subjectDigest(ofSubject: subject) }
 
-    static func subjectDigest(ofSubject subject: String) -> [UInt8] { SignInKey.digest(Array(subject.utf8)) }
+    static func subjectDigest(ofSubject subject: String) -> [UInt8] { SignInState.digest(Array(subject.utf8)) }
 
     /// Whether `text` is one of the person's names, verified or not.
     package func hasName(_ text: String) -> Bool {

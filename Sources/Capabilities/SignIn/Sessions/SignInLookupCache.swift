@@ -23,13 +23,15 @@ final class SignInLookupCache: SignInRegistry {
         signIn.accessRequestID = nil
         // Resubmitting the role selection form after signing out creates a new session with the same ID, so compare the
         // whole reference.
-        guard let session = try store.signIn(signIn.id), session.binding != nil, session.reference == signIn else {
-            return nil
-        }
+        guard let session = try store.get(SignInSession.key(signIn.id)), session.binding != nil,
+            session.reference == signIn
+        else { return nil }
         return people.value(for: signIn.id, orMake: { session.person.attributes })
     }
 
-    func isRevoked(consoleSession caller: Principal) throws -> Bool { try store.isRevoked(consoleSession: caller) }
+    func isRevoked(consoleSession caller: Principal) throws -> Bool {
+        try store.signIn.isRevoked(consoleSession: caller)
+    }
 
     /// Returns the account's roles that allow sign-in. The roles are scanned only once per account revision.
     func roleNames(of account: IdentityCache.Account) -> [String] {

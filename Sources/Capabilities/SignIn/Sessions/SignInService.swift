@@ -84,7 +84,7 @@ package struct SignInService: Sendable {
                 address: origin.address, keyNumber: try store.sessionKeys().keys.current.number, binding: nil,
                 startedAt: now,
                 endsAt: now.adding(milliseconds: Self.codeLifetimeMilliseconds))
-            if try store.signIn(session.id) == nil { try await propose(.createPendingSession(session)) }
+            if try store.get(SignInSession.key(session.id)) == nil { try await propose(.createPendingSession(session)) }
             guard let pendingSession = try validSession(session.id), pendingSession.binding == nil,
                 pendingSession.role == session.role
             else {
@@ -148,7 +148,7 @@ package struct SignInService: Sendable {
     {
         do {
             try await services.stateHandle.catchUpUnlessStalled()
-            guard let settings = try store.signInSettings() else { throw SignInFailure.disabled }
+            guard let settings = try store.signIn.settings() else { throw SignInFailure.disabled }
             return try await body(settings)
         } catch { throw error as? SignInFailure ?? .unavailable }
     }
@@ -162,7 +162,8 @@ package struct SignInService: Sendable {
     }
 
     private func validSession(_ id: [UInt8]) throws -> SignInSession? {
-        guard let session = try store.signIn(id), session.isValid(at: services.now(), try store.sessionKeys().keys)
+        guard let session = try store.get(SignInSession.key(id)),
+            session.isValid(at: services.now(), try store.sessionKeys().keys)
         else { return nil }
         return session
     }
@@ -249,7 +250,7 @@ package struct SignInService: Sendable {
     func auditRefusal(_ action: SignInAuditAction, ofSession id: [UInt8], _ message: String, from origin: SignInOrigin)
         -> Bool
     {
-        guard let session = try? store.signIn(id) else { return false }
+        guard let session = try? store.get(SignInSession.key(id)) else { return false }
         auditRefusal(action, of: session.person, role: session.role.arn, message, from: origin)
         return true
     }

@@ -1,15 +1,17 @@
 import Access
 package import ByteCodec
-import State
+package import State
 
-extension StoredSignInSettings {
+extension StoredSignInSettings: SingleRow {
+    static let table = TableDescription.signIn
+    static let prefix: [UInt8] = [1]
     private static let format: UInt8 = 1
 
     func write(to bytes: inout [UInt8]) {
         bytes.write(Self.format)
         for text in [settings.issuer, settings.clientId, settings.publicUrl, settings.groupsClaim] { bytes.write(text) }
-        for texts in [settings.scopes, settings.mfaAmr, settings.mfaAcr] { bytes.write(texts: texts) }
-        bytes.write(optional: settings.nameClaim) { $0.write($1) }
+        for texts in [settings.scopes, settings.mfaAmr, settings.mfaAcr] { bytes.write(list: texts) }
+        bytes.write(optional: settings.nameClaim)
         bytes.write(settings.asksUserinfo)
         bytes.write(UInt32(clamping: settings.sessionSeconds))
         bytes.write(optional: wrappedSecret) { $0.write(field: $1) }
@@ -29,14 +31,14 @@ extension StoredSignInSettings {
     }
 }
 
-extension Person {
+extension Person: ByteCodable {
     /// Encodes the person, for a stored session or for a message that ``TicketCipher`` seals.
     package func write(to bytes: inout [UInt8]) {
         bytes.write(raw: attemptID)
         bytes.write(verifiedAt)
         for text in [issuer, audience, subject, name] { bytes.write(text) }
         bytes.write(hasSecondFactor)
-        bytes.write(optional: listedRoles) { $0.write(texts: $1) }
+        bytes.write(optional: listedRoles) { $0.write(list: $1) }
         bytes.write(list: claims.sorted { $0.key.utf8.lexicographicallyPrecedes($1.key.utf8) }) { bytes, claim in
             bytes.write(claim.key)
             switch claim.value {
@@ -45,7 +47,7 @@ extension Person {
                 bytes.write(text)
             case .list(let texts):
                 bytes.write(true)
-                bytes.write(texts: texts)
+                bytes.write(list: texts)
             }
         }
     }
@@ -66,22 +68,27 @@ extension Person {
     }
 }
 
-extension SignInSession {
+extension SignInSession: StateRow {
+    package static let table = TableDescription.signIn
+    package static let prefix: [UInt8] = [2]
     private static let format: UInt8 = 1
 
-    func write(to bytes: inout [UInt8]) {
+    /// - Parameter id: A session's ``id`` or, for a scan, its first bytes.
+    static func key(_ id: [UInt8]) -> RowKey<Self> { makeKey { $0 += id } }
+
+    package func write(to bytes: inout [UInt8]) {
         bytes.write(Self.format)
         person.write(to: &bytes)
         bytes.write(role.account)
         for text in [role.id, role.name, role.arn, client] { bytes.write(text) }
-        bytes.write(optional: address) { $0.write($1) }
+        bytes.write(optional: address)
         bytes.write(keyNumber)
-        bytes.write(optional: binding) { $0.write($1) }
+        bytes.write(optional: binding)
         bytes.write(startedAt)
         bytes.write(endsAt)
     }
 
-    init(from reader: inout ByteReader) throws(DecodingFailure) {
+    package init(from reader: inout ByteReader) throws(DecodingFailure) {
         try reader.expect(Self.format)
         self.init(
             person: try Person(from: &reader),
@@ -93,12 +100,6 @@ extension SignInSession {
     }
 }
 
-extension ByteWriter {
-    fileprivate mutating func write(texts: [String]) { write(list: texts) { $0.write($1) } }
-}
-
 extension ByteReader {
-    fileprivate mutating func texts() throws(DecodingFailure) -> [String] {
-        try list { reader throws(DecodingFailure) in try reader.text() }
-    }
+    fileprivate mutating func texts() throws(DecodingFailure) -> [String] { try texts(max: .max, bytesMax: .max) }
 }

@@ -45,7 +45,7 @@ extension SignInCommand: StateCommand {
 
     init(tag: Int, from reader: inout ByteReader) throws(DecodingFailure) {
         switch try reader.enumCase() as Kind {
-        case .configure: self = .configure(try reader.optional(StoredSignInSettings.init(from:)))
+        case .configure: self = .configure(try reader.read())
         case .createPendingSession: self = .createPendingSession(try SignInSession(from: &reader))
         case .redeemCode: self = .redeemCode(try reader.rowKey(), role: try reader.text(), binding: try reader.text())
         case .endSession: self = .endSession(try reader.rowKey())
@@ -62,7 +62,7 @@ extension SignInCommand: StateCommand {
         switch self {
         case .configure(let stored):
             bytes.write(Kind.configure.rawValue)
-            bytes.write(optional: stored) { $1.write(to: &$0) }
+            bytes.write(stored)
         case .createPendingSession(let session):
             bytes.write(Kind.createPendingSession.rawValue)
             session.write(to: &bytes)
@@ -115,7 +115,7 @@ extension SignInCommand: StateCommand {
     func wrappedKeys(of account: AccountID) -> [WrappedKey] {
         switch self {
         case .configure(let stored):
-            WrappedKey.all(stored?.wrappedSecret.map { [$0] } ?? [], in: .signIn, key: SignInKey.settings)
+            WrappedKey.all(stored?.wrappedSecret.map { [$0] } ?? [], in: .signIn, key: StoredSignInSettings.key.bytes)
         case .createPendingSession, .redeemCode, .endSession, .endPerson, .removeExpiredRows, .revokeConsoleSession,
             .endInAccount:
             []

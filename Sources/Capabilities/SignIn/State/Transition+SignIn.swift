@@ -7,23 +7,22 @@ extension Transition {
     static let signInsPerPersonMax = 32
 
     mutating func configureSignIn(_ stored: StoredSignInSettings?, in txn: inout WriteTransaction) throws {
-        if let previousSettings = try store.storedSignInSettings(in: txn),
+        if let previousSettings = try store.get(StoredSignInSettings.key, in: txn),
             stored?.settings.isSameClient(as: previousSettings.settings) != true
         {
             try deleteSessions(try signIns(in: txn) { _ in true }, in: &txn)
         }
-        let key = SignInKey.settings
-        guard let stored else { return try delete(tables.signIn, key: key.span.bytes, in: &txn) }
-        try seal(tables.signIn, key: key.span.bytes, in: &txn, stored.write)
+        guard let stored else { return try delete(StoredSignInSettings.key, in: &txn) }
+        try put(stored, in: &txn)
     }
 
     mutating func createPendingSignIn(_ session: SignInSession, in txn: inout WriteTransaction) throws {
         let person = session.person
         let id = session.id
-        guard let settings = try store.storedSignInSettings(in: txn)?.settings, person.matches(settings),
-            try !store.wasEnded(person, for: session.role.account, at: mutation.level, in: txn)
+        guard let settings = try store.get(StoredSignInSettings.key, in: txn)?.settings, person.matches(settings),
+            try !store.signIn.wasEnded(person, for: session.role.account, at: mutation.level, in: txn)
         else { throw StoreFailure.accessChanged }
-        if let existingSession = try store.signIn(id, in: txn) {
+        if let existingSession = try store.get(SignInSession.key(id), in: txn) {
             guard existingSession.binding == nil, existingSession.role == session.role else {
                 throw StoreFailure.accessChanged
             }
@@ -33,23 +32,23 @@ extension Transition {
             $0.endsAt < $1.endsAt
         }
         try deleteSessions(existingSessions.dropLast(Self.signInsPerPersonMax - 1), in: &txn)
-        try save(session, in: &txn)
+        try put(session, at: SignInSession.key(session.id), in: &txn)
     }
 
     mutating func redeemSignInCode(_ id: [UInt8], role: String, binding: String, in txn: inout WriteTransaction) throws
     {
-        guard var session = try store.signIn(id, in: txn), session.binding == nil, session.role.id == role,
-            mutation.at < session.endsAt,
-            let settings = try store.storedSignInSettings(in: txn)?.settings
+        guard var session = try store.get(SignInSession.key(id), in: txn), session.binding == nil,
+            session.role.id == role, mutation.at < session.endsAt,
+            let settings = try store.get(StoredSignInSettings.key, in: txn)?.settings
         else { throw StoreFailure.accessChanged }
         session.binding = binding
         session.startedAt = mutation.at
         session.endsAt = mutation.at.adding(milliseconds: Int64(settings.sessionSeconds) * 1_000)
-        try save(session, in: &txn)
+        try put(session, at: SignInSession.key(session.id), in: &txn)
     }
 
     mutating func endSignIn(_ id: [UInt8], in txn: inout WriteTransaction) throws {
-        guard let session = try store.signIn(id, in: txn) else { return }
+        guard let session = try store.get(SignInSession.key(id), in: txn) else { return }
         try deleteSessions([Summary(session)], in: &txn)
     }
 
@@ -62,24 +61,20 @@ extension Transition {
                     \.subjectDigest))
         try deleteSessions(try signIns(in: txn) { subjectDigests.contains($0.person.subjectDigest) }, in: &txn)
         // Records the time, so that a person who is on the role selection page right now cannot start a session either.
-        let key = SignInKey.lastEnded(of: name)
-        let time = mutation.at
-        try seal(tables.signIn, key: key.span.bytes, in: &txn) { $0.write(time) }
+        try put(SessionEnd(time: mutation.at), at: SessionEnd.key(name: name), in: &txn)
     }
 
     /// - Parameter subjectDigest: The person's ``Person/subjectDigest``.
     mutating func endSignInsInAccount(of subjectDigest: [UInt8], in txn: inout WriteTransaction) throws {
         let account = mutation.account
-        let time = mutation.at
         try deleteSessions(try signIns(prefix: subjectDigest, in: txn) { $0.role.account == account }, in: &txn)
         // Without this row, resubmitting the role selection form would start a new session without going through the
         // provider.
-        let key = SignInKey.lastEnded(of: subjectDigest, in: account)
-        try seal(tables.signIn, key: key.span.bytes, in: &txn) { $0.write(time) }
+        try put(SessionEnd(time: mutation.at), at: SessionEnd.key(subjectDigest: subjectDigest, in: account), in: &txn)
     }
 
     mutating func revokeConsoleSession(_ key: [UInt8], until time: Timestamp, in txn: inout WriteTransaction) throws {
-        try seal(tables.signIn, key: key.span.bytes, in: &txn) { $0.write(time) }
+        try put(SessionEnd(time: time), at: RowKey(stored: key), in: &txn)
         try advanceAccountRevision(in: &txn)
     }
 
@@ -87,8 +82,8 @@ extension Transition {
     /// too.
     mutating func sweepSignIns(_ keys: [[UInt8]], in txn: inout WriteTransaction) throws {
         for key in keys {
-            guard let expiry = try store.expiry(ofSignInRow: key, in: txn), expiry <= mutation.at else { continue }
-            try delete(tables.signIn, key: key.span.bytes, in: &txn)
+            guard let expiry = try store.signIn.expiry(ofRow: key, in: txn), expiry <= mutation.at else { continue }
+            try delete(tables[.signIn], key: key.span.bytes, in: &txn)
         }
     }
 
@@ -111,25 +106,17 @@ extension Transition {
         prefix: [UInt8] = [], in txn: borrowing WriteTransaction, where isIncluded: (SignInSession) -> Bool
     ) throws -> [Summary] {
         var summaries: [Summary] = []
-        try store.forEachSignIn(prefix: prefix, in: txn) { session in
+        try store.scan(SignInSession.key(prefix), in: txn) { _, session in
             if isIncluded(session) { summaries.append(Summary(session)) }
             return .continue
         }
         return summaries
     }
 
-    private mutating func save(_ session: SignInSession, in txn: inout WriteTransaction) throws {
-        let key = SignInKey.sessions + session.id
-        try seal(tables.signIn, key: key.span.bytes, in: &txn, session.write)
-    }
-
     /// Deletes the sessions and increments their accounts' revisions, which invalidates cached permissions and rejects
     /// in-flight writes.
     private mutating func deleteSessions(_ sessions: [Summary], in txn: inout WriteTransaction) throws {
-        for session in sessions {
-            let key = SignInKey.sessions + session.id
-            try delete(tables.signIn, key: key.span.bytes, in: &txn)
-        }
+        for session in sessions { try delete(SignInSession.key(session.id), in: &txn) }
         for account in Set(sessions.map(\.account)).sorted(by: { $0.rawValue < $1.rawValue }) {
             try advanceAccountRevision(account, in: &txn)
         }

@@ -33,6 +33,6 @@ private struct ExpiringRows: RowGroup {
     static func groups(ofRow key: [UInt8], value: RawSpan, in store: StateStore, _ txn: borrowing ReadTransaction)
         throws -> [Self: Timestamp]
     {
-        try store.expiry(ofSignInRow: key, in: txn).map { [Self(): $0] } ?? [:]
+        try store.signIn.expiry(ofRow: key, in: txn).map { [Self(): $0] } ?? [:]
     }
 }

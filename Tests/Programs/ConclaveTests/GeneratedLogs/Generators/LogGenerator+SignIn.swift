@@ -28,6 +28,6 @@ extension LogGenerator {
         try propose(50, .endPerson(commonName()))
         try propose(50, .endInAccount(Person.subjectDigest(ofSubject: commonName())))
         try propose(50, .revokeConsoleSession([4] + bytes(32), until: now.adding(days: 1)))
-        try propose(70, .removeExpiredRows(rowKeys(of: store.tables.signIn)))
+        try propose(70, .removeExpiredRows(rowKeys(of: store.tables[.signIn])))
     }
 }

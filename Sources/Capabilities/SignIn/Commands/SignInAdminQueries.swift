@@ -17,12 +17,12 @@ package struct DescribeSignIn: AdminQuery {
         package let endpoints: [String]?
 
         init(_ store: StateStore) throws {
-            let stored = try store.storedSignInSettings()
+            let stored = try store.get(StoredSignInSettings.key)
             settings = stored?.settings
             hasClientSecret = stored?.wrappedSecret != nil
             redirectUrl = stored?.settings.redirectURL
             region = store.scope.region
-            endpoints = try store.memberEndpoints()
+            endpoints = try store.signIn.memberEndpoints()
         }
     }
 
@@ -66,8 +66,8 @@ struct ListSignInSessions: AdminQuery {
             return id
         }
         try await node.member.stateHandle.catchUpUnlessStalled()
-        let sessions = try node.store.signIns(at: node.member.stateHandle.now, after: cursor, limit: Self.pageSize) {
-            session in
+        let now = node.member.stateHandle.now
+        let sessions = try node.store.signIn.sessions(at: now, after: cursor, limit: Self.pageSize) { session in
             viewer.canSee(session.role.account) && person.map(session.person.hasName) ?? true
         }
         return Answer(
