@@ -18,11 +18,9 @@ package struct AccessRequestsCapability: SimpleCapability {
     package static var stateDescription: StateDescription {
         StateDescription(
             commands: [AccessRequestCommand.self], refusals: [AccessRequestFailure.self], tables: [.accessRequests],
-            observers: [RefoundingObserver()],
+            rows: [AccessRequestRecord.self], observers: [RefoundingObserver()],
             salvage: { $0.reportLostRows(of: $0.store.tables[.accessRequests], content: "access requests") },
-            comparisonRules: [
-                .exempt("accessRequests", because: "a restore ends all requests")
-            ])
+            comparisonRules: [.exempt(AccessRequestRecord.self, because: "a restore ends all requests")])
     }
 
     package static var services: [Service] {
@@ -66,7 +64,7 @@ final class StoredApprovals: ApprovalRegistry {
     func everySecond() {}
 
     func approvals(of person: PersonIdentity, in account: AccountID) throws -> [ApprovedAccess] {
-        try store.openAccessRequests(of: person, in: account).filter { $0.state == .approved }.map {
+        try store.accessRequests.open(of: person, in: account).filter { $0.state == .approved }.map {
             ApprovedAccess(
                 requestID: $0.id, grantID: $0.grantID, right: $0.right, pattern: $0.pattern,
                 expiresAt: $0.expiresAt.millisecondsSince1970 / 1_000)

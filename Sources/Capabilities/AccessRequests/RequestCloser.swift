@@ -29,7 +29,7 @@ struct RequestCloser: LeaderTask {
             }
         }
         let now = state.now
-        let open = try state.store.openAccessRequests()
+        let open = try state.store.accessRequests.open()
         let orphans = try open.filter { request in
             // The identities are read after the requests, so they are at least as new.
             try request.expiresAt > now
@@ -37,7 +37,7 @@ struct RequestCloser: LeaderTask {
         }
         add(open.filter { $0.expiresAt <= now }, AccessRequestCommand.expire)
         add(orphans) { .end($0, by: AccessRequestRecord.changedGrantCause) }
-        add(try state.store.removableAccessRequests(at: now), AccessRequestCommand.remove)
+        add(try state.store.accessRequests.removable(at: now), AccessRequestCommand.remove)
         try await commands.attemptEach { account, command in
             try await state.proposeAndWait(Command(command), in: account).throwIfRefused()
         }

@@ -35,7 +35,7 @@ struct AccessRequestStateTests {
     }
 
     private func stored(_ id: String) throws -> AccessRequestRecord? {
-        try fixture.store.accessRequest(id, in: StoreFixture.account)
+        try fixture.store.accessRequests.record(id, in: StoreFixture.account)
     }
 
     private func refused(_ failure: AccessRequestFailure) -> Outcome { .failed(.refusal(failure)) }
@@ -77,11 +77,11 @@ struct AccessRequestStateTests {
         try apply(.answer(id, isApproved: true, by: bob, team: "t"))
         try apply(.end([id], by: "bob"), at: 1)
         try apply(.remove([id]), at: 900_000)
-        #expect(try fixture.store.accessRequestsAwaitingRotation().map(\.id) == [id])
+        #expect(try fixture.store.accessRequests.awaitingRotation().map(\.id) == [id])
         try apply(.recordRotation(id, succeeded: false, note: "n"))
-        #expect(try fixture.store.accessRequestsAwaitingRotation().isEmpty)
+        #expect(try fixture.store.accessRequests.awaitingRotation().isEmpty)
         try apply(.remove([id]), at: 600_000)
-        #expect(try fixture.store.removableAccessRequests(at: time(900_000)).map(\.rotation) == [.failed])
+        #expect(try fixture.store.accessRequests.removable(at: time(900_000)).map(\.rotation) == [.failed])
         try apply(.remove([id]), at: 900_000)
         #expect(try stored(id) == nil)
     }
@@ -140,7 +140,7 @@ struct AccessRequestStateTests {
         var cursor: RequestPosition?
         repeat {
             var readCount = 0
-            let page = try fixture.store.newestAccessRequests(
+            let page = try fixture.store.accessRequests.newest(
                 in: StoreFixture.account, includingEnded: true, before: cursor, limit: 2
             ) { _ in
                 readCount += 1
@@ -153,10 +153,10 @@ struct AccessRequestStateTests {
             try apply(.end([requests[max(0, 16 - listed.count)].id], by: "ann"))
         } while cursor != nil
         #expect(listed == requests.reversed().map(\.id))
-        let open = try fixture.store.newestAccessRequests(
+        let open = try fixture.store.accessRequests.newest(
             in: StoreFixture.account, includingEnded: false, before: nil, limit: 20
         ) { _ in true }
-        #expect(open == (try fixture.store.openAccessRequests().reversed()))
+        #expect(open == (try fixture.store.accessRequests.open().reversed()))
     }
 
     @Test("the bytes of a request with lists are fixed, and need level 10")

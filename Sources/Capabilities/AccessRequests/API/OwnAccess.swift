@@ -58,7 +58,7 @@ package struct OwnAccess: Sendable {
         self.caller = caller
         standing = active.filter { $0.requestID == nil }.map(\.grant)
         approvals = try call.store.runQuery { store in
-            try active.compactMap(\.requestID).compactMap { try store.accessRequest($0, in: call.account) }
+            try active.compactMap(\.requestID).compactMap { try store.accessRequests.record($0, in: call.account) }
         }.map(caller.current).filter(\.isOpen)
     }
 

@@ -130,7 +130,8 @@ package struct RequestCaller: Sendable {
 
     /// Returns the request without making the call a step of its history in the audit trail.
     package func visibleRequest(_ id: String) throws(APIError) -> AccessRequestRecord {
-        guard let request = try call.store.runQuery({ try $0.accessRequest(id, in: call.account) }), canSee(request)
+        guard let request = try call.store.runQuery({ try $0.accessRequests.record(id, in: call.account) }),
+            canSee(request)
         else {
             throw APIError(
                 .resourceNotFound, "There is no such request that you may see. 'conclave access requests' lists them.")
@@ -146,7 +147,7 @@ package struct RequestCaller: Sendable {
     {
         try call.state.propose(Command(command)).flatMap { outcome throws(APIError) in
             if case .failed(let failure) = outcome { throw APIError(failure) }
-            return try call.read { try $0.accessRequest(id, in: call.account) }
+            return try call.read { try $0.accessRequests.record(id, in: call.account) }
         }.map { request throws(APIError) in
             guard let request else { throw .internalFailure }
             return response(request, warnings: warnings)

@@ -73,7 +73,7 @@ enum CreateAccessRequest: RequestOperation {
                 grantExpiresAt: grant.expiresAt.map { Timestamp(millisecondsSince1970: $0 * 1_000) },
                 approverList: terms.approverList,
                 unverifiedAddresses: Array(addresses.prefix(AccessRequestRecord.listCountMax)))
-            let open = try call.store.runQuery { try $0.openAccessRequests(of: identity, in: call.account) }
+            let open = try call.store.runQuery { try $0.accessRequests.open(of: identity, in: call.account) }
             let duplicate = open.map(caller.current).first {
                 $0.state == .pending
                     && ($0.grantID, $0.right, $0.pattern, $0.reason, $0.durationSeconds)
@@ -94,8 +94,8 @@ enum CreateAccessRequest: RequestOperation {
         let (failure, ended) = try call.store.runQuery { store in
             try store.environment.read { txn in
                 (
-                    try store.openRequestLimitFailure(idPrefix: idPrefix, in: request.account, txn),
-                    try store.accessRequests(RequestKey.ended(request.account, idPrefix), txn)
+                    try store.accessRequests.openRequestLimitFailure(idPrefix: idPrefix, in: request.account, txn),
+                    try store.rows(AccessRequestRecord.key(isOpen: false, request.account, idPrefix), in: txn)
                 )
             }
         }
@@ -163,7 +163,7 @@ enum ListAccessRequests: RequestOperation {
         let cursor = input.token.flatMap(RequestPosition.init(token:))
         guard cursor != nil || input.token == nil else { throw .invalidNextToken }
         return try caller.call.readOffloaded { store in
-            let found = try store.newestAccessRequests(
+            let found = try store.accessRequests.newest(
                 in: caller.call.account, includingEnded: input.includesEnded, before: cursor, limit: pageSize + 1
             ) { caller.canSee($0) && (input.includesEnded || caller.current($0).isOpen) }
             return ClosureOutput { json in

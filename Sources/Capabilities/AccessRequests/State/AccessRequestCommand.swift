@@ -41,7 +41,7 @@ extension AccessRequestCommand: StateCommand {
 
     package init(tag: Int, from reader: inout ByteReader) throws(DecodingFailure) {
         func ids(_ reader: inout ByteReader) throws(DecodingFailure) -> [String] {
-            try reader.list(max: Self.idCountMax) { reader throws(DecodingFailure) in try reader.requestID() }
+            try reader.texts(max: Self.idCountMax, bytesMax: AccessRequestRecord.idByteCount)
         }
         switch try reader.enumCase() as Kind {
         case .create: self = .create(try AccessRequestRecord(from: &reader))
@@ -76,7 +76,7 @@ extension AccessRequestCommand: StateCommand {
             bytes.write(team)
         case .end(let ids, let name):
             bytes.write(Kind.end.rawValue)
-            bytes.write(list: ids) { $0.write($1) }
+            bytes.write(list: ids)
             bytes.write(truncated(name))
         case .withdraw(let id, let name):
             bytes.write(Kind.withdraw.rawValue)
@@ -84,10 +84,10 @@ extension AccessRequestCommand: StateCommand {
             bytes.write(truncated(name))
         case .expire(let ids):
             bytes.write(Kind.expire.rawValue)
-            bytes.write(list: ids) { $0.write($1) }
+            bytes.write(list: ids)
         case .remove(let ids):
             bytes.write(Kind.remove.rawValue)
-            bytes.write(list: ids) { $0.write($1) }
+            bytes.write(list: ids)
         case .recordRotation(let id, let succeeded, let note):
             bytes.write(Kind.recordRotation.rawValue)
             bytes.write(id)

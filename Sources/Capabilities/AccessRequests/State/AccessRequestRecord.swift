@@ -1,4 +1,4 @@
-internal import ByteCodec
+package import ByteCodec
 internal import Crypto
 internal import Encodings
 package import Identities
@@ -126,7 +126,19 @@ package struct AccessRequestRecord: Equatable, Sendable {
 
 // MARK: Encoding
 
-extension AccessRequestRecord {
+extension AccessRequestRecord: StateRow {
+    package static let table = TableDescription.accessRequests
+
+    var key: RowKey<Self> { Self.key(isOpen: isOpen, account, id) }
+
+    /// Returns `1 if open, else 2 | account | ID` or, for a scan, the first part of that.
+    static func key(isOpen: Bool, _ account: AccountID?, _ idPrefix: String = "") -> RowKey<Self> {
+        makeKey {
+            $0.append(isOpen ? 1 : 2)
+            if let account { $0 += account.encoded + idPrefix.utf8 }
+        }
+    }
+
     private enum Format: UInt8 {
         case basic = 1
         /// Adds ``approverList`` and ``unverifiedAddresses``.
@@ -138,7 +150,7 @@ extension AccessRequestRecord {
     /// The feature level from which nodes can read this record.
     var level: FeatureLevel { format == .basic ? .v0_10 : .v0_11 }
 
-    func write(to bytes: inout [UInt8]) {
+    package func write(to bytes: inout [UInt8]) {
         bytes.write(format.rawValue)
         bytes.write(id)
         bytes.write(account)
@@ -150,17 +162,17 @@ extension AccessRequestRecord {
         bytes.write(createdAt)
         bytes.write(state.rawValue)
         bytes.write(rotation.rawValue)
-        for time in [grantExpiresAt, approvedAt, endedAt] { bytes.write(optional: time) { $0.write($1) } }
-        for text in [approvedBy, endedBy, rotationNote] { bytes.write(optional: text) { $0.write($1) } }
+        for time in [grantExpiresAt, approvedAt, endedAt] { bytes.write(time) }
+        for text in [approvedBy, endedBy, rotationNote] { bytes.write(optional: text) }
         guard format == .withLists else { return }
         bytes.write(list: approverList ?? []) {
             $0.write($1.kind == .person)
             $0.write($1.name)
         }
-        bytes.write(list: unverifiedAddresses) { $0.write($1) }
+        bytes.write(list: unverifiedAddresses)
     }
 
-    init(from reader: inout ByteReader) throws(DecodingFailure) {
+    package init(from reader: inout ByteReader) throws(DecodingFailure) {
         let storedFormat: Format = try reader.enumCase()
         id = try reader.requestID()
         account = try reader.account()
@@ -176,9 +188,9 @@ extension AccessRequestRecord {
         createdAt = try reader.timestamp()
         state = try reader.enumCase()
         rotation = try reader.enumCase()
-        grantExpiresAt = try reader.flag() ? try reader.timestamp() : nil
-        approvedAt = try reader.flag() ? try reader.timestamp() : nil
-        endedAt = try reader.flag() ? try reader.timestamp() : nil
+        grantExpiresAt = try reader.read()
+        approvedAt = try reader.read()
+        endedAt = try reader.read()
         approvedBy = try reader.optionalText(max: Self.textByteCountMax)
         endedBy = try reader.optionalText(max: Self.textByteCountMax)
         rotationNote = try reader.optionalText(max: Self.textByteCountMax)
@@ -187,22 +199,20 @@ extension AccessRequestRecord {
             AccessGrant.Grantee(kind: try reader.flag() ? .person : .team, name: try reader.shortText())
         }
         approverList = list.isEmpty ? nil : list
-        unverifiedAddresses = try reader.list(max: Self.listCountMax) { reader throws(DecodingFailure) in
-            try reader.shortText()
-        }
+        unverifiedAddresses = try reader.texts(max: Self.listCountMax, bytesMax: Self.textByteCountMax)
         guard format == storedFormat else { throw .unknownValue }
     }
 }
 
-extension AccessRequestRecord.Person {
-    func write(to bytes: inout [UInt8]) {
+extension AccessRequestRecord.Person: ByteCodable {
+    package func write(to bytes: inout [UInt8]) {
         bytes.write(issuer)
         bytes.write(subject)
-        bytes.write(optional: email) { $0.write($1) }
+        bytes.write(optional: email)
         bytes.write(name)
     }
 
-    init(from reader: inout ByteReader) throws(DecodingFailure) {
+    package init(from reader: inout ByteReader) throws(DecodingFailure) {
         issuer = try reader.shortText()
         subject = try reader.shortText()
         email = try reader.optionalText(max: AccessRequestRecord.textByteCountMax)

@@ -17,25 +17,25 @@ extension Transition {
         let account = mutation.account
         let idPrefix = AccessRequestRecord.idPrefix(of: request.requester.subject)
         guard request.state == .pending, request.account == account, request.id.hasPrefix(idPrefix),
-            try store.accessRequest(request.id, in: account, txn) == nil
+            try store.accessRequests.record(request.id, in: account, txn) == nil
         else { throw StoreFailure.accessChanged }
-        if let failure = try store.openRequestLimitFailure(idPrefix: idPrefix, in: account, txn) {
+        if let failure = try store.accessRequests.openRequestLimitFailure(idPrefix: idPrefix, in: account, txn) {
             throw StoreFailure.refusal(failure)
         }
-        let ended = try store.accessRequests(RequestKey.ended(account, idPrefix), txn).filter {
+        let ended = try store.rows(AccessRequestRecord.key(isOpen: false, account, idPrefix), in: txn).filter {
             $0.rotation != .pending
         }.sorted { ($0.createdAt, $0.id) < ($1.createdAt, $1.id) }
         for group in [ended.filter { $0.approvedAt == nil }, ended.filter { $0.approvedAt != nil }] {
-            for old in group.dropLast(Self.endedRequestsPerPersonMax) { try delete(old, in: &txn) }
+            for old in group.dropLast(Self.endedRequestsPerPersonMax) { try delete(old.key, in: &txn) }
         }
-        try save(request, in: &txn)
+        try put(request, at: request.key, in: &txn)
     }
 
     mutating func answerAccessRequest(
         _ id: String, isApproved: Bool, by person: AccessRequestRecord.Person, of team: String,
         in txn: inout WriteTransaction
     ) throws {
-        guard var request = try store.accessRequest(id, in: mutation.account, txn), request.state == .pending,
+        guard var request = try store.accessRequests.record(id, in: mutation.account, txn), request.state == .pending,
             mutation.at < request.expiresAt
         else { throw StoreFailure.refusal(AccessRequestFailure.notPending) }
         guard !person.mayBeSame(as: request.requester) else {
@@ -48,12 +48,14 @@ extension Transition {
         request.state = .approved
         request.approvedAt = mutation.at
         request.approvedBy = person.name
-        try save(request, in: &txn)
+        try put(request, at: request.key, in: &txn)
         try advanceAccountRevision(in: &txn)
     }
 
     mutating func withdrawAccessRequest(_ id: String, by name: String, in txn: inout WriteTransaction) throws {
-        guard let request = try store.accessRequest(id, in: mutation.account, txn), request.isOpen else { return }
+        guard let request = try store.accessRequests.record(id, in: mutation.account, txn), request.isOpen else {
+            return
+        }
         // If it was approved meanwhile, the proposer retries with a command that invalidates cached permissions.
         guard request.state == .pending else { throw StoreFailure.accessChanged }
         try close(request, as: .ended, by: name, in: &txn)
@@ -62,7 +64,7 @@ extension Transition {
     /// - Parameter name: Nil closes only the requests whose time is over.
     mutating func closeAccessRequests(_ ids: [String], endedBy name: String?, in txn: inout WriteTransaction) throws {
         for id in ids {
-            guard let request = try store.accessRequest(id, in: mutation.account, txn), request.isOpen,
+            guard let request = try store.accessRequests.record(id, in: mutation.account, txn), request.isOpen,
                 name != nil || request.expiresAt <= mutation.at
             else { continue }
             try close(request, as: .ended, by: name, in: &txn)
@@ -71,22 +73,21 @@ extension Transition {
 
     mutating func removeAccessRequests(_ ids: [String], in txn: inout WriteTransaction) throws {
         for id in ids {
-            guard let request = try store.accessRequest(id, in: mutation.account, txn),
+            guard let request = try store.accessRequests.record(id, in: mutation.account, txn),
                 request.removableAt.map({ $0 <= mutation.at }) == true
             else { continue }
-            try delete(request, in: &txn)
+            try delete(request.key, in: &txn)
         }
     }
 
     mutating func recordRotation(
         after id: String, _ result: AccessRequestRecord.Rotation, note: String, in txn: inout WriteTransaction
     ) throws {
-        guard var request = try store.accessRequest(id, in: mutation.account, txn), request.rotation == .pending else {
-            return
-        }
+        guard var request = try store.accessRequests.record(id, in: mutation.account, txn), request.rotation == .pending
+        else { return }
         request.rotation = result
         request.rotationNote = note.isEmpty ? nil : note
-        try save(request, in: &txn)
+        try put(request, at: request.key, in: &txn)
     }
 
     fileprivate mutating func close(
@@ -94,8 +95,8 @@ extension Transition {
         in txn: inout WriteTransaction
     ) throws {
         let closed = request.closed(as: state, by: name, at: mutation.at)
-        try delete(request, in: &txn)
-        try save(closed, in: &txn)
+        try delete(request.key, in: &txn)
+        try put(closed, at: closed.key, in: &txn)
         if request.state == .approved { try advanceAccountRevision(request.account, in: &txn) }
         recordSystemEvent(
             AccessRequestsAuditAction.accessRequestClosed, of: "conclave",
@@ -105,23 +106,13 @@ extension Transition {
             ]
         ) { $0.add(.account, request.account.description) }
     }
-
-    private mutating func save(_ request: AccessRequestRecord, in txn: inout WriteTransaction) throws {
-        let key = RequestKey.of(request)
-        try seal(tables[.accessRequests], key: key.span.bytes, in: &txn, request.write)
-    }
-
-    private mutating func delete(_ request: AccessRequestRecord, in txn: inout WriteTransaction) throws {
-        let key = RequestKey.of(request)
-        try delete(tables[.accessRequests], key: key.span.bytes, in: &txn)
-    }
 }
 
 /// Ends all open requests after a restore or the loss of a quorum, since the lost part of the log may have ended them.
 struct RefoundingObserver: StateObserver {
     func handle(_ event: StateEvent, in transition: inout Transition, _ txn: inout WriteTransaction) throws {
         guard case .refounded(let isRestored) = event else { return }
-        for request in try transition.store.accessRequests(RequestKey.open(nil), txn) {
+        for request in try transition.store.rows(AccessRequestRecord.key(isOpen: true, nil), in: txn) {
             try transition.close(request, as: .ended, by: isRestored ? "a restore" : "a recovery", in: &txn)
         }
     }

@@ -46,7 +46,7 @@ struct AccountPrincipals {
 
     /// Names the people whose approved requests may concern a secret.
     func approvalNotes(for secretName: String) throws -> [String] {
-        try services.state.store.openAccessRequests(in: account.basis.account).filter {
+        try services.state.store.accessRequests.open(in: account.basis.account).filter {
             $0.state == .approved && $0.expiresAt > services.now()
                 && (try? SecretPattern($0.pattern))?.matches(secretName) == true
         }.map {

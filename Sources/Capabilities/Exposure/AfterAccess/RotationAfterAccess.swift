@@ -61,7 +61,7 @@ struct RotationAfterAccess: LeaderTask {
             let start = ContinuousClock.now
             // Comparing values decrypts them, so the task sleeps ten times as long as it has run, also after a failure.
             defer { delay = min(max(.seconds(1), (.now - start) * 10), delayMax) }
-            let requests = try state.store.accessRequestsAwaitingRotation()
+            let requests = try state.store.accessRequests.awaitingRotation()
             progress = progress.filter { id, _ in requests.contains { $0.id == id } }
             var requestError: (any Error)?
             do {
@@ -96,7 +96,7 @@ struct RotationAfterAccess: LeaderTask {
             progress.isSearchFinished = !waitsForRecords && searchedUntil == searchEnd
         }
         try await state.catchUpUnlessStalled()
-        let overlapping = try state.store.openAccessRequests(in: request.account).filter {
+        let overlapping = try state.store.accessRequests.open(in: request.account).filter {
             $0.approvedAt.map { $0 < end } == true
         }
         for (arn, accessed) in progress.pending {

@@ -54,7 +54,7 @@ struct DescribePerson: AdminQuery {
         let (sessions, requests, endedRequests) = try await runBlocking {
             (
                 try store.signIn.sessions(at: services.now()) { account ?? $0.role.account == $0.role.account },
-                try store.openAccessRequests(in: account), try store.endedAccessRequests(in: account)
+                try store.accessRequests.open(in: account), try store.accessRequests.ended(in: account)
             )
         }
         let storedIdentities =

@@ -34,7 +34,7 @@ struct RequestNotice: Sendable {
     /// Returns the pending requests and the recent decisions, oldest first. Blocks the calling thread.
     static func all(in store: StateStore, at now: Timestamp) throws -> [RequestNotice] {
         let publicURL = try store.signIn.settings()?.publicUrl
-        let records = try store.openAccessRequests() + store.endedAccessRequests()
+        let records = try store.accessRequests.open() + store.accessRequests.ended()
         return records.compactMap { RequestNotice($0, publicURL: publicURL) }
             .filter { $0.type == .requestCreated || now < $0.time.adding(days: decisionRetentionDays) }
             .sorted { $0.time < $1.time }

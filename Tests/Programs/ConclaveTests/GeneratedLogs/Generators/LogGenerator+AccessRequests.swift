@@ -6,7 +6,7 @@ import State
 extension LogGenerator {
     func generateAccessRequests() throws {
         let propose = proposer(of: AccessRequestCommand.self)
-        try propose(80, .expire(store.openAccessRequests(in: account).map(\.id)))
+        try propose(80, .expire(store.accessRequests.open(in: account).map(\.id)))
         for _ in 0..<3 {
             let requester = person()
             let id = AccessRequestRecord.idPrefix(of: requester.subject) + String(uniqueName().suffix(8))
@@ -23,7 +23,7 @@ extension LogGenerator {
             try propose(80, .answer(id, isApproved: chance(80), by: person(), team: "team"))
             try propose(40, .end([id], by: commonName()))
         }
-        let ended = try store.endedAccessRequests(in: account)
+        let ended = try store.accessRequests.ended(in: account)
         for request in ended where request.rotation == .pending {
             try propose(70, .recordRotation(request.id, succeeded: chance(50), note: commonName()))
         }

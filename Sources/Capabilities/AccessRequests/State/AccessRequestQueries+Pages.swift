@@ -23,25 +23,25 @@ struct RequestPosition: Comparable {
     static func < (left: Self, right: Self) -> Bool { (left.createdAt, left.id) < (right.createdAt, right.id) }
 }
 
-extension StateStore {
+extension AccessRequestQueries {
     /// Returns one page of requests, newest first. It decrypts only the rows from the cursor to the end of the page.
-    func newestAccessRequests(
+    func newest(
         in account: AccountID, includingEnded: Bool, before cursor: RequestPosition?, limit: Int,
         where isIncluded: (AccessRequestRecord) -> Bool
     ) throws -> [AccessRequestRecord] {
         let end = Timestamp(millisecondsSince1970: cursor.map { $0.createdAt.millisecondsSince1970 + 1 } ?? .max)
         // The rows are read outside the index's lock, which the task that closes requests also needs.
-        let entries = try withIndex(RequestsByCreation.self) { index, _ in
+        let entries = try store.withIndex(RequestsByCreation.self) { index, _ in
             index.entries(of: includingEnded ? .all(account) : .open(account), before: end)
         }
-        let idOffset = RequestKey.open(account).count
+        let idOffset = AccessRequestRecord.key(isOpen: true, account).bytes.count
         var requests: [AccessRequestRecord] = []
-        try environment.read { txn in
+        try store.environment.read { txn in
             for entry in entries.reversed() {
                 // Within one millisecond the index is not ordered by ID, so the last one is read to its end.
                 if requests.count >= limit, entry.time != requests.last?.createdAt { break }
                 let id = String(decoding: entry.key.dropFirst(idOffset), as: UTF8.self)
-                guard let request = try accessRequest(id, in: account, txn), isIncluded(request) else { continue }
+                guard let request = try record(id, in: account, txn), isIncluded(request) else { continue }
                 if cursor.map({ RequestPosition(request) < $0 }) ?? true { requests.append(request) }
             }
         }
@@ -58,7 +58,7 @@ private enum RequestsByCreation: RowGroup {
     static func groups(ofRow key: [UInt8], value: RawSpan, in store: StateStore, _ txn: borrowing ReadTransaction)
         throws -> [Self: Timestamp]
     {
-        guard let request = try store.accessRequest(at: key, txn) else { return [:] }
+        guard let request = try store.get(RowKey<AccessRequestRecord>(stored: key), in: txn) else { return [:] }
         var groups = [Self.all(request.account): request.createdAt]
         if request.isOpen { groups[.open(request.account)] = request.createdAt }
         return groups
