@@ -37,7 +37,7 @@ struct SealRecordTests {
             record = try record.applying(by: command, nodes: [one])
         }
         let parts: [[UInt8]] = [[1, 1], sealBytes, [1], number, [1], sealBytes, number, [1], number]
-        let encoded = record.encode()
+        let encoded = record.encoded
         let read = try SealRecord(decoding: encoded.span.bytes)
         #expect(encoded == Array(parts.joined()) && read == record)
     }
@@ -62,8 +62,8 @@ struct SealRecordTests {
         try fixture.apply(.backups(.registerSeal(one, RootSeal(kind: "file", wrappedKey: [1]))))
         try fixture.apply(.seals(.setOwnSeals(one, [seal])))
         #expect(try fixture.store.backups().seals.isEmpty)
-        #expect(try fixture.store.seals().allSeals == [seal])
+        #expect(try SealRecord.current(in: fixture.store).allSeals == [seal])
         _ = try fixture.cluster(.removeNode(one))
-        #expect(try fixture.store.seals().allSeals.isEmpty)
+        #expect(try SealRecord.current(in: fixture.store).allSeals.isEmpty)
     }
 }

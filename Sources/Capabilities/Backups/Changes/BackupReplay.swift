@@ -311,7 +311,7 @@ struct BackupReplay: Sendable {
         let oldestTerm = try store.rekeying().oldestTerm
         store.keyring.replaceKeys(with: try earliest.merging(keyrings, from: oldestTerm))
         if let seal = earliest.seals.first(where: { $0.label.isShared && $0.recipient == sealKey?.recipient }) {
-            try store.keepSharedSeal(afterRestore: seal)
+            try SealRecord.keepSharedSeal(afterRestore: seal, in: store)
         }
     }
 }

@@ -81,7 +81,7 @@ extension StateStore {
 
     /// Returns the seals of all nodes. The replicated record decides, since a node's file follows a removal later.
     func backupSeals(on node: ClusterMember) throws -> [Seal] {
-        let record = try seals()
+        let record = try SealRecord.current(in: self)
         let isReported = record.ownSealsByNode[node.node.id] != nil
         return record.allSeals + (isReported ? [] : keyring.seals.filter { !$0.label.isShared })
     }

@@ -16,7 +16,7 @@ extension StateStore {
         let nodeSeals = try environment.read { txn in
             try backups(in: txn).seals(of: try activeNodes(in: txn)).map(\.seal)
         }
-        let clusterSeals = try seals().allSeals
+        let clusterSeals = try SealRecord.current(in: self).allSeals
         return Set(clusterSeals).isSubset(of: keyring.seals)
             ? nodeSeals : nodeSeals + [keyring.rootSeal(under: clusterSeals)]
     }

@@ -27,7 +27,8 @@ struct RootSealTask: Sendable {
         let id = node.member.node.id
         let store = node.store
         let nodeSeal = BackupRecord.NodeSeal(node: id, seal: store.keyring.rootSeal)
-        guard level == .v0_5, try store.seals().ownSealsByNode[id] == nil, try !store.backups().seals.contains(nodeSeal)
+        guard level == .v0_5, try SealRecord.current(in: store).ownSealsByNode[id] == nil,
+            try !store.backups().seals.contains(nodeSeal)
         else {
             return false
         }

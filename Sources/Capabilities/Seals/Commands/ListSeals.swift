@@ -17,7 +17,7 @@ struct ListSeals: AdminQuery {
     func answer(for viewer: Viewer, on node: NodeContext) async throws -> Answer {
         try viewer.requireClusterAccess(
             "Seals protect all accounts, so only callers of the cluster's account list them.")
-        let record = try node.store.seals()
+        let record = try SealRecord.current(in: node.store)
         let ownSealRows = record.ownSealsSortedByNode.flatMap { owner in
             owner.seals.map { SealRow($0.label, of: "\(owner.node)") }
         }

@@ -20,7 +20,9 @@ struct SealHandler: Sendable {
     func answer(_ request: SealRequest) async throws -> AdminHandler.Response {
         switch request {
         case .list:
-            let otherNodes = try task.store.seals().ownSealsSortedByNode.filter { $0.node != member.node.id }
+            let otherNodes = try SealRecord.current(in: task.store).ownSealsSortedByNode.filter {
+                $0.node != member.node.id
+            }
             let otherNodeRows = otherNodes.flatMap { other in other.seals.map { SealRow($0.label, of: "\(other.node)") }
             }
             return .init(json: keyring.seals.map { SealRow($0.label) } + otherNodeRows)
@@ -115,7 +117,7 @@ struct SealHandler: Sendable {
         // If a node has no seals of its own, only shared seals count: this node's own seals cannot open it.
         let nodeWithoutOwnSeals =
             seal.label.isShared
-            ? try task.store.seals().ownSealsSortedByNode.first(where: { $0.seals.isEmpty })?.node : nil
+            ? try SealRecord.current(in: task.store).ownSealsSortedByNode.first(where: { $0.seals.isEmpty })?.node : nil
         let remainingSeals = keyring.seals.filter { $0 != seal && (nodeWithoutOwnSeals == nil || $0.label.isShared) }
         guard !remainingSeals.isEmpty else { throw Self.refusal(.lastSeal(nodeWithoutOwnSeals ?? member.node.id)) }
         if !remainingSeals.contains(where: { $0.recipient == proof }) {

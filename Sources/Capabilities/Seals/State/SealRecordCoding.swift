@@ -1,35 +1,33 @@
-import ByteCodec
+package import ByteCodec
 import Keyring
 import Raft
+package import State
 
-extension SealRecord {
+extension SealRecord: SingleRow {
+    package static let table = TableDescription.cluster
+    package static let prefix = Array("seals".utf8)
     private static let format: UInt8 = 1
 
-    func encode() -> [UInt8] {
-        var writer = [Self.format]
-        writer.write(seals: sharedSeals)
-        writer.write(list: ownSealsSortedByNode) {
+    package func write(to bytes: inout [UInt8]) {
+        bytes.write(Self.format)
+        bytes.write(seals: sharedSeals)
+        bytes.write(list: ownSealsSortedByNode) {
             $0.write($1.node.raw)
             $0.write(seals: $1.seals)
         }
-        writer.write(closeNumber)
-        writer.write(list: closedNodes) { $0.write($1.raw) }
-        return writer
+        bytes.write(closeNumber)
+        bytes.write(list: closedNodes.map(\.raw))
     }
 
-    init(decoding bytes: RawSpan) throws(DecodingFailure) {
-        self = try ByteReader.decode(bytes) { reader throws(DecodingFailure) in
-            try reader.expect(Self.format)
-            var record = SealRecord()
-            record.sharedSeals = try reader.seals()
-            for _ in 0..<(try reader.count()) {
-                let node = NodeID(try reader.number())
-                record.ownSealsByNode[node] = try reader.seals()
-            }
-            record.closeNumber = try reader.number()
-            record.closedNodes = try reader.list { reader throws(DecodingFailure) in NodeID(try reader.number()) }
-            return record
+    package init(from reader: inout ByteReader) throws(DecodingFailure) {
+        try reader.expect(Self.format)
+        sharedSeals = try reader.seals()
+        for _ in 0..<(try reader.count()) {
+            let node = NodeID(try reader.number())
+            ownSealsByNode[node] = try reader.seals()
         }
+        closeNumber = try reader.number()
+        closedNodes = try reader.list { reader throws(DecodingFailure) in NodeID(try reader.number()) }
     }
 }
 

@@ -6,20 +6,15 @@ package import State
 /// The replicated state of seals: one row of the `cluster` table.
 enum SealsState {
     static let description = StateDescription(
-        commands: [SealCommand.self], refusals: [SealFailure.self],
+        commands: [SealCommand.self], refusals: [SealFailure.self], rows: [SealRecord.self],
         comparisonRules: [
             // A node's own seals end with the node, which a restore removes.
-            ComparisonRule("cluster", prefix: "seals".utf8) { _, row, _, _ in
+            ComparisonRule(SealRecord.table.name, prefix: SealRecord.prefix) { _, row, _, _ in
                 var record = SealRecord()
                 record.sharedSeals = try row.map { try SealRecord(decoding: $0.span.bytes).sharedSeals } ?? []
-                return RowSummary(type: "setting", name: "seals", attributes: ["shared seals": record.encode()])
+                return RowSummary(type: "setting", name: "seals", attributes: ["shared seals": record.encoded])
             }
         ])
-}
-
-extension StateKeys {
-    /// The key of the ``SealRecord`` row.
-    static let seals = ShortBytes { $0.write(raw: "seals".utf8.span.bytes) }
 }
 
 /// An observer that maintains its own state about the seals of nodes.

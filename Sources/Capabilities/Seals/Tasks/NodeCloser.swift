@@ -35,7 +35,7 @@ package struct NodeCloser: Sendable {
     /// Closes the other nodes, and marks this node as closed. This node stops later, in ``stopIfClosed()``, once the
     /// operator has the response.
     func closeAll(_ member: ClusterMember) async throws -> ClosingReport {
-        let number = max(CloseMarker.currentCloseNumber, try store.seals().closeNumber + 1)
+        let number = max(CloseMarker.currentCloseNumber, try SealRecord.current(in: store).closeNumber + 1)
         let isLocalNodeClosed = markClosed(number)
         let isCommitted = await commitClose(number, member)
         let nodes = ((try? store.nodes()) ?? []).filter { $0.state == .active }.map(\.id)
@@ -53,7 +53,7 @@ package struct NodeCloser: Sendable {
         // Error ignored: the report tells the operator whether the command was committed in time.
         Task { _ = try? await member.proposeAndWait(.seals(.close(number: number))) }
         for _ in 0..<Self.commitTimeoutMilliseconds / 10 {
-            if let record = try? store.seals(), record.closeNumber >= number { return true }
+            if let record = try? SealRecord.current(in: store), record.closeNumber >= number { return true }
             try? await Task.sleep(for: .milliseconds(10))
         }
         return false
@@ -84,7 +84,7 @@ package struct NodeCloser: Sendable {
         var handledNumber = closeMarker.state.number
         let task = PeriodicTask("follow 'conclave operator close'", store, logger, retryDelayMax: .seconds(1))
         await task.run(every: .milliseconds(100)) {
-            let record = try store.seals()
+            let record = try SealRecord.current(in: store)
             if let now = clock.trustedNow {
                 let latestPlausibleNumber = max(UInt64(now.millisecondsSince1970), record.closeNumber)
                 if handledNumber > latestPlausibleNumber + Self.clockSkewMillisecondsMax,

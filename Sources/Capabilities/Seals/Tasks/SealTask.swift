@@ -57,10 +57,10 @@ final class SealTask: Sendable {
 
     /// Updates the keyring file to use the cluster's shared seals.
     func syncSharedSeals() async throws {
-        guard try store.seals().sharedSeals != sharedSeals else { return }
+        guard try SealRecord.current(in: store).sharedSeals != sharedSeals else { return }
         // Right after startup, the local state may be older than the file.
         try await member.catchUp()
-        let clusterSeals = try store.seals().sharedSeals
+        let clusterSeals = try SealRecord.current(in: store).sharedSeals
         guard clusterSeals != sharedSeals else { return }
         try store.keyring.changeSeals(at: keyringPath) { seals in seals.filter { !$0.label.isShared } + clusterSeals }
         logger.notice(
@@ -73,7 +73,7 @@ final class SealTask: Sendable {
     /// - Returns: Whether a change was proposed.
     private func reportOwnSeals() async throws -> Bool {
         let id = member.node.id
-        let recordedSeals = try store.seals().ownSealsByNode[member.node.id]
+        let recordedSeals = try SealRecord.current(in: store).ownSealsByNode[member.node.id]
         guard member.node.board.featureLevel >= .v0_6, recordedSeals != ownSeals else { return false }
         try await member.proposeAndWait(.seals(.setOwnSeals(id, ownSeals))).throwIfRefused()
         return true
