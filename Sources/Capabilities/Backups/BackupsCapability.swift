@@ -72,7 +72,7 @@ package struct BackupsCapability<Main: Program>: Capability, SnapshotStoreOwner 
     package func addMetrics(to page: inout MetricsPage) {
         // These metrics come from the replicated state, so all nodes agree. If a job has never succeeded, its age
         // counts from the start of the schedule.
-        guard let backups = try? node.store.backups() else { return }
+        guard let backups = try? node.store.backups.record() else { return }
         page.add(
             "conclave_snapshot_interval_seconds", .gauge, "Time between two scheduled snapshots; 0 without a schedule.",
             backups.schedule?.intervalSeconds ?? 0)
@@ -95,7 +95,7 @@ package struct BackupsCapability<Main: Program>: Capability, SnapshotStoreOwner 
     }
 
     package func findings() async throws -> [Finding] {
-        let backups = try node.store.backups()
+        let backups = try node.store.backups.record()
         if let leader = node.member.lastView?.leader, leader.id != node.member.node.id.raw {
             snapshots.shippingStatus.lastReportedProgress.withLock { $0 = leader.backup }
         }
@@ -103,7 +103,7 @@ package struct BackupsCapability<Main: Program>: Capability, SnapshotStoreOwner 
         let lag = backups.saveProgress.lastSuccessAt == nil ? nil : node.member.lastView?.backupLag
         return backups.findings(
             at: WallClock.now, hasSnapshotStore: snapshots.settings.store != nil,
-            lostSchedule: try node.store.scheduleBeforeRestore()) + (lag?.findings ?? [])
+            lostSchedule: try node.store.backups.scheduleBeforeRestore()) + (lag?.findings ?? [])
             + storeMonitor.findings + verifier.findings
             + snapshots.pruningFindings(backups)
     }

@@ -16,7 +16,7 @@ extension AuditCapability: ReadinessSource {
 
 extension BackupsCapability: ReadinessSource {
     package func addFeatures(to features: inout RegionFeatures, on node: NodeContext) throws {
-        features.hasBackupSchedule = try node.store.backups().schedule != nil
+        features.hasBackupSchedule = try node.store.backups.record().schedule != nil
     }
 }
 

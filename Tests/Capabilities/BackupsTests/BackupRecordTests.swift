@@ -53,7 +53,7 @@ struct BackupRecordTests {
         _ = try fixture.createCluster()
         try fixture.apply(.backups(.setSchedule(BackupSchedule(intervalSeconds: 60, keptCount: 2))))
         _ = try fixture.cluster(.refound(by: .newcomer(.of("new"))))
-        #expect(try fixture.store.backups() == BackupRecord())
+        #expect(try fixture.store.backups.record() == BackupRecord())
     }
 
     @Test("a recovery continues the schedule on a new timeline")
@@ -63,9 +63,9 @@ struct BackupRecordTests {
         let schedule = BackupSchedule(intervalSeconds: 60, keptCount: 2, isContinuous: false)
         try fixture.apply(.backups(.setSchedule(schedule)))
         try fixture.apply(.backups(.succeeded(.save)))
-        let before = try fixture.store.backups()
+        let before = try fixture.store.backups.record()
         _ = try fixture.cluster(.refound(by: .survivor(NodeID(1))))
-        let after = try fixture.store.backups()
+        let after = try fixture.store.backups.record()
         #expect(after.schedule == schedule && after.scheduledAt != before.scheduledAt)
         #expect(after.saveProgress.lastSuccessAt == nil)
     }
@@ -77,8 +77,8 @@ struct BackupRecordTests {
         _ = try fixture.createToken("t")
         _ = try fixture.admit("second", token: "t")
         for command in [seal(2, 20), seal(1, 10), seal(9, 90), seal(2, 21)] { try fixture.apply(.backups(command)) }
-        #expect(try fixture.store.rootSeals(of: fixture.store.keyring).map(\.wrappedKey) == [[10], [21]])
+        #expect(try fixture.store.backups.rootSeals(of: fixture.store.keyring).map(\.wrappedKey) == [[10], [21]])
         _ = try fixture.cluster(.removeNode(NodeID(1)))
-        #expect(try fixture.store.rootSeals(of: fixture.store.keyring).map(\.wrappedKey) == [[21]])
+        #expect(try fixture.store.backups.rootSeals(of: fixture.store.keyring).map(\.wrappedKey) == [[21]])
     }
 }

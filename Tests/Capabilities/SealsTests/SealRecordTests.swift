@@ -61,7 +61,7 @@ struct SealRecordTests {
         _ = try fixture.admit("second", token: "t")
         try fixture.apply(.backups(.registerSeal(one, RootSeal(kind: "file", wrappedKey: [1]))))
         try fixture.apply(.seals(.setOwnSeals(one, [seal])))
-        #expect(try fixture.store.backups().seals.isEmpty)
+        #expect(try fixture.store.backups.record().seals.isEmpty)
         #expect(try SealRecord.current(in: fixture.store).allSeals == [seal])
         _ = try fixture.cluster(.removeNode(one))
         #expect(try SealRecord.current(in: fixture.store).allSeals.isEmpty)

@@ -31,7 +31,7 @@ struct NodeState: Codable {
 extension NodeState {
     init(_ store: StateStore) throws {
         self.init(
-            providers: try ProviderSettings.all(in: store), schedule: try store.scheduleSettings(),
+            providers: try ProviderSettings.all(in: store), schedule: try store.backups.scheduleSettings(),
             receivers: try ReceiverSettings.all(in: store).map { Managed(item: $0.settings, managedBy: $0.managedBy) },
             accounts: try store.accounts().map(\.description), blocker: try store.applyBlocker())
         guard let (settings, secret) = try store.signIn.client() else { return }

@@ -12,9 +12,9 @@ struct ChangePruner: LeaderTask {
     let logger: Logger
 
     func run(with state: StateHandle) async {
-        var prunedAt = try? snapshots.store.backups().saveProgress.lastSuccessAt
+        var prunedAt = try? snapshots.store.backups.record().saveProgress.lastSuccessAt
         await PeriodicTask("delete old changes from the backup", state, logger).run(every: Self.pollInterval) {
-            let backups = try snapshots.store.backups()
+            let backups = try snapshots.store.backups.record()
             guard backups.schedule != nil, let savedAt = backups.saveProgress.lastSuccessAt, savedAt != prunedAt,
                 try snapshots.store.level() >= .v0_10
             else { return }
@@ -33,7 +33,7 @@ struct ChangePruner: LeaderTask {
         // Snapshots are listed last: each is stored before its base, so a listed base never seems to lack it.
         let names = try await snapshotStore.listChangeFiles(schedule.prefix, after: "").map(\.name)
         let snapshotNames = Set(try await snapshotStore.list(schedule.prefix).map(\.name))
-        let isShipping = try snapshots.store.isShipping(backups)
+        let isShipping = try snapshots.store.backups.isShipping(backups)
         // A crash may leave a temporary file, which is deleted once a later file is obsolete.
         let temporaryFiles = names.filter { DurableFile.targetName(ofTemporary: $0) != nil }
         var obsoleteNames = Timeline(schedule, names: names).obsoleteFiles(

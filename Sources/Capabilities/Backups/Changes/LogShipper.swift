@@ -65,7 +65,7 @@ struct LogShipper: LeaderTask {
         var startIndex = member.node.applier.visibleIndex
         while !Task.isCancelled {
             let visibleIndex = member.node.applier.visibleIndex
-            guard let backups = try? store.backups(), (try? store.isShipping(backups)) == true,
+            guard let backups = try? store.backups.record(), (try? store.backups.isShipping(backups)) == true,
                 let schedule = snapshots.namingScheme(backups)
             else {
                 (cursor, startIndex) = (nil, visibleIndex)
@@ -246,7 +246,7 @@ struct LogShipper: LeaderTask {
         // The keys are read first, so that the seals are at least as new: a removed seal never gets later keys.
         let keyring = store.keyring.copy()
         await member.stateHandle.waitUntilVisibleOrStalled()
-        let seals = try store.backupSeals(on: member)
+        let seals = try store.backups.seals(on: member)
         let version = KeyringVersion(keyring, seals: seals)
         guard version != cursor.lastKeyring else { return }
         let content = keyring.encoded(sealedBy: seals)

@@ -73,16 +73,16 @@ final class ShippingStatus: Sendable {
     }
 }
 
-extension StateStore {
+extension BackupQueries {
     /// Whether the leader ships changes. That needs a level at which a recovery starts a new timeline.
     func isShipping(_ backups: BackupRecord) throws -> Bool {
-        try backups.schedule?.isContinuous == true && level() >= .v0_10
+        try backups.schedule?.isContinuous == true && store.level() >= .v0_10
     }
 
     /// Returns the seals of all nodes. The replicated record decides, since a node's file follows a removal later.
-    func backupSeals(on node: ClusterMember) throws -> [Seal] {
-        let record = try SealRecord.current(in: self)
+    func seals(on node: ClusterMember) throws -> [Seal] {
+        let record = try SealRecord.current(in: store)
         let isReported = record.ownSealsByNode[node.node.id] != nil
-        return record.allSeals + (isReported ? [] : keyring.seals.filter { !$0.label.isShared })
+        return record.allSeals + (isReported ? [] : store.keyring.seals.filter { !$0.label.isShared })
     }
 }

@@ -19,9 +19,9 @@ struct BackupHandler: Sendable {
         switch request {
         case .status:
             try await clusterMember.catchUp()
-            let record = try snapshots.store.backups()
+            let record = try snapshots.store.backups.record()
             var status = BackupStatus(record, lag: try await clusterMember.refreshView().backupLag)
-            status.scheduleBeforeRestore = try snapshots.store.scheduleBeforeRestore()
+            status.scheduleBeforeRestore = try snapshots.store.backups.scheduleBeforeRestore()
             if try snapshots.store.timeline().role == .copy { status.isCopy = true }
             if record.schedule != nil {
                 do { try await snapshots.check(record) } catch { status.nodeProblem = "\(error)" }
@@ -31,14 +31,14 @@ struct BackupHandler: Sendable {
             try await clusterMember.catchUp()
             let schedule = BackupSchedule(
                 intervalSeconds: seconds, keptCount: count,
-                isContinuous: try isContinuous ?? snapshots.store.backups().schedule?.isContinuous ?? true)
+                isContinuous: try isContinuous ?? snapshots.store.backups.record().schedule?.isContinuous ?? true)
             try await propose(.setSchedule(seconds > 0 ? schedule : nil), at: WallClock.now)
             return Answer()
         case .drill:
             try await clusterMember.catchUp()
             let now = WallClock.now
             let drillReport: SharedSnapshots.TestRestoreResult
-            let record = try snapshots.store.backups()
+            let record = try snapshots.store.backups.record()
             do { drillReport = try await snapshots.testRestore(record) } catch {
                 // Record the failure cluster-wide only if the snapshot cannot be restored, not if this node merely
                 // cannot reach it.
@@ -55,7 +55,7 @@ struct BackupHandler: Sendable {
             }
             try await propose(.succeeded(.drill), at: now)
             return Answer(json: drillReport)
-        case .seals: return Answer(json: try snapshots.store.rootSeals(of: snapshots.store.keyring))
+        case .seals: return Answer(json: try snapshots.store.backups.rootSeals(of: snapshots.store.keyring))
         }
     }
 

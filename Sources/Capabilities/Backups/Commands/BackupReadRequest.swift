@@ -55,7 +55,7 @@ enum BackupReadRequest: AdminRequest {
         switch self {
         case .locate:
             try await handler.clusterMember.catchUp()
-            guard let start = try state.backups().scheduledAt else {
+            guard let start = try state.backups.record().scheduledAt else {
                 throw CommandFailure("the cluster has no snapshot schedule")
             }
             let schedule = SnapshotName(cluster: state.keyring.clusterID, scheduledAt: start)

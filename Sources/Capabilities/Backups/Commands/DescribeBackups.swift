@@ -14,7 +14,7 @@ struct DescribeBackups: AdminQuery {
     func answer(for viewer: Viewer, on node: NodeContext) async throws -> BackupStatus {
         try viewer.requireClusterAccess(
             "Snapshots hold all accounts, so only callers of the cluster's account see their schedule.")
-        return BackupStatus(try node.store.backups(), lag: node.member.lastView?.backupLag)
+        return BackupStatus(try node.store.backups.record(), lag: node.member.lastView?.backupLag)
     }
 
     func send(_ node: AdminClient) throws -> BackupStatus {

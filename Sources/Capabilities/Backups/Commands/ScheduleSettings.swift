@@ -1,6 +1,5 @@
 internal import CommandLine
 package import Operator
-package import State
 
 /// The backup schedule as `conclave apply` declares it.
 package struct ScheduleSettings: Codable, Equatable, Sendable {
@@ -21,9 +20,9 @@ package struct ScheduleSettings: Codable, Equatable, Sendable {
     }
 }
 
-extension StateStore {
+extension BackupQueries {
     package func scheduleSettings() throws -> ScheduleSettings? {
-        try backups().schedule.map {
+        try record().schedule.map {
             ScheduleSettings(
                 intervalSeconds: $0.intervalSeconds, keptCount: $0.keptCount, isContinuous: $0.isContinuous)
         }

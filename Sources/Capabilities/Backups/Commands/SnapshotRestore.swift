@@ -186,7 +186,7 @@ extension SnapshotCommands {
             let restored = RestoreResult(
                 clusterId: keyring.clusterID, region: region, node: id.raw, secrets: UInt64(try store.secrets.count()),
                 caFile: directory.caFile, index: index, restoredTo: time?.rfc3339,
-                scheduleCommand: try store.scheduleBeforeRestore()?.command, lost: losses)
+                scheduleCommand: try store.backups.scheduleBeforeRestore()?.command, lost: losses)
             return (restored, store)
         }
 

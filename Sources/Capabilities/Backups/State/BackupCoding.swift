@@ -1,49 +1,88 @@
-import ByteCodec
+package import ByteCodec
 import Keyring
 import Raft
-import State
+package import State
 
-extension BackupRecord {
+extension BackupRecord: StateRow {
+    package static let table = TableDescription.cluster
+    package static let prefix = Array("backups".utf8)
+    static let key = makeKey { _ in }
+    /// The key of the record that a restore has dropped. The row exists until the operator sets a schedule.
+    static let keyBeforeRestore = makeKey { $0 += "BeforeRestore".utf8 }
+
     private static let format: UInt8 = 1
     /// The same fields, for a schedule that ships no changes.
     private static let snapshotsOnlyFormat: UInt8 = 2
 
-    func encode() -> [UInt8] {
-        var writer = [UInt8](capacity: 512)
-        writer.write(schedule?.isContinuous == false ? Self.snapshotsOnlyFormat : Self.format)
-        writer.write(optional: schedule) { $0.write($1) }
-        writer.write(optional: scheduledAt) { $0.write($1) }
-        writer.write(saveProgress)
-        writer.write(drillProgress)
-        writer.write(list: seals) {
-            $0.write($1.node.raw)
-            $0.write($1.seal)
+    package init(from reader: inout ByteReader) throws(DecodingFailure) {
+        let format = try reader.number(UInt8.self)
+        schedule = try reader.read()
+        guard format == Self.format || format == Self.snapshotsOnlyFormat && schedule != nil else {
+            throw .unknownValue
         }
-        return writer
+        schedule?.isContinuous = format == Self.format
+        scheduledAt = try reader.read()
+        saveProgress = try reader.read()
+        drillProgress = try reader.read()
+        seals = try reader.list(max: StateLimits.nodeSealsMax)
     }
 
-    init(decoding bytes: RawSpan) throws(DecodingFailure) {
-        self = try ByteReader.decode(bytes) { reader throws(DecodingFailure) in
-            let format = try reader.number(UInt8.self)
-            var record = BackupRecord()
-            record.schedule = try reader.optional { reader throws(DecodingFailure) in try reader.backupSchedule() }
-            guard format == Self.format || format == Self.snapshotsOnlyFormat && record.schedule != nil else {
-                throw .unknownValue
-            }
-            record.schedule?.isContinuous = format == Self.format
-            record.scheduledAt = try reader.optional { reader throws(DecodingFailure) in try reader.timestamp() }
-            record.saveProgress = try reader.backupProgress()
-            record.drillProgress = try reader.backupProgress()
-            record.seals = try reader.list(max: StateLimits.nodeSealsMax) { reader throws(DecodingFailure) in
-                NodeSeal(node: NodeID(try reader.number()), seal: try reader.rootSeal())
-            }
-            return record
+    package func write(to bytes: inout [UInt8]) {
+        bytes.write(schedule?.isContinuous == false ? Self.snapshotsOnlyFormat : Self.format)
+        bytes.write(schedule)
+        bytes.write(scheduledAt)
+        bytes.write(saveProgress)
+        bytes.write(drillProgress)
+        bytes.write(list: seals)
+    }
+}
+
+/// Omits ``isContinuous``, which the record's format or the command's tag encodes.
+extension BackupSchedule: ByteCodable {
+    package init(from reader: inout ByteReader) throws(DecodingFailure) {
+        self.init(intervalSeconds: try reader.number(), keptCount: try reader.number())
+    }
+
+    package func write(to bytes: inout [UInt8]) {
+        bytes.write(intervalSeconds)
+        bytes.write(keptCount)
+    }
+}
+
+extension BackupRecord.Progress: ByteCodable {
+    package init(from reader: inout ByteReader) throws(DecodingFailure) {
+        lastSuccessAt = try reader.read()
+        failure = try reader.optional { reader throws(DecodingFailure) in
+            Failure(at: try reader.read(), reason: try reader.text(max: StateLimits.backupFailureBytesMax))
+        }
+    }
+
+    package func write(to bytes: inout [UInt8]) {
+        bytes.write(lastSuccessAt)
+        bytes.write(optional: failure) {
+            $0.write($1.at)
+            $0.write($1.reason)
         }
     }
 }
 
-/// The first byte of an encoded backup command. Numbers are never reused.
-private enum BackupCommandTag: UInt8 {
+extension BackupRecord.NodeSeal: ByteCodable {
+    package init(from reader: inout ByteReader) throws(DecodingFailure) {
+        node = NodeID(try reader.number())
+        seal = RootSeal(
+            kind: try reader.text(max: StateLimits.sealKindBytesMax),
+            wrappedKey: try reader.field(max: StateLimits.wrappedRootKeyBytesMax))
+    }
+
+    package func write(to bytes: inout [UInt8]) {
+        bytes.write(node.raw)
+        bytes.write(seal.kind)
+        bytes.write(field: seal.wrappedKey)
+    }
+}
+
+/// The byte after the tag of a backup command. Numbers are never reused.
+private enum BackupCommandTag: UInt8, ByteCodable {
     case setSchedule = 1
     case succeeded = 2
     case failed = 3
@@ -53,88 +92,45 @@ private enum BackupCommandTag: UInt8 {
     case flush = 7
 }
 
-extension ByteWriter {
-    mutating func write(_ command: BackupCommand) {
-        switch command {
-        case .setSchedule(let schedule?) where !schedule.isContinuous:
-            write(BackupCommandTag.setSnapshotsOnlySchedule.rawValue)
-            write(schedule)
-        case .startTimeline: write(BackupCommandTag.startTimeline.rawValue)
-        case .flush: write(BackupCommandTag.flush.rawValue)
-        case .setSchedule(let schedule):
-            write(BackupCommandTag.setSchedule.rawValue)
-            write(optional: schedule) { $0.write($1) }
-        case .succeeded(let work):
-            write(BackupCommandTag.succeeded.rawValue)
-            write(work.rawValue)
-        case .failed(let work, let reason):
-            write(BackupCommandTag.failed.rawValue)
-            write(work.rawValue)
-            write(reason)
-        case .registerSeal(let node, let seal):
-            write(BackupCommandTag.registerSeal.rawValue)
-            write(node.raw)
-            write(seal)
-        }
-    }
-
-    fileprivate mutating func write(_ schedule: BackupSchedule) {
-        write(schedule.intervalSeconds)
-        write(schedule.keptCount)
-    }
-
-    fileprivate mutating func write(_ progress: BackupRecord.Progress) {
-        write(optional: progress.lastSuccessAt) { $0.write($1) }
-        write(optional: progress.failure) {
-            $0.write($1.at)
-            $0.write($1.reason)
-        }
-    }
-
-    fileprivate mutating func write(_ seal: RootSeal) {
-        write(seal.kind)
-        write(field: seal.wrappedKey)
-    }
-}
-
-extension ByteReader {
-    mutating func backupCommand() throws(DecodingFailure) -> BackupCommand {
-        guard let tag = BackupCommandTag(rawValue: try number()) else { throw .unknownValue }
-        switch tag {
-        case .setSchedule:
-            return .setSchedule(try optional { reader throws(DecodingFailure) in try reader.backupSchedule() })
+extension BackupCommand {
+    package init(tag: Int, from reader: inout ByteReader) throws(DecodingFailure) {
+        switch try reader.read(BackupCommandTag.self) {
+        case .setSchedule: self = .setSchedule(try reader.read())
         case .setSnapshotsOnlySchedule:
-            var schedule = try backupSchedule()
+            var schedule: BackupSchedule = try reader.read()
             schedule.isContinuous = false
-            return .setSchedule(schedule)
-        case .startTimeline: return .startTimeline
-        case .flush: return .flush
-        case .succeeded: return .succeeded(try backupWork())
-        case .failed: return .failed(try backupWork(), try text(max: StateLimits.backupFailureBytesMax))
-        case .registerSeal: return .registerSeal(NodeID(try number()), try rootSeal())
+            self = .setSchedule(schedule)
+        case .startTimeline: self = .startTimeline
+        case .flush: self = .flush
+        case .succeeded: self = .succeeded(try reader.enumCase())
+        case .failed: self = .failed(try reader.enumCase(), try reader.text(max: StateLimits.backupFailureBytesMax))
+        case .registerSeal:
+            let nodeSeal: BackupRecord.NodeSeal = try reader.read()
+            self = .registerSeal(nodeSeal.node, nodeSeal.seal)
         }
     }
 
-    fileprivate mutating func backupSchedule() throws(DecodingFailure) -> BackupSchedule {
-        BackupSchedule(intervalSeconds: try number(), keptCount: try number())
-    }
-
-    fileprivate mutating func backupWork() throws(DecodingFailure) -> BackupJob {
-        guard let work = BackupJob(rawValue: try number()) else { throw .unknownValue }
-        return work
-    }
-
-    fileprivate mutating func backupProgress() throws(DecodingFailure) -> BackupRecord.Progress {
-        BackupRecord.Progress(
-            lastSuccessAt: try optional { reader throws(DecodingFailure) in try reader.timestamp() },
-            failure: try optional { reader throws(DecodingFailure) in
-                .init(at: try reader.timestamp(), reason: try reader.text(max: StateLimits.backupFailureBytesMax))
-            })
-    }
-
-    fileprivate mutating func rootSeal() throws(DecodingFailure) -> RootSeal {
-        RootSeal(
-            kind: try text(max: StateLimits.sealKindBytesMax),
-            wrappedKey: try field(max: StateLimits.wrappedRootKeyBytesMax))
+    package func write(to bytes: inout [UInt8]) {
+        bytes.write(UInt8(Self.tags[0]))
+        switch self {
+        case .setSchedule(let schedule?) where !schedule.isContinuous:
+            bytes.write(BackupCommandTag.setSnapshotsOnlySchedule)
+            bytes.write(schedule)
+        case .startTimeline: bytes.write(BackupCommandTag.startTimeline)
+        case .flush: bytes.write(BackupCommandTag.flush)
+        case .setSchedule(let schedule):
+            bytes.write(BackupCommandTag.setSchedule)
+            bytes.write(schedule)
+        case .succeeded(let work):
+            bytes.write(BackupCommandTag.succeeded)
+            bytes.write(work.rawValue)
+        case .failed(let work, let reason):
+            bytes.write(BackupCommandTag.failed)
+            bytes.write(work.rawValue)
+            bytes.write(reason)
+        case .registerSeal(let node, let seal):
+            bytes.write(BackupCommandTag.registerSeal)
+            bytes.write(BackupRecord.NodeSeal(node: node, seal: seal))
+        }
     }
 }

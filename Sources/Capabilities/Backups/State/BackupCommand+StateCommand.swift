@@ -1,5 +1,4 @@
 package import AuditRecords
-package import ByteCodec
 package import Crypto
 package import LMDB
 internal import Raft
@@ -13,13 +12,6 @@ extension State.Command {
 
 extension BackupCommand: StateCommand {
     package static let tags = [18]
-
-    package init(tag: Int, from reader: inout ByteReader) throws(DecodingFailure) { self = try reader.backupCommand() }
-
-    package func write(to bytes: inout [UInt8]) {
-        bytes.write(UInt8(Self.tags[0]))
-        bytes.write(self)
-    }
 
     package var level: FeatureLevel {
         switch self {

@@ -41,7 +41,7 @@ final class BackupVerifier: Sendable {
         defer { lastFindings.withLock { $0 = [] } }
         await state.sleep(interval)
         await PeriodicTask("verify the files of the backup", state, logger).run {
-            let backups = try snapshots.store.backups()
+            let backups = try snapshots.store.backups.record()
             // `backup-missing` reports a store that does not answer.
             guard backups.schedule != nil, let schedule = snapshots.namingScheme(backups),
                 let store = snapshots.settings.store, (try? await store.checkReachable()) != nil

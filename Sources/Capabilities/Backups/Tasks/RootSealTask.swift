@@ -28,7 +28,7 @@ struct RootSealTask: Sendable {
         let store = node.store
         let nodeSeal = BackupRecord.NodeSeal(node: id, seal: store.keyring.rootSeal)
         guard level == .v0_5, try SealRecord.current(in: store).ownSealsByNode[id] == nil,
-            try !store.backups().seals.contains(nodeSeal)
+            try !store.backups.record().seals.contains(nodeSeal)
         else {
             return false
         }

@@ -104,14 +104,14 @@ final class SharedSnapshots: Sendable {
         let keys = try keyringVersion()
         let beganAt = Mutex(time)
         let summary = try await snapshotStore.save(name) { [store, settings] path in
-            try store.saveBackup(
+            try store.backups.save(
                 to: path, scratchDirectory: DataDirectory(path: settings.dataDirectory).snapshotDirectory,
                 seal: store.keyring.seals.map(\.label) == [.initial] ? try SealKey(keyFile: settings.sealKeyFile) : nil,
                 keepingFree: settings.reserveFreeByteCount
             ) { beganAt.withLock { $0 = WallClock.now } }
         }
         verifiedSnapshot.withLock { $0 = (name, Int(summary.fileByteCount)) }
-        if try store.isShipping(backups) {
+        if try store.backups.isShipping(backups) {
             let position = summary.head.header.position
             var base = BaseName(
                 index: position.appliedIndex, time: beganAt.withLock { $0 }, savedAt: time, keys: keys,
@@ -159,7 +159,7 @@ final class SharedSnapshots: Sendable {
     }
 
     func keyringVersion() throws -> KeyringVersion {
-        KeyringVersion(store.keyring, seals: try store.backupSeals(on: member))
+        KeyringVersion(store.keyring, seals: try store.backups.seals(on: member))
     }
 
     /// Throws if the store does not answer. Only warns if the newest snapshot is missing or unreadable.

@@ -30,7 +30,7 @@ final class SnapshotStoreMonitor: Sendable {
         repeat {
             delay = Self.defaultInterval
             var probeError: String?
-            let backups = try? snapshots.store.backups()
+            let backups = try? snapshots.store.backups.record()
             // On every node, since the next leader ships what its predecessor has not.
             snapshots.member.node.retainLogForBackup(backups?.schedule?.isContinuous == true)
             if let backups, backups.schedule != nil {

@@ -35,7 +35,7 @@ struct SnapshotTask: LeaderTask {
             let now = WallClock.now
             // The clock may have been set back.
             leadingSince = min(leadingSince, now)
-            let backups = try snapshots.store.backups()
+            let backups = try snapshots.store.backups.record()
             // Require a confirmed clock, because a snapshot is named by its time and displaces an older one.
             guard clock.verdict(on: now) == .confirmed,
                 let work = SnapshotPlan.nextJob(

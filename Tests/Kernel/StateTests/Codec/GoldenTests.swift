@@ -1,3 +1,4 @@
+import ByteCodec
 import Keyring
 import Testing
 
@@ -93,10 +94,10 @@ struct GoldenTests {
         backups.apply(by: .registerSeal(NodeID(4), RootSeal(kind: "k", wrappedKey: [5])), at: Self.time)
         let time = "010000000000000003"
         #expect(
-            Self.hex(backups.encode())
+            Self.hex(backups.encoded)
                 == "01" + "010000000100000002" + time + time + "00" + "00" + time + "0172" + "01" + "0000000000000004"
                 + "016b" + "0105")
-        #expect(try BackupRecord(decoding: backups.encode().span.bytes) == backups)
+        #expect(try BackupRecord(decoding: backups.encoded.span.bytes) == backups)
     }
 
     @Test("the state hash and the membership row are fixed")

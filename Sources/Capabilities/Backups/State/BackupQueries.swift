@@ -1,4 +1,3 @@
-import ByteCodec
 import Glibc
 package import Keyring
 import LMDB
@@ -7,33 +6,33 @@ import Seals
 package import State
 
 extension StateStore {
+    package var backups: BackupQueries { BackupQueries(store: self) }
+}
+
+/// Reads the backups' state, and what a new backup needs.
+package struct BackupQueries: Sendable {
+    let store: StateStore
+
     /// Returns the replicated backup state.
-    package func backups() throws -> BackupRecord { try environment.read { txn in try backups(in: txn) } }
+    package func record() throws -> BackupRecord { try store.get(BackupRecord.key) ?? BackupRecord() }
+
+    func record(in txn: borrowing some Transaction & ~Copyable) throws -> BackupRecord {
+        try store.get(BackupRecord.key, in: txn) ?? BackupRecord()
+    }
 
     /// Returns the root key as wrapped by each node's seals. A snapshot includes these, so that any of the seals can
     /// open it.
     package func rootSeals(of keyring: Keyring) throws -> [RootSeal] {
-        let nodeSeals = try environment.read { txn in
-            try backups(in: txn).seals(of: try activeNodes(in: txn)).map(\.seal)
+        let nodeSeals = try store.environment.read { txn in
+            try record(in: txn).seals(of: try store.activeNodes(in: txn)).map(\.seal)
         }
-        let clusterSeals = try SealRecord.current(in: self).allSeals
+        let clusterSeals = try SealRecord.current(in: store).allSeals
         return Set(clusterSeals).isSubset(of: keyring.seals)
             ? nodeSeals : nodeSeals + [keyring.rootSeal(under: clusterSeals)]
     }
 
     /// Returns the schedule that a restore has dropped, until the operator sets or disables one.
-    func scheduleBeforeRestore() throws -> BackupSchedule? {
-        try environment.read { txn in try backups(key: StateKeys.backupsBeforeRestore, in: txn).schedule }
-    }
-
-    func backups(key: ShortBytes = StateKeys.backups, in txn: borrowing some Transaction & ~Copyable) throws
-        -> BackupRecord
-    {
-        guard let plaintext = try open(tables.cluster, key: key.span.bytes, in: txn) else {
-            return BackupRecord()
-        }
-        return try decode(tables.cluster) { try BackupRecord(decoding: plaintext.span.bytes) }
-    }
+    func scheduleBeforeRestore() throws -> BackupSchedule? { try store.get(BackupRecord.keyBeforeRestore)?.schedule }
 
     /// Saves this node's current state as a new backup, and verifies it by reading it back.
     ///
@@ -46,15 +45,14 @@ extension StateStore {
     /// - Parameter reserveFreeByteCount: The disk space that must stay free in `directory`, since a node refuses writes when
     ///   its disk is nearly full.
     /// - Parameter didBegin: Called once the state that is saved is fixed.
-    /// - Throws: ``InsufficientScratchSpace``, or any error of ``writeSnapshot(to:isCancelled:attachment:)`` and
-    ///   ``BackupWriter``.
-    package func saveBackup(
+    /// - Throws: ``InsufficientScratchSpace``, or any error of writing the snapshot or the backup.
+    package func save(
         to path: String, scratchDirectory directory: String, seal: SealKey?, keepingFree spareByteCount: Int,
         didBegin: () -> Void = {}
     )
         throws -> SnapshotSummary
     {
-        let statistics = try environment.statistics()
+        let statistics = try store.environment.statistics()
         let copyCount = path.hasPrefix("\(directory)/") ? 2 : 1
         try InsufficientScratchSpace.check(
             directory, for: copyCount * (statistics.usedBytes - statistics.freeBytes), keepingFree: spareByteCount)
@@ -62,15 +60,15 @@ extension StateStore {
         defer { unlink(scratchPath) }
         // Copy the keyring before writing the snapshot, since a key rotation may drop keys that the snapshot still
         // needs.
-        let keyring = keyring.copy()
-        try writeSnapshot(to: scratchPath) { _ in
+        let keyring = store.keyring.copy()
+        try store.writeSnapshot(to: scratchPath) { _ in
             didBegin()
             return []
         }
         let snapshot = try SnapshotInput(path: scratchPath)
         let writer = try BackupWriter(path: path, keyring: keyring, seals: try rootSeals(of: keyring))
         while case let chunk = try snapshot.read(1 << 20), !chunk.isEmpty { try writer.write(chunk) }
-        return try writer.finish(seal: seal, schema: schema)
+        return try writer.finish(seal: seal, schema: store.schema)
     }
 }
 
@@ -80,22 +78,22 @@ extension BackupRecord {
 
 extension Transition {
     mutating func execute(_ command: BackupCommand, in txn: inout WriteTransaction) throws -> Outcome {
-        var record = try store.backups(in: txn)
+        var record = try store.backups.record(in: txn)
         record.apply(by: command, at: mutation.at)
         if case .setSchedule = command, mutation.level >= .v0_10 {
-            try delete(tables.cluster, key: StateKeys.backupsBeforeRestore.span.bytes, in: &txn)
+            try delete(BackupRecord.keyBeforeRestore, in: &txn)
         }
         record.seals = record.seals(of: try store.activeNodes(in: txn))
-        try seal(tables.cluster, key: StateKeys.backups.span.bytes, plaintext: record.encode().span.bytes, in: &txn)
+        try put(record, at: BackupRecord.key, in: &txn)
         return .done
     }
 
     /// Removes a node's wrapped root key from the ``BackupRecord`` once the ``SealRecord`` has that node's seals.
     /// Otherwise the entry would preserve a root key after its rotation.
     mutating func removeRootSeal(of node: NodeID, in txn: inout WriteTransaction) throws {
-        var record = try store.backups(in: txn)
+        var record = try store.backups.record(in: txn)
         guard !record.seals.isEmpty else { return }
         record.seals = record.seals(of: try store.activeNodes(in: txn).filter { $0 != node })
-        try seal(tables.cluster, key: StateKeys.backups.span.bytes, plaintext: record.encode().span.bytes, in: &txn)
+        try put(record, at: BackupRecord.key, in: &txn)
     }
 }
