@@ -67,7 +67,8 @@ extension SnapshotCommands {
             let (store, source) = try await load(at: point, of: cluster)
             let result: RestoreResult
             do {
-                if let key = try findSecret(in: store, from: source), let secret = try store.savedSecret(key) {
+                if let key = try findSecret(in: store, from: source), let secret = try SavedSecret.load(key, in: store)
+                {
                     result = try await restore(secret, at: point, from: store, resuming: partial, present)
                 } else {
                     result = try await restore(try findParameter(in: store, from: source), from: store, present)

@@ -38,17 +38,19 @@ extension SavedSecret {
     }
 }
 
-extension StateStore {
-    func savedSecret(_ key: SecretKey) throws -> SavedSecret? {
-        try environment.read { txn in try savedSecret(key, in: txn) }
+extension SavedSecret {
+    static func load(_ key: SecretKey, in store: StateStore) throws -> SavedSecret? {
+        try store.environment.read { txn in try load(key, in: store, txn) }
     }
 
-    func savedSecret(_ key: SecretKey, in txn: borrowing some Transaction & ~Copyable) throws -> SavedSecret? {
-        guard let record = try secrets.record(key, in: txn) else { return nil }
-        let rotation = try rotations.rotation(of: record.number, in: txn)
+    static func load(_ key: SecretKey, in store: StateStore, _ txn: borrowing some Transaction & ~Copyable) throws
+        -> SavedSecret?
+    {
+        guard let record = try store.secrets.record(key, in: txn) else { return nil }
+        let rotation = try store.rotations.rotation(of: record.number, in: txn)
         return SavedSecret(
-            secret: try secrets.loadWholeSecret(record, in: txn), rotation: rotation?.replicatedRotation,
+            secret: try store.secrets.loadWholeSecret(record, in: txn), rotation: rotation?.replicatedRotation,
             isRotating: rotation?.run.map { !$0.isTest && $0.phase != .paused } ?? false,
-            replicaRole: try replicas.replicaRole(of: record, in: txn))
+            replicaRole: try store.replicas.replicaRole(of: record, in: txn))
     }
 }

@@ -33,7 +33,7 @@ extension Backup {
             self, in: directory, keepingFree: reserveByteCount, schema: schema)
         var fileHasher = RowsHasher()
         _ = try readRows { fileHasher.update(table: $0, key: $1, value: $2) }
-        guard try store.rowsHash(of: savedSummary.tables.map(\.name)) == fileHasher.finalize() else {
+        guard try rowsHash(of: savedSummary.tables.map(\.name), in: store) == fileHasher.finalize() else {
             throw DrillFailure(
                 description:
                     "what was restored of '\(path)' differs from what is in it; keep the file, and save a new one")
@@ -53,7 +53,7 @@ extension Backup {
         let counts = ["secrets", "values"].map { name in
             savedSummary.tables.first { $0.name == name }.map { Int($0.rowCount) } ?? 0
         }
-        let valueCount = try result.valueCount + result.lostValueCount + store.openReplacedValues()
+        let valueCount = try result.valueCount + result.lostValueCount + openReplacedValues(in: store)
         guard counts == [result.secretCount, valueCount] else {
             throw DrillFailure(
                 description:
@@ -62,25 +62,23 @@ extension Backup {
         }
         return (result, store)
     }
-}
 
-extension StateStore {
     /// Decrypts the values of the secrets that another region has replaced, and that are kept for recovery.
     ///
     /// - Returns: Their number, including those whose KMS key is deleted.
-    fileprivate func openReplacedValues() throws -> Int {
-        try replicas.replacedSecrets().reduce(0) { count, replaced in
-            let secret = try environment.read { txn in try secrets.loadWholeSecret(replaced.record, in: txn) }
-            try secret.forEachPlaintext(with: keyring) { _, _ in }
+    private func openReplacedValues(in store: StateStore) throws -> Int {
+        try store.replicas.replacedSecrets().reduce(0) { count, replaced in
+            let secret = try store.environment.read { try store.secrets.loadWholeSecret(replaced.record, in: $0) }
+            try secret.forEachPlaintext(with: store.keyring) { _, _ in }
             return count + secret.record.versions.count
         }
     }
 
-    fileprivate func rowsHash(of names: [String]) throws -> Digest {
+    private func rowsHash(of names: [String], in store: StateStore) throws -> Digest {
         var hasher = RowsHasher()
-        try environment.read { txn in
+        try store.environment.read { txn in
             for (number, name) in names.enumerated() {
-                try tables.all.first { $0.name == name }?.raw.forEach(in: txn) { key, value in
+                try store.tables.all.first { $0.name == name }?.raw.forEach(in: txn) { key, value in
                     hasher.update(table: number, key: key, value: value)
                     return .continue
                 }

@@ -125,11 +125,11 @@ final class BackupHistory: ChangeHistory, ReplayObserver {
         guard progress.withLock({ index > $0.lastIndex }) else { return }
         var changes: [ItemChange] = []
         for var change in mutation.itemChanges(in: store.schema) where selection.includes(change.item) {
-            change.before = try store.revision(of: change.item, in: txn)
+            change.before = try ItemRevision.load(change.item, in: store, txn)
             if change.before != nil, mayNeedState(before: change) {
                 var bytes: [UInt8] = []
                 switch change.item {
-                case .secret(let key): try store.savedSecret(key, in: txn)?.encode(to: &bytes)
+                case .secret(let key): try SavedSecret.load(key, in: store, txn)?.encode(to: &bytes)
                 case .parameter(let id): try store.parameters.wholeParameter(id, in: txn)?.encode(to: &bytes)
                 }
                 change.encodedState = bytes
@@ -152,7 +152,7 @@ final class BackupHistory: ChangeHistory, ReplayObserver {
         guard let changes = progress.withLock({ index > $0.lastIndex ? $0.changes : nil }) else { return }
         for var change in changes {
             let item = change.item
-            change.after = try store.revision(of: item, in: txn)
+            change.after = try ItemRevision.load(item, in: store, txn)
             guard change.hasEffect else { continue }
             var entry = try record(change, in: progress.withLock { $0.entries[item] })
             if change.isLocal { entry?.summary.isOnlyReplicated = false }

@@ -41,11 +41,11 @@ enum ItemID: Hashable, Sendable {
     }
 }
 
-extension StateStore {
+extension ItemID {
     /// Omits the items that have been deleted.
-    func items(changedAfter time: Timestamp) throws -> [ItemID] {
-        var items = try parameters.ids(changedAfter: time).map(ItemID.parameter)
-        try secrets.forEachSecret { if $0.changedAt > time { items.append(.secret($0.key)) } }
+    static func all(changedAfter time: Timestamp, in store: StateStore) throws -> [ItemID] {
+        var items = try store.parameters.ids(changedAfter: time).map(ItemID.parameter)
+        try store.secrets.forEachSecret { if $0.changedAt > time { items.append(.secret($0.key)) } }
         return items
     }
 }

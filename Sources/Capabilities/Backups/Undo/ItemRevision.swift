@@ -56,31 +56,35 @@ struct ItemRevision {
     }
 }
 
-extension StateStore {
+extension ItemRevision {
     /// - Returns: Nil if the item does not exist.
-    func revision(of item: ItemID, in txn: borrowing some Transaction & ~Copyable) throws -> ItemRevision? {
+    static func load(_ item: ItemID, in store: StateStore, _ txn: borrowing some Transaction & ~Copyable) throws
+        -> ItemRevision?
+    {
         switch item {
-        case .secret(let key): try revision(of: key, in: txn)
-        case .parameter(let id): try revision(of: id, in: txn)
+        case .secret(let key): try load(key, in: store, txn)
+        case .parameter(let id): try load(id, in: store, txn)
         }
     }
 
-    private func revision(of key: SecretKey, in txn: borrowing some Transaction & ~Copyable) throws -> ItemRevision? {
-        guard let record = try secrets.record(key, in: txn) else { return nil }
-        let rotation = try rotations.rotation(of: record.number, in: txn)
-        let replication = try replicas.replication(of: record.number, in: txn)
+    private static func load(_ key: SecretKey, in store: StateStore, _ txn: borrowing some Transaction & ~Copyable)
+        throws -> ItemRevision?
+    {
+        guard let record = try store.secrets.record(key, in: txn) else { return nil }
+        let rotation = try store.rotations.rotation(of: record.number, in: txn)
+        let replication = try store.replicas.replication(of: record.number, in: txn)
         var token = rotation?.run?.isTest == false ? rotation?.run?.token : nil
         // A replica sees only the pending version of its primary's rotation.
         if replication?.primaryRegion != nil, rotation?.settings != nil {
             token = record.version(labelled: .pending)?.id
         }
         let labels = record.versions.flatMap { version in version.labels.map { ($0.rawValue, version.id.rawValue) } }
-        let content = ItemRevision.Content(
+        let content = Content(
             current: record.version(labelled: .current).map {
-                ItemRevision.Version(id: $0.id.rawValue, createdAt: $0.createdAt, author: $0.author)
+                Version(id: $0.id.rawValue, createdAt: $0.createdAt, author: $0.author)
             },
             labels: Dictionary(labels) { first, _ in first }, tags: record.tags ?? [], description: record.description,
-            policy: try secrets.accessAttributes(of: record, in: txn).policy,
+            policy: try store.secrets.accessAttributes(of: record, in: txn).policy,
             isScheduledForDeletion: record.deletion != nil,
             lastRotatedAt: rotation?.lastRotatedAt)
         return ItemRevision(
@@ -89,13 +93,14 @@ extension StateStore {
             replication: replication, rotationToken: token?.rawValue)
     }
 
-    private func revision(of id: ParameterID, in txn: borrowing some Transaction & ~Copyable) throws -> ItemRevision? {
-        guard let summary = try parameters.summary(id, in: txn) else { return nil }
-        let row = try replicas.replicationRow(of: summary.resourceNumber, in: txn)
+    private static func load(_ id: ParameterID, in store: StateStore, _ txn: borrowing some Transaction & ~Copyable)
+        throws -> ItemRevision?
+    {
+        guard let summary = try store.parameters.summary(id, in: txn) else { return nil }
+        let row = try store.replicas.replicationRow(of: summary.resourceNumber, in: txn)
         let suffix: ARNSuffix? = if case .parameter(_, let suffix)? = row?.resource { suffix } else { nil }
-        let content = ItemRevision.Content(
-            current: ItemRevision.Version(
-                id: "\(summary.version)", createdAt: summary.writtenAt, author: summary.author),
+        let content = Content(
+            current: Version(id: "\(summary.version)", createdAt: summary.writtenAt, author: summary.author),
             labels: summary.labels.mapValues { "\($0)" }, tags: summary.tags)
         return ItemRevision(
             content: content, changeIndex: summary.changeIndex, previousVersion: "\(summary.version - 1)",

@@ -202,7 +202,7 @@ struct UndoCommand<Main: Program>: AsyncParsableCommand {
         var unmatched = history.selection.prefixes
         for item in history.items { unmatched.removeAll(where: item.hasPrefix) }
         if !unmatched.isEmpty {
-            let allItems = try history.currentState.items(changedAfter: Timestamp(millisecondsSince1970: 0))
+            let allItems = try ItemID.all(changedAfter: Timestamp(millisecondsSince1970: 0), in: history.currentState)
             for item in allItems { unmatched.removeAll(where: item.hasPrefix) }
         }
         for prefix in unmatched { warn(prefix.noMatchWarning) }

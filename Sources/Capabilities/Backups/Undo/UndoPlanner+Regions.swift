@@ -31,7 +31,7 @@ extension UndoPlanner {
     /// - Returns: Nil if this region owns the item.
     func owningRegion(of item: ItemID) throws -> String? {
         try store.environment.read { txn in
-            if let revision = try store.revision(of: item, in: txn) { return revision.replication?.primaryRegion }
+            if let revision = try ItemRevision.load(item, in: store, txn) { return revision.replication?.primaryRegion }
             // A deleted item takes no part in a takeover. The rules and the accounts' home show where it would be.
             let home = try store.sharedAccounts.home(in: txn)
             let isHome = home?.region == store.scope.region && home?.isSuperseded == false

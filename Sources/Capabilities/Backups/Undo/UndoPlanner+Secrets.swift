@@ -18,7 +18,7 @@ extension UndoPlanner {
 
     func planSecret(_ target: SavedSecret, _ history: ItemHistory<SavedSecret>) throws -> ItemPlan {
         let record = target.secret.record
-        let current = try store.savedSecret(record.key)
+        let current = try SavedSecret.load(record.key, in: store)
         var beforeDeletion = history.beforeDeletion ?? target
         let hadNewKey = !hasSameKey(beforeDeletion, as: target)
         if keyChoice == .earlier { beforeDeletion.useKey(of: target) }

@@ -50,8 +50,8 @@ struct VersionHistory: ChangeHistory {
         }
         self.removedReplicas = removedReplicas
         self.deletedItems = deletedItems
-        items = deletedItems.union(removedReplicas.keys).union(try store.items(changedAfter: selection.since)).filter(
-            selection.includes)
+        let changedItems = try ItemID.all(changedAfter: selection.since, in: store)
+        items = deletedItems.union(removedReplicas.keys).union(changedItems).filter(selection.includes)
     }
 
     func authors() throws -> Set<String> {
@@ -88,7 +88,7 @@ struct VersionHistory: ChangeHistory {
     }
 
     func history(of key: SecretKey) throws -> ItemHistory<SavedSecret> {
-        guard !deletedItems.contains(.secret(key)), var saved = try currentState.savedSecret(key) else {
+        guard !deletedItems.contains(.secret(key)), var saved = try SavedSecret.load(key, in: currentState) else {
             return ItemHistory(summary: self.summary(ofDeleted: .secret(key)))
         }
         var record = saved.secret.record
