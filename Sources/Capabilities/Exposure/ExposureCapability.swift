@@ -1,6 +1,5 @@
 package import API
 package import ArgumentParser
-internal import ByteCodec
 package import Operator
 internal import Processes
 package import State
@@ -9,15 +8,14 @@ package import State
 package struct ExposureCapability: SimpleCapability {
     package static var stateDescription: StateDescription {
         StateDescription(
-            commands: [UnrotatedValueCommand.self], tables: [.unrotatedValues],
+            commands: [UnrotatedValueCommand.self], tables: [.unrotatedValues], rows: [UnrotatedValue.self],
             salvage: {
                 $0.reportLostRows(
                     of: $0.store.tables[.unrotatedValues], content: "findings of values that were not rotated")
             },
             comparisonRules: [
-                .decoding("unrotatedValues") { _, row, _ in
-                    let value = try ByteReader.decode(row.span.bytes, UnrotatedValue.init(from:))
-                    return RowSummary(type: "exposed-value", name: value.arn, uniqueID: value.requestID)
+                .decoding(UnrotatedValue.self) { _, value, _ in
+                    RowSummary(type: "exposed-value", name: value.arn, uniqueID: value.requestID)
                 }
             ])
     }
@@ -42,7 +40,9 @@ package struct ExposureCapability: SimpleCapability {
 
     package func makeComponents() -> [any Component] {
         let codes = ExposureFindingCode.allCases
-        return [ResourceFindings<Self>(codes: codes) { [store = node.store] in try store.unrotatedValueFindings($0) }]
+        return [
+            ResourceFindings<Self>(codes: codes) { [store = node.store] in try UnrotatedValue.findings($0, in: store) }
+        ]
     }
 
     package func serve(_ services: Services) -> [any LeaderTask] {
@@ -51,7 +51,7 @@ package struct ExposureCapability: SimpleCapability {
     package func addMetrics(to page: inout MetricsPage) {}
 
     package func findings() async throws -> [Finding] {
-        try await runBlocking { [store = node.store] in try store.unrotatedValueFindings(.summary) }
+        try await runBlocking { [store = node.store] in try UnrotatedValue.findings(.summary, in: store) }
     }
 
     package func close() async {}

@@ -64,13 +64,13 @@ struct DamagedValueTests {
 
     @Test func exposedValuesNameADamagedOneAndListTheOthers() {
         let accessed = AccessedVersions(anyVersionUntil: fixture.now, lastAccessedAt: fixture.now)
-        let found = fixture.store.exposedValues([secretARN: accessed, parameterARN: accessed]) { _ in true }
+        let found = fixture.store.exposure.exposedValues([secretARN: accessed, parameterARN: accessed]) { _ in true }
         #expect(found.values.mapValues(\.state) == [parameterARN: .current])
         #expect(found.unreadableARNs == [secretARN])
     }
 
     @Test func resourcesOfAnAccountIncludeThoseAfterADamagedRow() throws {
-        let found = try fixture.store.resourceARNs(
+        let found = try fixture.store.exposure.resourceARNs(
             of: StoreFixture.account, createdUntil: fixture.now, includesParameters: true)
         #expect(found.arns == [secretARN, parameterARN])
         #expect(found.unreadable == badRows)

@@ -63,7 +63,8 @@ struct RequestActivity {
     {
         // Among the grants that can ask for a rotation, only an administrator's covers parameters.
         let resources = try await runBlocking {
-            try store.resourceARNs(of: request.account, createdUntil: end, includesParameters: request.right == .admin)
+            try store.exposure.resourceARNs(
+                of: request.account, createdUntil: end, includesParameters: request.right == .admin)
         }
         for arn in resources.arns where request.covers(arn) {
             accessedValues.add(AccessedVersions(anyVersionUntil: end, lastAccessedAt: end), of: arn)

@@ -127,7 +127,7 @@ struct RotationAfterAccess: LeaderTask {
         do {
             // The rotation is read first: if it ends in between, the value is already the new one.
             (rotatability, exposed) = try await runBlocking { [services] in
-                (try Rotatability(of: arn, services), try services.state.store.exposedValue(arn, accessed))
+                (try Rotatability(of: arn, services), try services.state.store.exposure.exposedValue(arn, accessed))
             }
         } catch {
             try Task.checkCancellation()
@@ -230,7 +230,7 @@ struct RotationAfterAccess: LeaderTask {
     )
         async throws
     {
-        let earlier = try state.store.unrotatedValue(at: UnrotatedValue.key(of: value.arn))
+        let earlier = try state.store.get(UnrotatedValue.key(of: value.arn))
         let versionIDs = (earlier?.versionIDs ?? []).filter { !value.versionIDs.contains($0) } + value.versionIDs
         let row = UnrotatedValue(
             account: value.account, arn: value.arn, versionIDs: versionIDs.suffix(UnrotatedValue.versionCountMax),
@@ -245,12 +245,12 @@ struct RotationAfterAccess: LeaderTask {
     ) async throws {
         var knownIDs = accessed.versionIDs
         if let time = accessed.anyVersionUntil {
-            let history = try await runBlocking { [store = state.store] in try store.valueHistory(of: arn) }
+            let history = try await runBlocking { [store = state.store] in try store.exposure.valueHistory(of: arn) }
             knownIDs.formUnion(history?.versions.filter { $0.createdAt <= time }.map(\.id) ?? [])
         }
-        let earlier = try state.store.unrotatedValue(at: UnrotatedValue.key(of: arn))
+        let earlier = try state.store.get(UnrotatedValue.key(of: arn))
         var row = UnrotatedValue(
-            account: state.store.secretKey(of: arn)?.account ?? request.account, arn: arn, versionIDs: [],
+            account: state.store.exposure.secretKey(of: arn)?.account ?? request.account, arn: arn, versionIDs: [],
             requestID: request.id, person: request.requester.name, reason: "", isPartial: false,
             since: request.endedAt ?? state.now, replacedAt: state.now)
         // The finding of an earlier request continues.

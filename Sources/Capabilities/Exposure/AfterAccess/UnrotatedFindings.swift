@@ -14,18 +14,20 @@ struct UnrotatedGroup: RowGroup {
     static func groups(ofRow key: [UInt8], value: RawSpan, in store: StateStore, _ txn: borrowing ReadTransaction)
         throws -> [Self: Timestamp]
     {
-        guard let row = try store.unrotatedValue(at: key, in: txn) else { return [:] }
+        guard let row = try store.get(RowKey<UnrotatedValue>(stored: key), in: txn) else { return [:] }
         return [Self(account: row.account, isPartial: row.isPartial, isReplaced: row.replacedAt != nil): row.since]
     }
 }
 
-extension StateStore {
-    func unrotatedValueFindings(_ scope: FindingScope) throws -> [Finding] {
-        try withIndex(UnrotatedGroup.self) { index, txn in
+extension UnrotatedValue {
+    static func findings(_ scope: FindingScope, in store: StateStore) throws -> [Finding] {
+        try store.withIndex(UnrotatedGroup.self) { index, txn in
             var findings: [Finding] = []
             for (group, entries) in index.entries where !group.isReplaced && scope.includes(group.account) {
                 for entry in entries.prefix(scope.listedMax) {
-                    if let value = try unrotatedValue(at: entry.key, in: txn) { findings.append(value.finding) }
+                    if let value = try store.get(RowKey<Self>(stored: entry.key), in: txn) {
+                        findings.append(value.finding)
+                    }
                 }
                 if entries.count > scope.listedMax, let last = findings.last {
                     findings.append(last.overflow(entries.count - scope.listedMax))
@@ -34,10 +36,8 @@ extension StateStore {
             return findings
         }
     }
-}
 
-extension UnrotatedValue {
-    fileprivate var finding: Finding {
+    private var finding: Finding {
         let exposure = "\(person.asOneLine) may know this value from the access request \(requestID), which has ended."
         return Finding(
             isPartial ? ExposureFindingCode.valuePartlyRotated : .valueNotRotated, subject: arn,

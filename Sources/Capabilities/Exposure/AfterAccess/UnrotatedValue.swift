@@ -1,7 +1,6 @@
 internal import AuditRecords
 internal import ByteCodec
 internal import Crypto
-internal import Keyring
 internal import LMDB
 internal import State
 
@@ -31,23 +30,25 @@ struct UnrotatedValue: Equatable, Sendable {
 
     var isSecret: Bool { arn.contains(":secretsmanager:") }
     var accessed: AccessedVersions { AccessedVersions(versionIDs: Set(versionIDs), lastAccessedAt: since) }
+}
+
+extension UnrotatedValue: StateRow {
+    static let table = TableDescription.unrotatedValues
 
     /// Hashes the ARN, since keys are short and not encrypted.
-    static func key(of arn: String) -> [UInt8] { SHA256.hash(arn.utf8.span.bytes).withUnsafeBytes { [UInt8]($0) } }
+    static func key(of arn: String) -> RowKey<Self> { makeKey { $0.write(SHA256.hash(arn.utf8.span.bytes)) } }
 
     func write(to bytes: inout [UInt8]) {
         bytes.write(replacedAt == nil ? Self.format : Self.replacedFormat)
         bytes.write(account)
         bytes.write(arn)
-        bytes.write(list: versionIDs) { $0.write($1) }
+        bytes.write(list: versionIDs)
         for text in [requestID, person, reason] { bytes.write(text) }
         bytes.write(isPartial)
         bytes.write(since)
         if let replacedAt { bytes.write(replacedAt) }
     }
-}
 
-extension UnrotatedValue {
     init(from reader: inout ByteReader) throws(DecodingFailure) {
         let format = try reader.number(UInt8.self)
         guard format == Self.format || format == Self.replacedFormat else { throw .unknownValue }
@@ -67,18 +68,6 @@ extension TableDescription {
     /// Maps ``UnrotatedValue/key(of:)`` to the sealed ``UnrotatedValue``. It is not replicated to other regions.
     static let unrotatedValues = TableDescription(
         "unrotatedValues", snapshotOrder: 35, sweep: .sealed(SweptTable(rawValue: 26)), verify: nil)
-}
-
-extension StateStore {
-    func unrotatedValue(at key: [UInt8], in txn: borrowing ReadTransaction) throws -> UnrotatedValue? {
-        let table = tables[.unrotatedValues]
-        guard let row = try open(table, key: key.span.bytes, in: txn) else { return nil }
-        return try decode(table) { try ByteReader.decode(row.span.bytes, UnrotatedValue.init(from:)) }
-    }
-
-    func unrotatedValue(at key: [UInt8]) throws -> UnrotatedValue? {
-        try environment.read { txn in try unrotatedValue(at: key, in: txn) }
-    }
 }
 
 /// Changes the table of unrotated values. Only the leader's ``RotationAfterAccess`` proposes it.
@@ -116,14 +105,9 @@ extension UnrotatedValueCommand: StateCommand {
     }
 
     func apply(in transition: inout Transition, _ txn: inout WriteTransaction) throws -> Outcome {
-        let table = transition.tables[.unrotatedValues]
         switch self {
-        case .put(let value):
-            let key = UnrotatedValue.key(of: value.arn)
-            try transition.seal(table, key: key.span.bytes, in: &txn, value.write)
-        case .remove(let arn):
-            let key = UnrotatedValue.key(of: arn)
-            try transition.delete(table, key: key.span.bytes, in: &txn)
+        case .put(let value): try transition.put(value, at: UnrotatedValue.key(of: value.arn), in: &txn)
+        case .remove(let arn): try transition.delete(UnrotatedValue.key(of: arn), in: &txn)
         }
         return .done
     }

@@ -23,12 +23,13 @@ struct UnrotatedValueMonitor: Sendable {
     private mutating func update(ofRowAt key: [UInt8], in store: StateStore, at now: Timestamp)
         throws -> UnrotatedValueCommand?
     {
-        guard var row = try store.unrotatedValue(at: key) else { return nil }
+        guard var row = try store.get(RowKey<UnrotatedValue>(stored: key)) else { return nil }
         let comparedIndex = comparedIndexes.removeValue(forKey: key)
         guard let replacedAt = row.replacedAt else {
-            let index = row.isPartial ? try store.lastChange(of: row)?.index : nil
+            let index = row.isPartial ? try store.exposure.lastChange(of: row)?.index : nil
             let isUnchanged = index != nil && index == comparedIndex
-            guard let state = isUnchanged ? .partlyChanged : try store.exposedValue(row.arn, row.accessed)?.state else {
+            let state = isUnchanged ? .partlyChanged : try store.exposure.exposedValue(row.arn, row.accessed)?.state
+            guard let state else {
                 row.replacedAt = now
                 return try store.level() >= .v0_11 ? .put(row) : .remove(arn: row.arn)
             }
@@ -40,8 +41,8 @@ struct UnrotatedValueMonitor: Sendable {
             return .put(row)
         }
         guard now < replacedAt.adding(days: Self.replacedValueDays) else { return .remove(arn: row.arn) }
-        guard let change = try store.lastChange(of: row) else { return nil }
-        guard change.index != comparedIndex, let history = try store.valueHistory(of: row.arn),
+        guard let change = try store.exposure.lastChange(of: row) else { return nil }
+        guard change.index != comparedIndex, let history = try store.exposure.valueHistory(of: row.arn),
             let returned = row.returned(in: history, mayBeUndone: change.mayUndoReplacement)
         else {
             comparedIndexes[key] = change.index
@@ -72,21 +73,21 @@ extension UnrotatedValue {
     }
 }
 
-extension StateStore {
+extension ExposureQueries {
     /// - Returns: Nil if the secret or parameter does not exist.
     fileprivate func lastChange(of row: UnrotatedValue) throws -> (index: UInt64, mayUndoReplacement: Bool)? {
-        try environment.read { txn in
+        try store.environment.read { txn in
             if let key = secretKey(of: row.arn) {
-                guard let record = try secrets.record(key, in: txn) else { return nil }
+                guard let record = try store.secrets.record(key, in: txn) else { return nil }
                 // An undo never goes back beyond a rotation.
                 let isRotated =
-                    try rotations.rotation(of: record.number, in: txn)?.lastRotatedAt ?? row.since > row.since
+                    try store.rotations.rotation(of: record.number, in: txn)?.lastRotatedAt ?? row.since > row.since
                 return (
                     record.changeIndex,
                     !isRotated && record.version(labelled: .current)?.author == SecretVersion.undoAuthor
                 )
             }
-            guard let id = ParameterID(arn: row.arn), let summary = try parameters.summary(id, in: txn) else {
+            guard let id = ParameterID(arn: row.arn), let summary = try store.parameters.summary(id, in: txn) else {
                 return nil
             }
             return (summary.changeIndex, summary.author == SecretVersion.undoAuthor)

@@ -100,7 +100,7 @@ private struct WorkingValues {
     }
 }
 
-extension StateStore {
+extension ExposureQueries {
     /// Compares the accessed versions with the resource's current ones. A secret is found by its name, since a
     /// recreated one may have the old value.
     ///
@@ -111,15 +111,14 @@ extension StateStore {
     }
 
     func valueHistory(of arn: String) throws -> ValueHistory? {
-        try environment.read { txn in
+        try store.environment.read { txn in
             if let key = secretKey(of: arn) {
-                guard let record = try secrets.record(key, in: txn) else { return nil }
-                return try ValueHistory(record, in: self, txn)
+                guard let record = try store.secrets.record(key, in: txn) else { return nil }
+                return try ValueHistory(record, in: store, txn)
             }
-            guard let id = ParameterID(arn: arn), let parameter = try parameters.decryptedParameter(id, in: txn) else {
-                return nil
-            }
-            return ValueHistory(parameter, in: scope)
+            guard let id = ParameterID(arn: arn), let parameter = try store.parameters.decryptedParameter(id, in: txn)
+            else { return nil }
+            return ValueHistory(parameter, in: store.scope)
         }
     }
 
@@ -138,6 +137,6 @@ extension StateStore {
     }
 
     func secretKey(of arn: String) -> SecretKey? {
-        if case .arn(let secret) = SecretIdentifier(arn, in: scope) { secret.secretKey } else { nil }
+        if case .arn(let secret) = SecretIdentifier(arn, in: store.scope) { secret.secretKey } else { nil }
     }
 }

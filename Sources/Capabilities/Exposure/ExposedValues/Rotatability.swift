@@ -16,7 +16,7 @@ enum Rotatability: Sendable {
     /// Applies the holds of scheduled rotations.
     init(of arn: String, _ services: Services) throws {
         let store = services.state.store
-        guard let key = store.secretKey(of: arn) else {
+        guard let key = store.exposure.secretKey(of: arn) else {
             self = .impossible(reason: "it is a parameter")
             return
         }

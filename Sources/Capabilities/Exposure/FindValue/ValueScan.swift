@@ -98,7 +98,7 @@ struct ValueScan {
 
     private mutating func scanSecrets() throws {
         let store = store
-        try store.forEachRowKey(of: store.tables.secrets) { key in
+        try store.exposure.forEachRowKey(of: store.tables.secrets) { key in
             try scan("the secret \(StateKeys.describe(key))") {
                 try $0.search(
                     try store.environment.read { txn in
@@ -111,7 +111,7 @@ struct ValueScan {
 
     private mutating func scanParameters() throws {
         let store = store
-        try store.forEachRowKey(of: store.tables[.parameters]) { key in
+        try store.exposure.forEachRowKey(of: store.tables[.parameters]) { key in
             try scan("the parameter \(StateKeys.describe(key))") {
                 let parameter: DecryptedParameter? = try store.environment.read { txn in
                     guard let id = try store.parameters.id(at: key, in: txn) else { return nil }

@@ -112,9 +112,12 @@ struct ListExposedValues: AdminQuery {
         let store = services.state.store
         let accessed = accessedValues.byARN.filter { arn, _ in
             viewer.account == nil
-                || viewer.account == store.secretKey(of: arn)?.account ?? ParameterID(arn: arn)?.account
+                || viewer.account == store.exposure.secretKey(of: arn)?.account
+                    ?? ParameterID(arn: arn)?.account
         }
-        var (values, unreadableARNs) = store.exposedValues(accessed) { viewer.mayReadValues(of: $0, in: store) }
+        var (values, unreadableARNs) = store.exposure.exposedValues(accessed) {
+            viewer.mayReadValues(of: $0, in: store)
+        }
         var page = Answer()
         for (arn, versions) in accessed {
             guard let value = values.removeValue(forKey: arn) else { continue }

@@ -14,7 +14,7 @@ extension Viewer {
         call.state.audit = nil
         guard let permissions = try? call.services.authorizer.permissions(of: call) else { return false }
         if let id = ParameterID(arn: arn) { return call.mayReadPlaintext(of: id, by: permissions) }
-        guard let key = store.secretKey(of: arn),
+        guard let key = store.exposure.secretKey(of: arn),
             let row = WatchedSecrets.key(of: ResourceKey(account: key.account, name: key.name.rawValue)),
             let secret = try? store.environment.read({ txn in try WatchedSecrets.change(at: row, in: store, txn) }),
             let readable = try? secret.filterReadable(by: permissions, call)

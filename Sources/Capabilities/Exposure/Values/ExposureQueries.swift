@@ -5,13 +5,20 @@ internal import Secrets
 internal import State
 
 extension StateStore {
+    var exposure: ExposureQueries { ExposureQueries(store: self) }
+}
+
+/// Reads secrets and parameters alike, to find the values that are exposed.
+struct ExposureQueries: Sendable {
+    let store: StateStore
+
     /// Visits a table's keys without decrypting any row, so that a damaged row does not hide the later ones. `visit`
     /// runs outside a transaction.
     func forEachRowKey(of table: StateTable, prefix: [UInt8] = [], _ visit: ([UInt8]) throws -> Void) throws {
         var start: Start<[UInt8]> = .edge
         while true {
             var keys: [[UInt8]] = []
-            try environment.read { txn in
+            try store.environment.read { txn in
                 try table.raw.forEach(prefix: prefix.span.bytes, from: start, in: txn) { key, _ in
                     keys.append(key.withUnsafeBytes { [UInt8]($0) })
                     return keys.count < 100 ? .continue : .stop
@@ -40,13 +47,13 @@ extension StateStore {
                 }
             }
         }
-        try collect(tables.secrets, "secret") { key in
-            let secret = try environment.read { txn in try secrets.record(row: key, in: txn) }
-            return secret.flatMap { $0.createdAt <= time ? secrets.arn(of: $0).description : nil }
+        try collect(store.tables.secrets, "secret") { key in
+            let secret = try store.environment.read { txn in try store.secrets.record(row: key, in: txn) }
+            return secret.flatMap { $0.createdAt <= time ? store.secrets.arn(of: $0).description : nil }
         }
         if includesParameters {
-            try collect(tables[.parameters], "parameter") { key in
-                try environment.read { txn in try parameters.id(at: key, in: txn) }?.arn(in: scope)
+            try collect(store.tables[.parameters], "parameter") { key in
+                try store.environment.read { txn in try store.parameters.id(at: key, in: txn) }?.arn(in: store.scope)
             }
         }
         return (arns, unreadable)
