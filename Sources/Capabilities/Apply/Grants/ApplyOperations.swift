@@ -87,7 +87,8 @@ enum ApplyAccessGrant: Operation {
 
     static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<NoOutput> {
         let change = try change(in: input)
-        return try call.read { (try $0.applyBlocker(), try $0.signIn.settings()) }.flatMap { state throws(APIError) in
+        return try call.read { (try GrantQuery.upgradeBlocker(in: $0), try $0.signIn.settings()) }.flatMap {
+            state throws(APIError) in
             let (blocker, signIn) = state
             if let blocker { throw APIError(.invalidRequest, blocker) }
             return try call.changeIdentities { identities -> Result<NoOutput, APIError> in

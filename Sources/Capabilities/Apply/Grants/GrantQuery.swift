@@ -40,7 +40,7 @@ struct GrantQuery: Codable, Sendable {
         var plan = planner.plan
         guard plan.remarks.problems.isEmpty, !(plan.withdrawals + plan.changes).isEmpty else { return plan }
 
-        if let blocker = try store.applyBlocker() { plan.remarks.blockers.append(blocker) }
+        if let blocker = try Self.upgradeBlocker(in: store) { plan.remarks.blockers.append(blocker) }
         // The state machine refuses changes to a copied account.
         if let home = try store.schema.pairedClusters?.homeCluster(of: account, in: store) {
             plan.remarks.blockers.append("region \(home) is home to the account \(account); change it there")
@@ -78,14 +78,12 @@ struct GrantQuery: Codable, Sendable {
             return trust.warnings + ["jobs are refused until an operator adds \(trust.issuerURL) to 'providers'"]
         }
     }
-}
 
-extension StateStore {
     /// Returns why nothing can be applied yet. An earlier release would drop the record of which file manages an item.
-    func applyBlocker() throws -> String? {
+    static func upgradeBlocker(in store: StateStore) throws -> String? {
         let place =
-            try level() < .v0_11
-            ? "on all nodes" : downstreamClusters(below: .v0_11).first.map { "in the region \($0)" }
+            try store.level() < .v0_11
+            ? "on all nodes" : store.downstreamClusters(below: .v0_11).first.map { "in the region \($0)" }
         return place.map { "applying a file needs release 0.11.0 \($0); finish the upgrade" }
     }
 }

@@ -33,7 +33,7 @@ extension NodeState {
         self.init(
             providers: try ProviderSettings.all(in: store), schedule: try store.backups.scheduleSettings(),
             receivers: try ReceiverSettings.all(in: store).map { Managed(item: $0.settings, managedBy: $0.managedBy) },
-            accounts: try store.accounts().map(\.description), blocker: try store.applyBlocker())
+            accounts: try store.accounts().map(\.description), blocker: try GrantQuery.upgradeBlocker(in: store))
         guard let (settings, secret) = try store.signIn.client() else { return }
         let rule = provider(named: settings.issuerName).flatMap { $0.isOnlyForSignIn ? $0.settings : nil }
         signIn = DeclaredSignIn(

@@ -33,7 +33,7 @@ struct SharedRoleAllows {
         try store.withIndex(KeyGrantee.self) { index, txn in
             var summaries: [KeyID: Set<String>] = [:]
             for entry in index.entries[KeyGrantee(principal: role.id)] ?? [] {
-                guard let grant = try store.keyGrant(inRow: entry.key, txn) else { continue }
+                guard let grant = try KeyGrantee.grant(inRow: entry.key, of: store, txn) else { continue }
                 let actions = grant.scope.operations.sorted().map { "kms:\($0)" }.joined(separator: ", ")
                 let conditions = grant.scope.constraint == nil ? "" : ", under conditions"
                 summaries[grant.key, default: []].insert("\(actions), by a KMS grant\(conditions)")
@@ -98,15 +98,13 @@ private struct KeyGrantee: RowGroup {
     static func groups(ofRow key: [UInt8], value: RawSpan, in store: StateStore, _ txn: borrowing ReadTransaction)
         throws -> [Self: Timestamp]
     {
-        try store.keyGrant(inRow: key, txn).map { [Self(principal: $0.grantee): $0.createdAt] } ?? [:]
+        try grant(inRow: key, of: store, txn).map { [Self(principal: $0.grantee): $0.createdAt] } ?? [:]
     }
-}
 
-extension StateStore {
     /// Returns nil for the row of a key or an alias.
-    fileprivate func keyGrant(inRow row: [UInt8], _ txn: borrowing ReadTransaction) throws -> KeyGrant? {
-        guard let content = try open(tables[.keys], key: row.span.bytes, in: txn),
-            case .grant(let grant) = try kms.keyChange(rowKey: row, content: content)
+    static func grant(inRow row: [UInt8], of store: StateStore, _ txn: borrowing ReadTransaction) throws -> KeyGrant? {
+        guard let content = try store.open(store.tables[.keys], key: row.span.bytes, in: txn),
+            case .grant(let grant) = try store.kms.keyChange(rowKey: row, content: content)
         else { return nil }
         return grant
     }
