@@ -150,6 +150,14 @@ def reachable_fault_switches(root: Path, modules: dict[str, Module]) -> Iterator
                     yield f"{file.relative_to(root)}:{number}: only Sources/Proof and tests may plant a mistake"
 
 
+def stray_store_queries(root: Path) -> Iterator[str]:
+    """A capability may add to StateStore only the properties that return its query types."""
+    for file in sorted([*root.glob("Sources/Capabilities/**/*.swift"), *root.glob("Sources/Programs/**/*.swift")]):
+        for body in re.findall(r"(?s)\bextension StateStore\b.*?\{(.*?)\n\}", file.read_text()):
+            if re.sub(r"//.*|(package )?var \w+: (\w+) \{\s*\2\(store: self\)\s*\}", "", body).strip():
+                yield f"{file.relative_to(root)}: move the queries from StateStore to a type of the capability"
+
+
 def stray_executable_imports(root: Path) -> Iterator[str]:
     for file in sorted(root.glob("Tests/*/*/**/*.swift")):
         path = file.relative_to(root)
@@ -169,6 +177,7 @@ def problems(root: Path) -> Iterator[str]:
         if chain := import_chain_to_nio(modules, name):
             yield f"{name} must not depend on NIO: {' imports '.join(chain)}"
     yield from stray_value_calls(root)
+    yield from stray_store_queries(root)
     yield from purity_violations(root)
     yield from reachable_fault_switches(root, modules)
     yield from stray_executable_imports(root)

@@ -91,6 +91,11 @@ class ModulesTest(unittest.TestCase):
             check({"Capabilities/Secrets/API/A.swift": "let value = keyring.decrypt(stored)"}),
         )
 
+    def test_a_capability_adds_only_accessors_to_the_store(self) -> None:
+        start = "extension StateStore {\n    package var secrets: Queries { Queries(store: self) }\n"
+        self.assertNotIn("move the queries", check({"Capabilities/Secrets/B.swift": start + "}"}))
+        self.assertIn("move the queries", check({"Capabilities/Secrets/B.swift": start + "    func list() {}\n}"}))
+
     def test_only_tests_of_the_whole_program_import_the_executable(self) -> None:
         line = "@testable import conclave"
         for path in ("Support/StateSupport/A.swift", "Kernel/StateTests/Store/A.swift"):

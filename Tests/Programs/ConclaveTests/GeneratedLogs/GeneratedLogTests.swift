@@ -50,6 +50,30 @@ struct GeneratedLogTests {
         #expect(unknownRows.isEmpty, "add or correct a ComparisonRule of the capability")
     }
 
+    @Test(arguments: seeds)
+    func everyRowOfATypedTableHasOneTypeThatKeepsItsBytes(seed: UInt64) throws {
+        let types = GeneratedLog.schema.rows
+        let typedTables = Set(types.map { $0.table.name })
+        var problems: Set<String> = []
+        for checkpoint in try log(seed).checkpoints {
+            for row in checkpoint.rows where typedTables.contains(row.table) {
+                guard let type = types.first(where: { $0.owns(row.key, inTable: row.table) }) else {
+                    problems.insert("no type owns \(row.table) \(row.key.prefix(2))")
+                    continue
+                }
+                let (key, stored) = (row.key, row.value)
+                let content =
+                    type.table.isSealed
+                    ? try checkpoint.keyring.openRecord(stored.span.bytes, table: row.table, key: key.span.bytes)
+                    : stored
+                if (try? type.init(decoding: content.span.bytes))?.encoded != content {
+                    problems.insert("\(type) does not keep its bytes")
+                }
+            }
+        }
+        #expect(problems == [])
+    }
+
     @Test func absentRefusedAndIneffectiveCommandsAreMissing() throws {
         let generator = try LogGenerator(seed: 1, continuing: StoreFixture(schema: GeneratedLog.schema))
         try generator.createCluster()
