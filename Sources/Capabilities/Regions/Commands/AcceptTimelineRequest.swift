@@ -32,12 +32,8 @@ struct AcceptTimelineRequest: AdminRequest {
             throw CommandFailure(
                 "a timeline is 16 hexadecimal digits; 'conclave status' in the refused cluster shows it")
         }
-        do {
-            try await handler.approveTimeline(id, ofRegion: region)
-            return AdminHandler.Response()
-        } catch let failure as CommandFailure {
-            return AdminHandler.Response(error: "\(failure)")
-        }
+        try await handler.approveTimeline(id, ofRegion: region)
+        return AdminHandler.Response()
     }
 }
 

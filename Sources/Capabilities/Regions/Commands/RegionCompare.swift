@@ -106,15 +106,11 @@ enum CompareRegionRequest: AdminRequest {
 
     func answer(by handler: RegionHandler?) async throws -> AdminHandler.Response {
         guard let handler else { throw CommandFailure.notServingYet }
-        do {
-            switch self {
-            case .compare(let region, let plan):
-                return AdminHandler.Response(json: try await handler.compare(with: region, acceptedPlan: plan))
-            case .preview(let region):
-                return AdminHandler.Response(json: try await handler.compare(with: region, isDryRun: true))
-            }
-        } catch let failure as CommandFailure {
-            return AdminHandler.Response(error: "\(failure)")
+        switch self {
+        case .compare(let region, let plan):
+            return AdminHandler.Response(json: try await handler.compare(with: region, acceptedPlan: plan))
+        case .preview(let region):
+            return AdminHandler.Response(json: try await handler.compare(with: region, isDryRun: true))
         }
     }
 }

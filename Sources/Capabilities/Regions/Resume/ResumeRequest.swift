@@ -24,31 +24,23 @@ struct ResumeRequest: AdminRequest {
     func answer(on node: NodeContext, by handler: RegionHandler?) async throws -> AdminHandler.Response {
         guard let handler else { throw CommandFailure.notServingYet }
         let backups = try node.capability((any BackupResumer).self)
-        do {
-            var result =
-                plan == nil
-                ? try await handler.resumePlan(takingNewer: takesNewer)
-                : try await handler.resume(takingNewer: takesNewer, plan: plan)
-            result.plan = result.id
-            result.backupSchedule = try backups.droppedSchedule(on: node)
-            if plan != nil {
-                try await backups.resumeSchedule(on: node)
-                try await handler.waitForTakeoverChecks(after: result)
-            }
-            return AdminHandler.Response(json: result)
-        } catch let failure as CommandFailure {
-            return AdminHandler.Response(error: "\(failure)")
+        var result =
+            plan == nil
+            ? try await handler.resumePlan(takingNewer: takesNewer)
+            : try await handler.resume(takingNewer: takesNewer, plan: plan)
+        result.plan = result.id
+        result.backupSchedule = try backups.droppedSchedule(on: node)
+        if plan != nil {
+            try await backups.resumeSchedule(on: node)
+            try await handler.waitForTakeoverChecks(after: result)
         }
+        return AdminHandler.Response(json: result)
     }
 }
 
 extension ReplicasCapability: SuccessionDeclarer {
     package func declareSuccession() async throws {
         guard let handler = listener.handler else { throw CommandFailure.notServingYet }
-        do {
-            try await handler.declareSuccession()
-        } catch let failure as CommandFailure {
-            throw CommandFailure(failure.description)
-        }
+        try await handler.declareSuccession()
     }
 }

@@ -45,13 +45,9 @@ enum ParameterReplicaRequest: AdminRequest {
 
     func answer(by handler: RegionHandler?) async throws -> AdminHandler.Response {
         guard let handler else { throw CommandFailure.notServingYet }
-        do {
-            switch self {
-            case .detach(let name, let account): try await handler.detachParameter(named: name, account: account)
-            }
-            return AdminHandler.Response()
-        } catch let failure as CommandFailure {
-            return AdminHandler.Response(error: "\(failure)")
+        switch self {
+        case .detach(let name, let account): try await handler.detachParameter(named: name, account: account)
         }
+        return AdminHandler.Response()
     }
 }

@@ -37,31 +37,27 @@ enum StandbyRequest: AdminRequest {
 
     func answer(by handler: RegionHandler?) async throws -> AdminHandler.Response {
         guard let handler else { throw CommandFailure.notServingYet }
-        do {
-            let store = handler.localCluster.store
-            var warnings: [String]?
-            switch self {
-            case .add(let region, let account, let prefixes):
-                let rules = try Self.rules(account, prefixes)
-                try await handler.addStandbyRules(rules, for: region)
-                async let accountWarning = handler.accountSharingWarning(for: region)
-                let policyWarnings = try await handler.policyWarningsAfterKeyComparison(with: region)
-                warnings = (try await accountWarning.map { [$0] } ?? []) + policyWarnings
-                let unmatched = try await runBlocking {
-                    try store.standby.unmatchedRules(among: prefixes.isEmpty ? [] : rules)
-                }
-                warnings? += unmatched.map { NameSelection($0.prefix).noMatchWarning + "." }
-            case .remove(let region, let account, let prefixes):
-                let rules = account == nil && prefixes.isEmpty ? [] : try Self.rules(account, prefixes)
-                try await handler.removeStandbyRules(rules, for: region)
-            case .list: try await handler.localCluster.handle.catchUp()
+        let store = handler.localCluster.store
+        var warnings: [String]?
+        switch self {
+        case .add(let region, let account, let prefixes):
+            let rules = try Self.rules(account, prefixes)
+            try await handler.addStandbyRules(rules, for: region)
+            async let accountWarning = handler.accountSharingWarning(for: region)
+            let policyWarnings = try await handler.policyWarningsAfterKeyComparison(with: region)
+            warnings = (try await accountWarning.map { [$0] } ?? []) + policyWarnings
+            let unmatched = try await runBlocking {
+                try store.standby.unmatchedRules(among: prefixes.isEmpty ? [] : rules)
             }
-            var list = try await runBlocking { try StandbyList(store) }
-            list.warnings = warnings
-            return AdminHandler.Response(json: list)
-        } catch let failure as CommandFailure {
-            return AdminHandler.Response(error: "\(failure)")
+            warnings? += unmatched.map { NameSelection($0.prefix).noMatchWarning + "." }
+        case .remove(let region, let account, let prefixes):
+            let rules = account == nil && prefixes.isEmpty ? [] : try Self.rules(account, prefixes)
+            try await handler.removeStandbyRules(rules, for: region)
+        case .list: try await handler.localCluster.handle.catchUp()
         }
+        var list = try await runBlocking { try StandbyList(store) }
+        list.warnings = warnings
+        return AdminHandler.Response(json: list)
     }
 
     private static func rules(_ accountText: String?, _ prefixes: [String]) throws -> [StandbyRule] {

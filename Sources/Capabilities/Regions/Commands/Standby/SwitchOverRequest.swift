@@ -32,27 +32,23 @@ enum SwitchOverRequest: AdminRequest {
 
     func answer(by handler: RegionHandler?) async throws -> AdminHandler.Response {
         guard let handler else { throw CommandFailure.notServingYet }
-        do {
-            var status =
-                switch self {
-                case .plan(let target): try await handler.planSwitchOver(to: target)
-                case .begin(let target): try await handler.beginSwitchOver(to: target)
-                case .advance(let target, let id): try await handler.advanceSwitchOver(to: target, id: id)
-                case .abort(let target, let id): try await handler.abortSwitchOver(to: target, id: id)
-                }
+        var status =
             switch self {
-            case .plan(let target), .begin(let target):
-                guard status.state != .completed else { break }
-                let store = handler.localCluster.store
-                status.accessWarnings = try await handler.localCluster.runtime.runBlocking {
-                    try store.standbyKeys.policyWarnings(for: target)
-                }
-            case .advance, .abort: break
+            case .plan(let target): try await handler.planSwitchOver(to: target)
+            case .begin(let target): try await handler.beginSwitchOver(to: target)
+            case .advance(let target, let id): try await handler.advanceSwitchOver(to: target, id: id)
+            case .abort(let target, let id): try await handler.abortSwitchOver(to: target, id: id)
             }
-            return AdminHandler.Response(json: status)
-        } catch let failure as CommandFailure {
-            return AdminHandler.Response(error: "\(failure)")
+        switch self {
+        case .plan(let target), .begin(let target):
+            guard status.state != .completed else { break }
+            let store = handler.localCluster.store
+            status.accessWarnings = try await handler.localCluster.runtime.runBlocking {
+                try store.standbyKeys.policyWarnings(for: target)
+            }
+        case .advance, .abort: break
         }
+        return AdminHandler.Response(json: status)
     }
 }
 
