@@ -29,10 +29,10 @@ enum ComparisonFindingCode: String, FindingCode {
     }
 }
 
-extension StateStore {
+extension ComparisonQueries {
     /// Reports what the last verification of a region has not repaired.
-    func comparisonFindings(of region: String, listedMax: Int) throws -> [Finding] {
-        let differences = try comparisons.firstUnrepairedDifferences(from: region)
+    func findings(of region: String, listedMax: Int) throws -> [Finding] {
+        let differences = try firstUnrepairedDifferences(from: region)
         guard let first = differences.first else { return [] }
         var findings: [Finding] = []
         if !first.isOrphan {
@@ -50,7 +50,8 @@ extension StateStore {
                     advice: "conclave region compare \(region) --data-dir DIRECTORY"))
         }
         // A new rule may still adopt the replicas.
-        guard try !standby.records(.outgoing).contains(where: { $0.region == region && $0.backfill != nil }) else {
+        guard try !store.standby.records(.outgoing).contains(where: { $0.region == region && $0.backfill != nil })
+        else {
             return findings
         }
         return findings
@@ -60,7 +61,7 @@ extension StateStore {
     }
 
     private func orphanFinding(_ resource: ReplicatedResource, in region: String) -> Finding {
-        let arn = resource.arn(in: ARNScope(partition: scope.partition, region: region))
+        let arn = resource.arn(in: ARNScope(partition: store.scope.partition, region: region))
         let command =
             switch resource {
             case .secret:

@@ -30,7 +30,7 @@ struct ReplicaFindings: Sendable {
         }
         for record in regions { findings += try self.findings(of: record, at: now) }
         for record in regions { findings += try store.functions.copyFindings(from: record.region.name) }
-        findings += try store.sharedAccountFindings()
+        findings += try store.sharedAccounts.findings()
         findings += try store.switchOver.findings(at: now, listedMax: scope.listedMax)
         return findings + (try crossRegionFindings()) + (try crossAccountFindings())
             + (try store.standbyKeys.keyDifferenceFindings()) + (try store.standbyKeys.keyEnforcementFindings())
@@ -69,7 +69,7 @@ struct ReplicaFindings: Sendable {
                     advice: "conclave region resume \(name) --data-dir DIRECTORY")
             ]
         }
-        var findings = try store.comparisonFindings(of: name, listedMax: scope.listedMax)
+        var findings = try store.comparisons.findings(of: name, listedMax: scope.listedMax)
         if let contact = contactTracker[name], .now - contact.lastSuccessAt > Self.unreachableAfter {
             let fault = contact.lastFailure?.description ?? "does not answer"
             let nextStep =

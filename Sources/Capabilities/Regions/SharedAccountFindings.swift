@@ -2,18 +2,18 @@ internal import Operator
 internal import Replicas
 internal import State
 
-extension StateStore {
+extension SharedAccountQueries {
     /// Reports shared accounts that get no more changes.
-    func sharedAccountFindings() throws -> [Finding] {
-        guard let home = try sharedAccounts.home() else { return [] }
-        var findings = try sharedAccounts.oversized().map {
+    func findings() throws -> [Finding] {
+        guard let home = try home() else { return [] }
+        var findings = try oversized().map {
             Finding(
                 ReplicasFindingCode.regionAccountTooLarge, subject: "account \($0)",
                 text: "A change of the account from region \(home.region) was too large, so its users, roles and "
                     + "policies here are out of date. Delete some of them there, and then run the command here.",
                 advice: "conclave region accounts replace \($0) --data-dir DIRECTORY")
         }
-        if let reportedHome = try sharedAccounts.reportedHome() {
+        if let reportedHome = try reportedHome() {
             let (nextStep, advice) = fix(for: home, reportedHome: reportedHome)
             findings.append(
                 Finding(
@@ -32,10 +32,10 @@ extension StateStore {
                 "Make this region their home, since it knows of the later takeover.",
                 "conclave region promote --from \(home.region) --data-dir DIRECTORY"
             )
-        } else if reportedHome.region == scope.region {
+        } else if reportedHome.region == store.scope.region {
             (
                 "Run the command on a node of \(home.region), which knows of the later takeover.",
-                "conclave region promote --from \(scope.region) --data-dir ITS_DIRECTORY"
+                "conclave region promote --from \(store.scope.region) --data-dir ITS_DIRECTORY"
             )
         } else {
             (

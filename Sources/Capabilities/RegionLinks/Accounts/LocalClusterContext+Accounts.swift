@@ -3,7 +3,7 @@ internal import LMDB
 internal import Logging
 internal import NIOCore
 internal import PeerLinks
-internal import Replicas
+package import Replicas
 internal import Secrets
 internal import State
 
@@ -18,7 +18,8 @@ extension LocalClusterContext {
         case .announceHome(let home):
             guard home.region == region else { throw RegionRefusal.malformed }
             answer.write(
-                summaries: try await applyAnnouncement(home, session: session) ? try store.accountSummaries() : nil)
+                summaries: try await applyAnnouncement(home, session: session)
+                    ? try store.sharedAccounts.accountSummaries() : nil)
         case .listRowDigests(let account, let key):
             guard try store.sharedAccounts.home()?.region == region else { throw RegionRefusal.sessionEnded }
             answer.write(try [RowDigest](of: account, in: store, after: key, max: RowDigest.pageSizeMax))
@@ -90,15 +91,15 @@ extension LocalClusterContext {
     }
 }
 
-extension StateStore {
+extension SharedAccountQueries {
     /// Summarizes the accounts that follow the home region.
     package func accountSummaries() throws -> [AccountSummary] {
-        let keys = Dictionary(grouping: try accessKeys(), by: \.account)
-        return try sharedAccounts.syncStates().filter { $0.syncState == .follows }.prefix(AccountSummary.countMax).map {
+        let keys = Dictionary(grouping: try store.accessKeys(), by: \.account)
+        return try syncStates().filter { $0.syncState == .follows }.prefix(AccountSummary.countMax).map {
             account, _ in
             let rootKeys = (keys[account] ?? []).prefix(AccountSummary.rootKeysMax).map { ($0.id, $0.isActive) }
             return AccountSummary(
-                account: account, digest: try [RowDigest](of: account, in: self).digest,
+                account: account, digest: try [RowDigest](of: account, in: store).digest,
                 isActiveByRootKey: Dictionary(uniqueKeysWithValues: rootKeys))
         }
     }

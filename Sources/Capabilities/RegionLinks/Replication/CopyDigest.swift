@@ -52,24 +52,24 @@ extension CopyDigest {
     }
 }
 
-extension StateStore {
+extension ReplicaQueries {
     /// - Returns: ``DeliveryResult/done`` if a replica from `region` matches the digest; otherwise
     ///   ``DeliveryResult/incomplete``.
     package func compare(_ remoteDigest: CopyDigest, from region: String) throws -> DeliveryResult {
-        try environment.read { txn in
+        try store.environment.read { txn in
             guard
-                let record = try secrets.record(
+                let record = try store.secrets.record(
                     SecretKey(account: remoteDigest.account, name: remoteDigest.secret.name), in: txn),
-                case .replica(let origin)? = try replicas.replication(of: record.number, in: txn),
+                case .replica(let origin)? = try replication(of: record.number, in: txn),
                 origin.region == region,
                 !origin.isOrphaned, !record.areValuesWithheld,
                 // Only a copy gives a replica its position.
-                try origin.position.index != .max || replicas.timeline(ofRegion: region, in: txn) == nil,
-                case .usable(let key) = try replicas.replicaKey(of: record, in: txn)
+                try origin.position.index != .max || timeline(ofRegion: region, in: txn) == nil,
+                case .usable(let key) = try replicaKey(of: record, in: txn)
             else { return .incomplete }
-            var content = try replicas.copyContent(of: record, in: txn) { _ in false }
+            var content = try copyContent(of: record, in: txn) { _ in false }
             for version in content.versions
-            where try replicas.matchingVersion(of: record, sameAs: version, under: key, in: txn) == nil {
+            where try matchingVersion(of: record, sameAs: version, under: key, in: txn) == nil {
                 return .incomplete
             }
             content.requestIndex = origin.requestIndex

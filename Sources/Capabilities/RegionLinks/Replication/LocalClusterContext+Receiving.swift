@@ -51,7 +51,7 @@ extension LocalClusterContext {
     {
         try await handle.catchUp()
         guard try store.replicas.region(region)?.session == session else { throw RegionRefusal.sessionEnded }
-        return try digests.map { try store.compare($0, from: region) }
+        return try digests.map { try store.replicas.compare($0, from: region) }
     }
 
     private func findNameConflicts(_ request: SecretBytes, for region: String, session: UInt64) async throws
@@ -59,7 +59,7 @@ extension LocalClusterContext {
     {
         try await handle.catchUp()
         guard try store.replicas.region(region)?.session == session else { throw RegionRefusal.sessionEnded }
-        return ByteBuffer(bytes: try store.answerNameConflictQuery(request.bytes, for: region))
+        return ByteBuffer(bytes: try store.replicas.answerNameConflictQuery(request.bytes, for: region))
     }
 
     /// Cancels forced overwrites of secrets whose policy has any Deny statement. A region on an earlier release does
@@ -70,7 +70,7 @@ extension LocalClusterContext {
         try await handle.catchUp()
         for index in forcedIndices {
             let key = SecretKey(account: copies[index].account, name: copies[index].secret.name)
-            guard let policy = try store.conflictingSecret(of: key, for: region)?.policy,
+            guard let policy = try store.replicas.conflictingSecret(of: key, for: region)?.policy,
                 overwriteAuthorizer?.hasDeny(policy) ?? true
             else { continue }
             copies[index].cancelOverwrite()

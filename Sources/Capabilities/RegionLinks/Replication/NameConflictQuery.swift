@@ -1,7 +1,7 @@
 package import ByteCodec
 package import Crypto
 import LMDB
-internal import Replicas
+package import Replicas
 import Rotation
 package import Secrets
 package import State
@@ -42,17 +42,17 @@ package enum NameConflictQuery {
     }
 }
 
-extension StateStore {
+extension ReplicaQueries {
     /// Returns the access-control attributes of the named secret; nil if it does not exist or is already a replica from
     /// `region`.
     package func conflictingSecret(of key: SecretKey, for region: String) throws -> SecretAccessAttributes? {
-        try environment.read { txn -> SecretAccessAttributes? in
-            guard let record = try secrets.record(key, in: txn),
-                try replicas.replication(of: record.number, in: txn)?.isReplica(of: region) != true
+        try store.environment.read { txn -> SecretAccessAttributes? in
+            guard let record = try store.secrets.record(key, in: txn),
+                try replication(of: record.number, in: txn)?.isReplica(of: region) != true
             else {
                 return nil
             }
-            return try secrets.accessAttributes(of: record, in: txn)
+            return try store.secrets.accessAttributes(of: record, in: txn)
         }
     }
 

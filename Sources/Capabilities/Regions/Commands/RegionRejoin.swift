@@ -74,14 +74,15 @@ struct RegionRejoin: RegionPlan, Sendable {
         isCopy = try store.timeline().role == .copy
         self.isDone = isDone
         plan = RegionHandler.id(ofPlan: rejoin.digest)
-        deleted = try store.deletionsAfterTakeover(by: region)
+        deleted = try store.replicas.deletionsAfterTakeover(by: region)
         let record = try store.replicas.region(region)
         isPaused = record?.isPaused
         localRegion = store.scope.region
         lastPromotion = record?.lastPromotion.map { .init($0) }
         let home = try store.sharedAccounts.home()
         isHomeSuperseded = home?.region == region && home?.isSuperseded == true
-        hasRejoined = try isEmpty && store.follows(region, sinceEpoch: max(record?.lastPromotion?.epoch ?? 0, 1))
+        hasRejoined =
+            try isEmpty && store.replicas.follows(region, sinceEpoch: max(record?.lastPromotion?.epoch ?? 0, 1))
         let announcedRules = try store.standby.records(.incoming).first { $0.region == region }?.rules ?? []
         let localRules = try store.standby.records(.outgoing).first { $0.region == region }?.rules ?? []
         unmatchedRules = localRules.filter { !isEmpty && !announcedRules.contains($0) }
@@ -199,15 +200,15 @@ struct RegionRejoin: RegionPlan, Sendable {
     }
 }
 
-extension StateStore {
+extension ReplicaQueries {
     /// Whether the accounts or any resource follow `region` since a takeover with at least this epoch.
     fileprivate func follows(_ region: String, sinceEpoch epoch: UInt32) throws -> Bool {
-        if let home = try sharedAccounts.home(), home.region == region, home.promotionEpoch >= epoch {
+        if let home = try store.sharedAccounts.home(), home.region == region, home.promotionEpoch >= epoch {
             return !home.isSuperseded
         }
         var isFollowing = false
-        try environment.read { txn in
-            try replicas.forEachReplication(in: txn) { row in
+        try store.environment.read { txn in
+            try forEachReplication(in: txn) { row in
                 guard case .replica(let origin) = row.replication, origin.region == region else { return }
                 // A rejoined replica has the request index 0, and may lack the epoch, until its first delivery.
                 if origin.requestIndex == 0 || origin.promotionEpoch >= epoch { isFollowing = true }
@@ -218,13 +219,13 @@ extension StateStore {
 
     /// Omits the ordinary deletions of a rule's replicas, which have a shorter recovery window.
     fileprivate func deletionsAfterTakeover(by region: String) throws -> [ReplacedSecrets.Row] {
-        var rows = try replicas.replacedSecrets().filter {
+        var rows = try replacedSecrets().filter {
             $0.region == region && $0.deletionDate >= $0.replacedAt.adding(days: ReplacedSecret.recoveryWindowDays)
-        }.map { ReplacedSecrets.Row(secrets.arn(of: $0.record), $0) }
-        try replicas.forEachReplacedParameter { replaced in
+        }.map { ReplacedSecrets.Row(store.secrets.arn(of: $0.record), $0) }
+        try forEachReplacedParameter { replaced in
             let fullWindowEnd = replaced.replacedAt.adding(days: ReplacedParameter.divergedRecoveryWindowDays)
             if replaced.region == region, replaced.deletionDate >= fullWindowEnd {
-                rows.append(ReplacedSecrets.Row(replaced, in: scope))
+                rows.append(ReplacedSecrets.Row(replaced, in: store.scope))
             }
             return .continue
         }

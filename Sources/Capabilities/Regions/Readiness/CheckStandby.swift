@@ -64,7 +64,9 @@ struct CheckStandby: AdminQuery {
             return [withoutRule.report]
         }
         guard reports.count > 1 else { return reports }
-        let counts = try await runBlocking { [store = node.store] in try store.replicaCountByPrimary(between: region) }
+        let counts = try await runBlocking { [store = node.store] in
+            try store.replicas.replicaCountByPrimary(between: region)
+        }
         for index in reports.indices where !counts.isEmpty && counts[reports[index].primary] == nil {
             reports[index].isUnused = true
         }
@@ -88,16 +90,16 @@ struct CheckStandby: AdminQuery {
     }
 }
 
-extension StateStore {
+extension ReplicaQueries {
     /// Counts the resources that are replicated between this region and `region`. Reads every replication row.
     fileprivate func replicaCountByPrimary(between region: String) throws -> [String: Int] {
         var counts: [String: Int] = [:]
-        try environment.read { txn in
-            try replicas.forEachReplication(in: txn) { row in
+        try store.environment.read { txn in
+            try forEachReplication(in: txn) { row in
                 if row.replication.primaryRegion == region {
                     counts[region, default: 0] += 1
                 } else if row.replication.replicas.contains(where: { $0.region == region }) {
-                    counts[scope.region, default: 0] += 1
+                    counts[store.scope.region, default: 0] += 1
                 }
             }
         }

@@ -24,7 +24,7 @@ extension NodeContext {
         var facts = try await runBlocking { [store] in
             RegionFacts(
                 sharesAccounts: home?.includes(region) == true,
-                primary: try store.primaryFacts(for: region, uncovered: uncovered))
+                primary: try store.standby.primaryFacts(for: region, uncovered: uncovered))
         }
         facts.accountsHome = home?.region
         for case let source as any ReadinessSource in capabilities {
@@ -57,18 +57,18 @@ extension NodeContext {
     }
 }
 
-extension StateStore {
+extension StandbyQueries {
     fileprivate func primaryFacts(for region: String, uncovered: RegionFacts.Uncovered?) throws -> RegionFacts.Primary?
     {
-        guard let record = try standby.records(.outgoing).first(where: { $0.region == region }) else { return nil }
-        let lag = try RegionLag(of: region, in: self, at: WallClock.now)
-        let accounts = try rotations.rotatingAccounts().filter { account in
+        guard let record = try records(.outgoing).first(where: { $0.region == region }) else { return nil }
+        let lag = try RegionLag(of: region, in: store, at: WallClock.now)
+        let accounts = try store.rotations.rotatingAccounts().filter { account in
             record.rules.contains { $0.account == nil || $0.account == account }
         }
         return RegionFacts.Primary(
             rulesDigest: KeyReport.digest(of: record.rules).hex, isBackfilling: record.backfill != nil,
             pendingChanges: lag.changeCount, lagSeconds: Int(lag.seconds),
-            uncovered: try uncovered ?? standby.uncoveredResources(by: record),
+            uncovered: try uncovered ?? uncoveredResources(by: record),
             rotatingAccounts: Array(accounts.map(\.description).sorted().prefix(RegionFacts.rotatingAccountsMax)))
     }
 }

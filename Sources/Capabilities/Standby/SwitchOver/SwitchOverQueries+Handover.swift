@@ -96,7 +96,7 @@ extension SwitchOverQueries {
                 accounts: [])
         }
         if withAccounts {
-            state.accounts = try store.accountSummaries()
+            state.accounts = try store.sharedAccounts.accountSummaries()
             let followingAccounts = try store.sharedAccounts.syncStates().filter { $0.syncState == .follows }.map(
                 \.account)
             state.remainingAccountsDigest = try digest(

@@ -130,12 +130,12 @@ struct RegionComparisonTests {
                 let isEqual = try await summary(secret, in: standby) == summary(secret, in: primary)
                 #expect(difference?.effects.first == drift.effect && isEqual == (drift.effect == nil), "\(drift)")
             }
-            #expect(try primary.store.comparisonFindings(of: standby.name, listedMax: 1).count == 1)
+            #expect(try primary.store.comparisons.findings(of: standby.name, listedMax: 1).count == 1)
 
             _ = try await primary.admin.compare(with: standby.name, acceptedPlan: report.plan)
             await drain(primary)
             #expect(try await primary.admin.compare(with: standby.name).differences.isEmpty)
-            #expect(try primary.store.comparisonFindings(of: standby.name, listedMax: 1).isEmpty)
+            #expect(try primary.store.comparisons.findings(of: standby.name, listedMax: 1).isEmpty)
         }
     }
 

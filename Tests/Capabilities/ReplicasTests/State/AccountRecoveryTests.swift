@@ -232,7 +232,9 @@ struct AccountRecoveryTests {
         try a.apply(.rejoin(region: "b"))
         try a.apply(.accounts(.setReportedHome(homeOfB, by: homeOfA)))
         try b.apply(.accounts(.setReportedHome(homeOfA, by: homeOfB)))
-        func advice() throws -> [String] { try [a, b].flatMap { try $0.store.sharedAccountFindings() }.map(\.advice) }
+        func advice() throws -> [String] {
+            try [a, b].flatMap { try $0.store.sharedAccounts.findings() }.map(\.advice)
+        }
         let expected = ["DIRECTORY", "ITS_DIRECTORY"].map { "conclave region promote --from b --data-dir \($0)" }
         #expect(try advice() == expected)
         try a.apply(.beginPromotion(from: "b", number: 2))

@@ -65,9 +65,9 @@ struct AccountsHomeTests {
             let outcome = try here.apply(.accounts(.storePart(part, from: "home", session: session)))
             #expect(outcome == .deliveries([start < StateLimits.stagedRowsMax ? .done : .incomplete]))
         }
-        #expect(try here.store.sharedAccountFindings().map(\.code) == ["region-account-too-large"])
+        #expect(try here.store.sharedAccounts.findings().map(\.code) == ["region-account-too-large"])
         try send(1, isFirst: false)
-        #expect(try here.store.sharedAccountFindings().isEmpty)
+        #expect(try here.store.sharedAccounts.findings().isEmpty)
         #expect(try rows().keys == [[2, 1]])
     }
 

@@ -72,9 +72,9 @@ struct ReplicaGuardTests {
         #expect(pending.requester == [7])
 
         let query = NameConflictQuery.encodeRequest([Self.key])
-        let answer = try away.store.answerNameConflictQuery(query.bytes, for: "home")
+        let answer = try away.store.replicas.answerNameConflictQuery(query.bytes, for: "home")
         let occupants = try NameConflictQuery.decodeResponse(answer.span.bytes, to: [Self.key], in: away.store.scope)
-        let occupant = try away.store.conflictingSecret(of: Self.key, for: "home")
+        let occupant = try away.store.replicas.conflictingSecret(of: Self.key, for: "home")
         #expect(occupant != nil && occupants == [occupant])
         pending.allowOverwrite(of: occupants[0])
         if isChanged { try away.fixture.apply(.putResourcePolicy(Self.theirs, policy: "{}")) }
@@ -253,7 +253,7 @@ struct ReplicaGuardFormatTests {
         let keys = ["free", "s"].map { SecretKey(account: StoreFixture.account, name: SecretReference.of($0).name) }
         let parts: [[UInt8]] = [[2, 0, 1, 6], Array("AbC123".utf8), [1, 114, 0, 1, 0, 0, 0]]
         let query = NameConflictQuery.encodeRequest(keys)
-        let answer = try place.store.answerNameConflictQuery(query.bytes, for: "other")
+        let answer = try place.store.replicas.answerNameConflictQuery(query.bytes, for: "other")
         #expect(answer == Array(parts.joined()))
         let none: [UInt8] = [0]
         #expect(throws: DecodingFailure.self) {

@@ -26,7 +26,7 @@ struct RegionRestoreTests {
 
     private func comparisons() throws -> [DeliveryResult] {
         try home.store.replicas.pendingDeliveries(to: "away", after: 0).compactMap { CopyDigest($0) }.map {
-            try away.store.compare($0, from: "home")
+            try away.store.replicas.compare($0, from: "home")
         }
     }
 
