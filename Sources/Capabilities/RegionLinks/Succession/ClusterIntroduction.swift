@@ -31,7 +31,7 @@ extension ByteWriter {
         write(optional: introduction) { writer, introduction in
             writer.write(introduction.timeline)
             writer.write(introduction.claimsRegion)
-            writer.write(introduction.members)
+            writer.write(raw: introduction.members.encoded)
             writer.write(endpoints: introduction.endpoints)
             writer.write(introduction.isProbe)
             writer.write(optional: introduction.judgement) {
@@ -47,7 +47,7 @@ extension ByteReader {
     mutating func introduction(at level: FeatureLevel) throws(DecodingFailure) -> ClusterIntroduction? {
         guard level >= .v0_11, try flag() else { return nil }
         return ClusterIntroduction(
-            timeline: try clusterTimeline(), claimsRegion: try flag(), members: try regionMembership(),
+            timeline: try clusterTimeline(), claimsRegion: try flag(), members: try read(),
             endpoints: try endpoints(), isProbe: try flag(),
             judgement: try optional { reader throws(DecodingFailure) in
                 .init(verdict: try SuccessionVerdict(from: &reader), timeline: try reader.timelineID())

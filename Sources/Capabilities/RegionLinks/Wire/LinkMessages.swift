@@ -36,7 +36,7 @@ package struct GreetingResponse: Equatable, Sendable {
         var body = ByteBuffer()
         body.write(dialsCaller)
         body.write(endpoints: endpoints)
-        body.write(members)
+        body.write(raw: members.encoded)
         body.write(regionLevel: level)
         body.write(caUpdate, at: level)
         body.write(introduction: introduction, at: level)
@@ -49,7 +49,7 @@ package struct GreetingResponse: Equatable, Sendable {
             defer { reader.skipRest() }
             let dialsCaller = try reader.flag()
             let endpoints = try reader.endpoints()
-            let members = try reader.regionMembership()
+            let members = try RegionMembership(from: &reader)
             let level = reader.regionLevel()
             let update = try reader.caUpdate(at: level)
             return GreetingResponse(
@@ -71,7 +71,7 @@ struct GreetingRequest: Equatable {
 extension GreetingRequest {
     var body: ByteBuffer {
         var body = ByteBuffer()
-        body.write(members)
+        body.write(raw: members.encoded)
         body.write(regionLevel: level)
         body.write(caUpdate, at: level)
         body.write(introduction: introduction, at: level)
@@ -81,7 +81,7 @@ extension GreetingRequest {
     init(decoding body: ByteBuffer) throws(DecodingFailure) {
         self = try ByteReader.decode(body.readableBytesSpan) { reader throws(DecodingFailure) in
             defer { reader.skipRest() }
-            let members = try reader.regionMembership()
+            let members = try RegionMembership(from: &reader)
             let level = reader.regionLevel()
             return GreetingRequest(
                 members: members, level: level, caUpdate: try reader.caUpdate(at: level),

@@ -110,8 +110,7 @@ extension ComparisonRule {
             return summary.attributes.isEmpty ? nil : summary
         },
         .exempt("deliveries", because: "it is a queue"),
-        .decoding("regions", prefix: StateKeys.region("").array) { _, row, _ in
-            let record = try RegionRecord(decoding: row.span.bytes)
+        .decoding(RegionRecord.self) { _, record, _ in
             var summary = RowSummary(type: "region", name: record.region.name, uniqueID: record.region.clusterID)
             summary.set("certificate authority", to: [record.region.caPEM])
             summary.set("removed nodes", to: ["\(record.members.lastRemovalAt.millisecondsSince1970)"])
@@ -143,17 +142,17 @@ extension ComparisonRule {
         },
         .setting("home of the accounts", in: "regions", key: StateKeys.accountsHome.array),
         .setting("switch-over", in: "regions", key: SwitchOver.key.array),
-        .exempt("regions", prefix: StateKeys.regionTokens.array, because: "a restore deletes pairing tokens"),
+        .exempt(RegionTokenRecord.self, because: "a restore deletes pairing tokens"),
         .exempt("regions", prefix: StateKeys.stagedRows.array, because: "staged rows have no effect"),
         .exempt("regions", prefix: PendingAccount.keyPrefix.array, because: "it is a queue"),
-        .exempt("regions", prefix: [18], because: "a region reports its level in each greeting"),
+        .exempt(RegionLevel.self, because: "a region reports its level in each greeting"),
         .exempt("regions", prefix: [20], because: "a primary announces its rules in each session"),
         .exempt("regions", prefix: [21, 1], because: "it is the index of replaced secrets"),
         .exempt("regions", prefix: [23], because: "regions compare their KMS keys in each session"),
         .exempt("regions", prefix: [25], because: "a region announces its switch-over in each session"),
         .exempt("regions", prefix: [26], because: "regions report their readiness every minute"),
         .exempt("regions", prefix: [27], because: "a primary checks for a takeover at each start"),
-        .exempt("regions", prefix: [50], because: "a region reports its timeline in each greeting"),
+        .exempt(RegionSuccession.self, because: "a region reports its timeline in each greeting"),
         .exempt("regions", prefix: [54], because: "it tracks the progress of a resume"),
         .exempt("regions", prefix: [55], because: "it tracks the progress of a resume"),
         .exempt("regions", prefix: [58], because: "the summaries of identities cover revoked keys"),

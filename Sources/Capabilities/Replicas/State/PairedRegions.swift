@@ -16,16 +16,16 @@ struct PairedRegions: PairedClusterRegistry {
         case .refounded(let isRestored): try transition.resetRegionHistories(isRestored: isRestored, in: &txn)
         case .restored: break
         case .unusedTokensRevoked:
-            for token in try transition.store.replicas.regionTokens(in: txn) where token.record.clusterID == nil {
-                try transition.delete(transition.tables.regions, key: token.key.span.bytes, in: &txn)
+            for token in try transition.store.rows(RegionTokenRecord.all, in: txn) where token.clusterID == nil {
+                try transition.delete(token.rowKey, in: &txn)
             }
         }
     }
 
     /// Deletes the pairing tokens inherited from the original cluster.
     func separateFromOriginal(_ store: StateStore, in txn: inout WriteTransaction) throws {
-        for token in try store.replicas.regionTokens(in: txn) {
-            _ = try store.tables.regions.raw.delete(token.key.span.bytes, in: &txn)
+        for key in try store.keys(RegionTokenRecord.all, in: txn).map(\.bytes) {
+            _ = try store.tables.regions.raw.delete(key.span.bytes, in: &txn)
         }
     }
 

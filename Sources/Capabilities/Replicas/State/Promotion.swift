@@ -1,4 +1,4 @@
-import ByteCodec
+package import ByteCodec
 package import Crypto
 package import ParameterStore
 package import Secrets
@@ -29,6 +29,17 @@ package struct Promotion: Equatable, Sendable {
     package init(epoch: UInt32, at: Timestamp) {
         self.epoch = epoch
         self.at = at
+    }
+}
+
+extension Promotion: ByteCodable {
+    package init(from reader: inout ByteReader) throws(DecodingFailure) {
+        self.init(epoch: try reader.number(), at: try reader.timestamp())
+    }
+
+    package func write(to bytes: inout [UInt8]) {
+        bytes.write(epoch)
+        bytes.write(at)
     }
 }
 
@@ -71,18 +82,5 @@ package struct PromotionPlan: Sendable {
             bytes.write(list: orphans) { $0.write($1) }
         }
         return SHA256.hash(bytes.span.bytes)
-    }
-}
-
-extension ByteWriter {
-    mutating func write(_ promotion: Promotion) {
-        write(promotion.epoch)
-        write(promotion.at)
-    }
-}
-
-extension ByteReader {
-    mutating func promotion() throws(DecodingFailure) -> Promotion {
-        Promotion(epoch: try number(), at: try timestamp())
     }
 }

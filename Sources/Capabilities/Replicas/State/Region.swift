@@ -21,6 +21,22 @@ package struct Region: Equatable, Sendable {
     }
 }
 
+extension Region: ByteCodable {
+    package init(from reader: inout ByteReader) throws(DecodingFailure) {
+        self.init(
+            name: try reader.regionName(), clusterID: try reader.text(max: StateLimits.clusterIDBytesMax),
+            caPEM: try reader.text(max: StateLimits.certificateBytesMax),
+            endpoints: try reader.storedEndpoints())
+    }
+
+    package func write(to bytes: inout [UInt8]) {
+        bytes.write(name)
+        bytes.write(clusterID)
+        bytes.write(caPEM)
+        bytes.write(list: endpoints) { $0.write($1) }
+    }
+}
+
 /// The addresses that the operator configured when pairing. The addresses that nodes report may not be reachable from
 /// the other region.
 package struct ConfiguredEndpoints: Equatable, Sendable {
@@ -32,6 +48,19 @@ package struct ConfiguredEndpoints: Equatable, Sendable {
     package init(remote: [NodeAddress] = [], local: [NodeAddress]? = nil) {
         self.remote = remote
         self.local = local
+    }
+}
+
+extension ConfiguredEndpoints: ByteCodable {
+    package init(from reader: inout ByteReader) throws(DecodingFailure) {
+        self.init(
+            remote: try reader.storedEndpoints(),
+            local: try reader.optional { reader throws(DecodingFailure) in try reader.storedEndpoints() })
+    }
+
+    package func write(to bytes: inout [UInt8]) {
+        bytes.write(list: remote) { $0.write($1) }
+        bytes.write(optional: local) { $0.write(list: $1) { $0.write($1) } }
     }
 }
 
@@ -58,32 +87,31 @@ package struct RegionRecord: Equatable, Sendable {
     package var lastPromotion: Promotion?
 }
 
-extension RegionRecord {
+extension RegionRecord: RegionRow {
+    package static let prefix: [UInt8] = [1]
     private static let format: UInt8 = 1
 
-    func encode() -> [UInt8] {
-        var writer = [UInt8](capacity: 2_048)
-        writer.write(Self.format)
-        writer.write(region)
-        writer.write(configuredEndpoints)
-        writer.write(members)
-        writer.write(isPaused)
-        writer.write(session)
-        writer.write(localHistoryID)
-        writer.write(remoteHistoryID)
-        writer.write(optional: lastPromotion) { $0.write($1) }
-        return writer
+    static func key(of name: String) -> RowKey<Self> { makeKey { $0.write(raw: name.utf8.span.bytes) } }
+
+    package init(from reader: inout ByteReader) throws(DecodingFailure) {
+        try reader.expect(Self.format)
+        self.init(
+            region: try reader.read(), configuredEndpoints: try reader.read(),
+            members: try reader.read(), isPaused: try reader.flag(),
+            session: try reader.number(), localHistoryID: try reader.number(), remoteHistoryID: try reader.number(),
+            lastPromotion: try reader.read())
     }
 
-    init(decoding bytes: RawSpan) throws(DecodingFailure) {
-        self = try ByteReader.decode(bytes) { reader throws(DecodingFailure) in
-            try reader.expect(Self.format)
-            return RegionRecord(
-                region: try reader.region(), configuredEndpoints: try reader.configuredEndpoints(),
-                members: try reader.regionMembership(), isPaused: try reader.flag(),
-                session: try reader.number(), localHistoryID: try reader.number(), remoteHistoryID: try reader.number(),
-                lastPromotion: try reader.optional { reader throws(DecodingFailure) in try reader.promotion() })
-        }
+    package func write(to bytes: inout [UInt8]) {
+        bytes.write(Self.format)
+        bytes.write(region)
+        bytes.write(configuredEndpoints)
+        bytes.write(members)
+        bytes.write(isPaused)
+        bytes.write(session)
+        bytes.write(localHistoryID)
+        bytes.write(remoteHistoryID)
+        bytes.write(lastPromotion)
     }
 }
 
@@ -96,43 +124,28 @@ struct RegionTokenRecord: Equatable, Sendable {
     var expiresAt: Timestamp
     /// The cluster that used the token; nil while it is unused.
     var clusterID: String?
-
-    func encode() -> [UInt8] {
-        var writer = [UInt8](capacity: 64)
-        writer.write(Self.format)
-        writer.write(key)
-        writer.write(expiresAt)
-        writer.write(optional: clusterID) { $0.write($1) }
-        return writer
-    }
-
-    init(key: Digest, expiresAt: Timestamp, clusterID: String? = nil) {
-        self.key = key
-        self.expiresAt = expiresAt
-        self.clusterID = clusterID
-    }
-
-    init(decoding bytes: RawSpan) throws(DecodingFailure) {
-        self = try ByteReader.decode(bytes) { reader throws(DecodingFailure) in
-            try reader.expect(Self.format)
-            return RegionTokenRecord(
-                key: try reader.digest(), expiresAt: try reader.timestamp(),
-                clusterID: try reader.optionalText(max: StateLimits.clusterIDBytesMax))
-        }
-    }
 }
 
-extension ByteWriter {
-    mutating func write(_ region: Region) {
-        write(region.name)
-        write(region.clusterID)
-        write(region.caPEM)
-        write(list: region.endpoints) { $0.write($1) }
+extension RegionTokenRecord: RegionRow {
+    static let prefix: [UInt8] = [2]
+
+    /// Hashes the token, because LMDB keys are stored unencrypted.
+    static func key(of token: Digest) -> RowKey<Self> { makeKey { $0.write(SHA256.hash(token.bytes.span.bytes)) } }
+
+    var rowKey: RowKey<Self> { Self.key(of: key) }
+
+    init(from reader: inout ByteReader) throws(DecodingFailure) {
+        try reader.expect(Self.format)
+        self.init(
+            key: try reader.digest(), expiresAt: try reader.timestamp(),
+            clusterID: try reader.optionalText(max: StateLimits.clusterIDBytesMax))
     }
 
-    mutating func write(_ configured: ConfiguredEndpoints) {
-        write(list: configured.remote) { $0.write($1) }
-        write(optional: configured.local) { $0.write(list: $1) { $0.write($1) } }
+    func write(to bytes: inout [UInt8]) {
+        bytes.write(Self.format)
+        bytes.write(key)
+        bytes.write(expiresAt)
+        bytes.write(optional: clusterID)
     }
 }
 
@@ -144,19 +157,6 @@ extension Region {
 
 extension ByteReader {
     package mutating func regionName() throws(DecodingFailure) -> String { try text(max: StateLimits.regionBytesMax) }
-
-    mutating func region() throws(DecodingFailure) -> Region {
-        Region(
-            name: try regionName(), clusterID: try text(max: StateLimits.clusterIDBytesMax),
-            caPEM: try text(max: StateLimits.certificateBytesMax),
-            endpoints: try storedEndpoints())
-    }
-
-    mutating func configuredEndpoints() throws(DecodingFailure) -> ConfiguredEndpoints {
-        ConfiguredEndpoints(
-            remote: try storedEndpoints(),
-            local: try optional { reader throws(DecodingFailure) in try reader.storedEndpoints() })
-    }
 
     mutating func storedEndpoints() throws(DecodingFailure) -> [NodeAddress] {
         try list(max: StateLimits.regionEndpointsMax) { reader throws(DecodingFailure) in try reader.nodeAddress() }

@@ -40,7 +40,7 @@ private enum OverwriteTag: UInt8 {
 /// Replaces the optional key of a target that is a rule's replica.
 private let ruleTargetTag: UInt8 = 2
 
-extension ByteWriter {
+extension [UInt8] {
     private mutating func write(_ tag: RegionCommandTag) { write(tag.rawValue) }
 
     mutating func write(_ command: RegionCommand) {
@@ -52,8 +52,8 @@ extension ByteWriter {
         case .pair(let region, let token, let configuredEndpoints):
             write(RegionCommandTag.pair)
             write(region)
-            write(optional: token) { $0.write($1) }
-            write(optional: configuredEndpoints) { $0.write($1) }
+            write(token)
+            write(configuredEndpoints)
         case .setPaused(let isPaused, let region):
             write(RegionCommandTag.setPaused)
             write(isPaused)
@@ -131,7 +131,9 @@ extension ByteWriter {
             write(list: settlements) { $0.write($1) }
         }
     }
+}
 
+extension ByteWriter {
     /// An optional expiry is marked by a zero byte. This is unambiguous, because a value starts with the length of its
     /// key reference, which is never empty.
     mutating func write(replica copy: SecretCopy<ReplicaValue>) {
@@ -145,7 +147,7 @@ extension ByteWriter {
         }
     }
 
-    private mutating func write(_ request: ReplicaRequest) {
+    fileprivate mutating func write(_ request: ReplicaRequest) {
         write(request.targets)
         guard let requester = request.requester else { return write(request.isForced) }
         write(OverwriteTag.forcedByRequester.rawValue)
@@ -165,14 +167,10 @@ extension ByteReader {
         guard let tag = RegionCommandTag(rawValue: try number()) else { throw .unknownValue }
         switch tag {
         case .createToken: return .createToken(key: try digest(), expiresAt: try timestamp())
-        case .pair:
-            return .pair(
-                try region(), token: try optional { reader throws(DecodingFailure) in try reader.digest() },
-                configuredEndpoints: try optional { reader throws(DecodingFailure) in try reader.configuredEndpoints() }
-            )
+        case .pair: return .pair(try read(), token: try read(), configuredEndpoints: try read())
         case .setPaused: return .setPaused(try flag(), region: try regionName())
         case .setEndpoints: return .setEndpoints(try storedEndpoints(), region: try regionName())
-        case .setMembers: return .setMembers(try regionMembership(), region: try regionName())
+        case .setMembers: return .setMembers(try read(), region: try regionName())
         case .setLevel: return .setLevel(FeatureLevel(rawValue: try number()), region: try regionName())
         case .removeRegion: return .removeRegion(region: try regionName())
         case .beginPromotion: return .beginPromotion(from: try regionName(), number: try number())
@@ -226,7 +224,7 @@ extension ByteReader {
     }
 
     mutating func regionNames() throws(DecodingFailure) -> [String] {
-        try list(max: StateLimits.regionsPerRequestMax) { reader throws(DecodingFailure) in try reader.regionName() }
+        try texts(max: StateLimits.regionsPerRequestMax, bytesMax: StateLimits.regionBytesMax)
     }
 
     private mutating func replicaRequest() throws(DecodingFailure) -> ReplicaRequest {

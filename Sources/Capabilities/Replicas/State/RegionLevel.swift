@@ -5,31 +5,26 @@ package import State
 /// The feature level that a paired region reported in its last greeting. Since ``FeatureLevel/v0_9``.
 ///
 /// The level is kept in the replicated state because any node may change a shared account, while only the leader talks
-/// to the region. The row is in the table `regions`, keyed by the region's name.
+/// to the region.
 struct RegionLevel: Equatable {
     private static let format: UInt8 = 1
 
     var level: FeatureLevel
-
-    static func key(of region: String) -> ShortBytes {
-        ShortBytes {
-            $0.write(UInt8(18))
-            $0.write(region)
-        }
-    }
-
-    func encode(to writer: inout some ByteWriter) {
-        writer.write(Self.format)
-        writer.write(level.rawValue)
-    }
 }
 
-extension RegionLevel {
-    init(decoding bytes: RawSpan) throws(DecodingFailure) {
-        self = try ByteReader.decode(bytes) { reader throws(DecodingFailure) in
-            try reader.expect(Self.format)
-            return RegionLevel(level: FeatureLevel(rawValue: try reader.number()))
-        }
+extension RegionLevel: RegionRow {
+    static let prefix: [UInt8] = [18]
+
+    static func key(of region: String) -> RowKey<Self> { makeKey { $0.write(region) } }
+
+    init(from reader: inout ByteReader) throws(DecodingFailure) {
+        try reader.expect(Self.format)
+        self.init(level: FeatureLevel(rawValue: try reader.number()))
+    }
+
+    func write(to bytes: inout [UInt8]) {
+        bytes.write(Self.format)
+        bytes.write(level.rawValue)
     }
 }
 
@@ -40,10 +35,7 @@ extension ReplicaQueries {
     }
 
     package func level(ofRegion name: String, in txn: borrowing some Transaction & ~Copyable) throws -> FeatureLevel? {
-        guard let row = try store.open(store.tables.regions, key: RegionLevel.key(of: name).span.bytes, in: txn) else {
-            return nil
-        }
-        return try store.decode(store.tables.regions) { try RegionLevel(decoding: row.span.bytes) }.level
+        try store.get(RegionLevel.key(of: name), in: txn)?.level
     }
 }
 
@@ -52,15 +44,7 @@ extension Transition {
         -> Outcome
     {
         _ = try requireRegion(name, in: txn)
-        try seal(tables.regions, key: RegionLevel.key(of: name).span.bytes, in: &txn) {
-            RegionLevel(level: level).encode(to: &$0)
-        }
+        try put(RegionLevel(level: level), at: RegionLevel.key(of: name), in: &txn)
         return .done
-    }
-
-    mutating func removeLevel(ofRegion name: String, in txn: inout WriteTransaction) throws {
-        let key = RegionLevel.key(of: name)
-        guard try tables.regions.raw.contains(key.span.bytes, in: txn) else { return }
-        try delete(tables.regions, key: key.span.bytes, in: &txn)
     }
 }

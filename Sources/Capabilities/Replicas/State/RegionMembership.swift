@@ -29,19 +29,17 @@ package struct RegionMembership: Equatable, Sendable {
     }
 }
 
-extension ByteWriter {
-    package mutating func write(_ members: RegionMembership) {
-        write(list: members.activeNodeIDs) { $0.write($1.raw) }
-        write(members.lastRemovalAt)
-    }
-}
-
-extension ByteReader {
-    package mutating func regionMembership() throws(DecodingFailure) -> RegionMembership {
-        RegionMembership(
-            activeNodeIDs: try list(max: StateLimits.regionEndpointsMax) { reader throws(DecodingFailure) in
+extension RegionMembership: ByteCodable {
+    package init(from reader: inout ByteReader) throws(DecodingFailure) {
+        self.init(
+            activeNodeIDs: try reader.list(max: StateLimits.regionEndpointsMax) { reader throws(DecodingFailure) in
                 NodeID(try reader.number())
             },
-            lastRemovalAt: try timestamp())
+            lastRemovalAt: try reader.timestamp())
+    }
+
+    package func write(to bytes: inout [UInt8]) {
+        bytes.write(list: activeNodeIDs) { $0.write($1.raw) }
+        bytes.write(lastRemovalAt)
     }
 }

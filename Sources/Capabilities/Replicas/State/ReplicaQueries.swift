@@ -15,16 +15,14 @@ package struct ReplicaQueries: Sendable {
     package let store: StateStore
 
     /// All paired regions, ordered by name.
-    package func regions() throws -> [RegionRecord] { try store.environment.read { txn in try regions(in: txn) } }
+    package func regions() throws -> [RegionRecord] { try store.rows(RegionRecord.all) }
 
     package func region(_ name: String) throws -> RegionRecord? {
         try store.environment.read { txn in try region(name, in: txn) }
     }
 
     /// The keys of all stored pairing tokens, including used ones.
-    package func regionTokenKeys() throws -> [Digest] {
-        try store.environment.read { txn in try regionTokens(in: txn).map(\.record.key) }
-    }
+    package func regionTokenKeys() throws -> [Digest] { try store.rows(RegionTokenRecord.all).map(\.key) }
 
     /// The number of secrets with changes pending for a region, and the time of the oldest change.
     package func backlog(of region: String) throws -> (count: Int, since: Timestamp?) {
@@ -121,28 +119,11 @@ package struct ReplicaQueries: Sendable {
     package func region(_ name: String, in txn: borrowing some Transaction & ~Copyable) throws -> RegionRecord? {
         // The name comes from a request. No row has a name that exceeds the limit.
         guard name.utf8.count <= StateLimits.regionBytesMax else { return nil }
-        guard let plaintext = try store.open(store.tables.regions, key: StateKeys.region(name).span.bytes, in: txn)
-        else {
-            return nil
-        }
-        return try store.decode(store.tables.regions) { try RegionRecord(decoding: plaintext.span.bytes) }
+        return try store.get(RegionRecord.key(of: name), in: txn)
     }
 
     package func regions(in txn: borrowing some Transaction & ~Copyable) throws -> [RegionRecord] {
-        try regionRows(prefix: StateKeys.region(""), in: txn).map { row in
-            try store.decode(store.tables.regions) { try RegionRecord(decoding: row.plaintext.span.bytes) }
-        }
-    }
-
-    func regionTokens(in txn: borrowing some Transaction & ~Copyable) throws -> [(
-        key: [UInt8], record: RegionTokenRecord
-    )] {
-        try regionRows(prefix: StateKeys.regionTokens, in: txn).map { row in
-            (
-                row.key,
-                try store.decode(store.tables.regions) { try RegionTokenRecord(decoding: row.plaintext.span.bytes) }
-            )
-        }
+        try store.rows(RegionRecord.all, in: txn)
     }
 
     package func regionRows(

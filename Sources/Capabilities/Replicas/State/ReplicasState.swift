@@ -1,5 +1,4 @@
 package import ByteCodec
-internal import Crypto
 internal import LMDB
 internal import ParameterStore
 internal import Secrets
@@ -8,14 +7,20 @@ package import State
 /// The commands and tables that regions and replicas add to the replicated state. ``ReplicasSecretObserver`` connects them to
 /// secrets.
 package enum ReplicasState {
-    /// - Parameter commands: Further command families that write these tables, which the module `Standby` defines.
-    package static func description(adding commands: [any StateCommand.Type] = []) -> StateDescription {
+    private static let rows: [any StateRow.Type] = [
+        RegionTokenRecord.self, RegionRecord.self, RegionLevel.self, RegionSuccession.self,
+    ]
+
+    /// The arguments are the commands and rows that the module `Standby` defines for these tables.
+    package static func description(adding commands: [any StateCommand.Type] = [], rows: [any StateRow.Type] = [])
+        -> StateDescription
+    {
         StateDescription(
             commands: [RegionCommand.self, AccountReplicaCommand.self, StandbyCommand.self, SuccessionCommand.self]
                 + commands,
             answers: [RegionAnswer.self],
             refusals: [RegionFailure.self, StandbyFailure.self, SwitchOverFailure.self],
-            tables: [.regions, .replication, .deliveries], observers: [PairedRegions()],
+            tables: [.regions, .replication, .deliveries], rows: Self.rows + rows, observers: [PairedRegions()],
             salvage: { try $0.salvageReplicas() },
             listOverdueDeletions: { store, time, limit in
                 try store.replicas.expiredReplacedParameters(by: time, limit: limit).map {
@@ -32,10 +37,7 @@ extension StateTables {
 }
 
 extension TableDescription {
-    /// Row type byte, then the row's name -> sealed ``RegionRecord``, ``RegionTokenRecord``, ``AccountLink``,
-    /// ``ReplacedSecret`` and others.
-    ///
-    /// The type bytes 1 to 6, 16 to 27 and 50 to 63 are taken, and are never reused.
+    /// Prefix of the row type, then its key -> a sealed ``RegionRow``.
     static let regions = TableDescription("regions", snapshotOrder: 14, sweep: .regionRows, verify: nil)
     /// Resource number -> sealed ``SecretReplication``.
     package static let replication = TableDescription(
@@ -74,26 +76,8 @@ extension SweepRule {
         })
 }
 
-/// The keys of the tables `regions` and `deliveries`.
+/// The keys of the table `deliveries`. Unlike a ``RowKey``, they do not allocate, since every replicated write needs one.
 extension StateKeys {
-    /// The prefix byte separates regions from tokens.
-    static func region(_ name: String) -> ShortBytes {
-        ShortBytes {
-            $0.write(UInt8(1))
-            $0.write(raw: name.utf8.span.bytes)
-        }
-    }
-
-    /// The key prefix of pairing tokens.
-    static let regionTokens = ShortBytes { $0.write(UInt8(2)) }
-
-    /// Hashes the token, because LMDB keys are stored unencrypted.
-    static func regionToken(_ token: Digest) -> ShortBytes {
-        var key = regionTokens
-        key.write(SHA256.hash(token.bytes.span.bytes))
-        return key
-    }
-
     /// The key prefix of a region's deliveries.
     package static func deliveries(to region: String) -> ShortBytes { ShortBytes { $0.write(region) } }
 

@@ -45,15 +45,15 @@ extension Transition {
     private mutating func createToken(_ key: Digest, expiresAt: Timestamp, in txn: inout WriteTransaction) throws
         -> Outcome
     {
-        let tokens = try store.replicas.regionTokens(in: txn)
+        let tokens = try store.rows(RegionTokenRecord.all, in: txn)
         let expired = tokens.filter {
-            $0.record.expiresAt.adding(milliseconds: StateLimits.joinTokenRetentionMilliseconds) <= mutation.at
+            $0.expiresAt.adding(milliseconds: StateLimits.joinTokenRetentionMilliseconds) <= mutation.at
         }
         guard tokens.count - expired.count < StateLimits.regionTokensMax else {
             throw RegionFailure.tooManyTokens.asFailure
         }
-        for token in expired { try delete(tables.regions, key: token.key.span.bytes, in: &txn) }
-        try save(RegionTokenRecord(key: key, expiresAt: expiresAt), at: StateKeys.regionToken(key), in: &txn)
+        for token in expired { try delete(token.rowKey, in: &txn) }
+        try put(RegionTokenRecord(key: key, expiresAt: expiresAt), at: RegionTokenRecord.key(of: key), in: &txn)
         return .done
     }
 
@@ -68,7 +68,7 @@ extension Transition {
             guard tokenRecord.clusterID == nil else { return .done }
             try checkRegionIdentity(existingRecord, region, in: txn)
             tokenRecord.clusterID = region.clusterID
-            try save(tokenRecord, at: StateKeys.regionToken(token), in: &txn)
+            try put(tokenRecord, at: RegionTokenRecord.key(of: token), in: &txn)
         } else {
             try checkRegionIdentity(existingRecord, region, in: txn)
         }
@@ -87,11 +87,9 @@ extension Transition {
     private func requireToken(
         _ token: Digest, validFor region: Region, _ existingRecord: RegionRecord?, in txn: borrowing WriteTransaction
     ) throws -> RegionTokenRecord {
-        let key = StateKeys.regionToken(token)
-        guard let row = try store.open(tables.regions, key: key.span.bytes, in: txn) else {
+        guard let record = try store.get(RegionTokenRecord.key(of: token), in: txn) else {
             throw RegionFailure.tokenUnknown.asFailure
         }
-        let record = try store.decode(tables.regions) { try RegionTokenRecord(decoding: row.span.bytes) }
         if let clusterID = record.clusterID {
             guard clusterID == region.clusterID, existingRecord?.region.caPEM == region.caPEM else {
                 throw RegionFailure.tokenUsed.asFailure
@@ -138,11 +136,11 @@ extension Transition {
             try save(row.replication, of: row.resource, in: &txn)
         }
         for key in try deliveryKeys(to: name, in: txn) { try delete(tables.deliveries, key: key.span.bytes, in: &txn) }
-        try delete(tables.regions, key: StateKeys.region(name).span.bytes, in: &txn)
-        try removeLevel(ofRegion: name, in: &txn)
+        try delete(RegionRecord.key(of: name), in: &txn)
+        try delete(RegionLevel.key(of: name), in: &txn)
         try removeStandbyRows(of: name, in: &txn)
         try endSwitchOvers(with: name, in: &txn)
-        try deleteRegionRows(RegionSuccession.key(of: name), in: &txn)
+        try delete(RegionSuccession.key(of: name), in: &txn)
         try removeResumeHold(of: name, in: &txn)
         try stopSharingAccounts(with: name, in: &txn)
         return .done
@@ -275,13 +273,7 @@ extension Transition {
     }
 
     package mutating func save(_ record: RegionRecord, in txn: inout WriteTransaction) throws {
-        try seal(
-            tables.regions, key: StateKeys.region(record.region.name).span.bytes, plaintext: record.encode().span.bytes,
-            in: &txn)
-    }
-
-    private mutating func save(_ token: RegionTokenRecord, at key: ShortBytes, in txn: inout WriteTransaction) throws {
-        try seal(tables.regions, key: key.span.bytes, plaintext: token.encode().span.bytes, in: &txn)
+        try put(record, at: RegionRecord.key(of: record.region.name), in: &txn)
     }
 
     /// The numbers of the resources that have a replica in a region.

@@ -146,11 +146,11 @@ struct RegionFormatTests {
             localHistoryID: 2,
             remoteHistoryID: 3,
             lastPromotion: Promotion(epoch: 2, at: StoreFixture.start))
-        #expect(try RegionRecord(decoding: record.encode().span.bytes) == record)
+        #expect(try RegionRecord(decoding: record.encoded.span.bytes) == record)
         #expect(Self.home.encode() == [1, 1, 114, 0, 0, 0, 2, 1, 1, 115, 0])
         #expect(try AccountsHome(decoding: Self.home.encode().span.bytes) == Self.home)
         let tokens = [nil, "c"].map { RegionTokenRecord(key: .of("t"), expiresAt: StoreFixture.start, clusterID: $0) }
-        for token in tokens { #expect(try RegionTokenRecord(decoding: token.encode().span.bytes) == token) }
+        for token in tokens { #expect(try RegionTokenRecord(decoding: token.encoded.span.bytes) == token) }
         let key = SecretKey(account: StoreFixture.account, name: SecretReference.of("n").name)
         let deliveries = [DeliveryRow.Kind.changed, .removed, .detached(requestIndex: 4), .resendRequested].map {
             kind in
@@ -177,7 +177,7 @@ struct RegionFormatTests {
         for row in rows { #expect(try ReplicationRow(decoding: row.encode().span.bytes) == row) }
         #expect(
             Self.shortHash(
-                [record.encode()] + tokens.map { $0.encode() } + deliveries.map { $0.encode() }
+                [record.encoded] + tokens.map { $0.encoded } + deliveries.map { $0.encode() }
                     + rows.map { $0.encode() }) == "6660286c35a6")
     }
 

@@ -185,9 +185,9 @@ struct ReplicaGuardFormatTests {
             endsWith: [[31, 1, 114], digestBytes, [1]])
         try expect(.restoreReplaced(secret), endsWith: [[32], secretBytes])
         try expect(.setLevel(.v0_9, region: "r"), endsWith: [[45, 0, 8, 1, 114]])
-        let row = Self.bytes { RegionLevel(level: .v0_9).encode(to: &$0) }
+        let row = RegionLevel(level: .v0_9).encoded
         #expect(row == [1, 0, 8])
-        #expect(RegionLevel.key(of: "r").array == [18, 1, 114])
+        #expect(RegionLevel.key(of: "r").bytes == [18, 1, 114])
         let decoded = try RegionLevel(decoding: row.span.bytes)
         #expect(decoded.level == .v0_9)
         try expect(

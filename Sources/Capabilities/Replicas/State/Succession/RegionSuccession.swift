@@ -50,41 +50,19 @@ package struct RegionSuccession: Equatable, Sendable {
         if let approval, approval.timeline == id, now < approval.expiresAt { return true }
         return hasSteppedDown && predecessors.last?.timeline == id
     }
-
-    static func key(of region: String) -> ShortBytes {
-        ShortBytes {
-            $0.write(UInt8(50))
-            $0.write(region)
-        }
-    }
-
-    func encode(to writer: inout [UInt8]) {
-        writer.write(Self.format)
-        writer.write(optional: timeline) { $0.write($1) }
-        writer.write(list: predecessors) {
-            $0.write($1.timeline)
-            $0.write($1.members)
-            $0.write(list: $1.endpoints) { $0.write($1) }
-        }
-        writer.write(optional: approval) {
-            $0.write($1.timeline)
-            $0.write($1.expiresAt)
-        }
-        writer.write(hasSteppedDown)
-        writer.write(isChallenged)
-        writer.write(lastAnswerIndex)
-        writer.write(optional: acceptedLocalTimeline) { $0.write($1) }
-        writer.write(hasApprovedReturn)
-    }
 }
 
-extension RegionSuccession {
-    fileprivate init(from reader: inout ByteReader) throws(DecodingFailure) {
+extension RegionSuccession: RegionRow {
+    package static let prefix: [UInt8] = [50]
+
+    static func key(of region: String) -> RowKey<Self> { makeKey { $0.write(region) } }
+
+    package init(from reader: inout ByteReader) throws(DecodingFailure) {
         try reader.expect(Self.format)
         timeline = try reader.flag() ? try reader.clusterTimeline() : nil
         predecessors = try reader.list(max: Self.predecessorsMax) { reader throws(DecodingFailure) in
             Predecessor(
-                timeline: try reader.timelineID(), members: try reader.regionMembership(),
+                timeline: try reader.timelineID(), members: try reader.read(),
                 endpoints: try reader.storedEndpoints())
         }
         approval = try reader.flag() ? try Approval(timeline: reader.timelineID(), expiresAt: reader.timestamp()) : nil
@@ -94,10 +72,29 @@ extension RegionSuccession {
         acceptedLocalTimeline = try reader.flag() ? try reader.timelineID() : nil
         hasApprovedReturn = try reader.flag()
     }
+
+    package func write(to bytes: inout [UInt8]) {
+        bytes.write(Self.format)
+        bytes.write(optional: timeline) { $0.write($1) }
+        bytes.write(list: predecessors) {
+            $0.write($1.timeline)
+            $0.write($1.members)
+            $0.write(list: $1.endpoints) { $0.write($1) }
+        }
+        bytes.write(optional: approval) {
+            $0.write($1.timeline)
+            $0.write($1.expiresAt)
+        }
+        bytes.write(hasSteppedDown)
+        bytes.write(isChallenged)
+        bytes.write(lastAnswerIndex)
+        bytes.write(optional: acceptedLocalTimeline) { $0.write($1) }
+        bytes.write(hasApprovedReturn)
+    }
 }
 
 /// A region's answer to a cluster that claims to be its paired region. The raw values are stored and sent.
-package enum SuccessionVerdict: UInt8, Sendable {
+package enum SuccessionVerdict: UInt8, ByteCodable, Sendable {
     case accepted = 1
     /// The cluster that it would replace still answers.
     case refused = 2
@@ -105,11 +102,6 @@ package enum SuccessionVerdict: UInt8, Sendable {
     case superseded = 3
     /// For a cluster that has not claimed yet: the region would accept its claim.
     case approved = 4
-
-    package init(from reader: inout ByteReader) throws(DecodingFailure) {
-        guard let verdict = Self(rawValue: try reader.number()) else { throw .unknownValue }
-        self = verdict
-    }
 }
 
 extension ReplicaQueries {
@@ -118,13 +110,7 @@ extension ReplicaQueries {
     }
 
     func succession(ofRegion name: String, in txn: borrowing some Transaction & ~Copyable) throws -> RegionSuccession {
-        guard let row = try store.open(store.tables.regions, key: RegionSuccession.key(of: name).span.bytes, in: txn)
-        else {
-            return RegionSuccession()
-        }
-        return try store.decode(store.tables.regions) {
-            try ByteReader.decode(row.span.bytes, RegionSuccession.init(from:))
-        }
+        try store.get(RegionSuccession.key(of: name), in: txn) ?? RegionSuccession()
     }
 
     /// Returns the timeline of the cluster that may deliver for a region; nil until both have ``FeatureLevel/v0_11``.

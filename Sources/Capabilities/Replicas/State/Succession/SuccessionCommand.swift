@@ -29,7 +29,7 @@ extension SuccessionCommand: StandbyStateCommand {
         case 2:
             self = .acceptSuccessor(
                 region: region, try reader.flag() ? try reader.clusterTimeline() : nil,
-                replacing: try reader.flag() ? try reader.timelineID() : nil, members: try reader.regionMembership(),
+                replacing: try reader.flag() ? try reader.timelineID() : nil, members: try reader.read(),
                 endpoints: try reader.storedEndpoints())
         case 3: self = .approve(region: region, try reader.timelineID())
         case 4: self = .setChallenged(region: region, try reader.flag())

@@ -42,7 +42,7 @@ extension Transition {
             guard verdict == .accepted else { return try stepDown(after: verdict, of: region, in: &txn) }
             succession.acceptedLocalTimeline = id
         }
-        try save(succession, ofRegion: region, in: &txn)
+        try put(succession, at: RegionSuccession.key(of: region), in: &txn)
     }
 
     /// Leaves the cluster as a restore does, so that it changes nothing elsewhere until its operator resumes it.
@@ -55,14 +55,8 @@ extension Transition {
             var succession = try store.replicas.succession(ofRegion: name, in: txn)
             succession.acceptedLocalTimeline = nil
             succession.hasApprovedReturn = false
-            try save(succession, ofRegion: name, in: &txn)
+            try put(succession, at: RegionSuccession.key(of: name), in: &txn)
         }
-    }
-
-    private mutating func save(_ succession: RegionSuccession, ofRegion name: String, in txn: inout WriteTransaction)
-        throws
-    {
-        try seal(tables.regions, key: RegionSuccession.key(of: name).span.bytes, in: &txn, succession.encode)
     }
 }
 
