@@ -155,8 +155,7 @@ struct ReplicaFindings: Sendable {
     }
 
     private func failedReplicaFinding(row key: [UInt8], in txn: borrowing ReadTransaction) throws -> Finding? {
-        guard let plaintext = try store.open(store.tables.replication, key: key.span.bytes, in: txn) else { return nil }
-        let row = try ReplicationRow(decoding: plaintext.span.bytes)
+        guard let row = try store.replicas.replicationRow(at: key, in: txn) else { return nil }
         let arn = row.resource.arn(in: store.scope)
         for replica in row.replication.requestedReplicas {
             guard case .failed(let result) = replica.status, result != .superseded else { continue }
@@ -188,8 +187,7 @@ struct ReplicaFindings: Sendable {
     }
 
     private func failedCopyFinding(row key: [UInt8], in txn: borrowing ReadTransaction) throws -> Finding? {
-        guard let value = try store.tables.deliveries.raw.get(key.span.bytes, in: txn) else { return nil }
-        let row = try DeliveryRow(decoding: value)
+        guard let row = try store.get(RowKey<DeliveryRow>(stored: key), in: txn) else { return nil }
         guard let association = try store.replicas.failedAssociation(of: row, in: txn) else { return nil }
         let arn = row.resource.arn(in: store.scope)
         return Finding(

@@ -103,13 +103,12 @@ extension ComparisonRule {
     ]
 
     private static let regions: [Self] = [
-        .decoding("replication") { _, content, store in
-            let row = try ReplicationRow(decoding: content.span.bytes)
+        .decoding(ReplicationRow.self) { _, row, store in
             var summary = RowSummary(type: "replicas-of", name: row.resource.arn(in: store.scope))
             summary.set("regions", to: row.replication.requestedReplicas.map { "\($0.region) \($0.kmsKeyID ?? "")" })
             return summary.attributes.isEmpty ? nil : summary
         },
-        .exempt("deliveries", because: "it is a queue"),
+        .exempt(DeliveryRow.self, because: "it is a queue"),
         .decoding(RegionRecord.self) { _, record, _ in
             var summary = RowSummary(type: "region", name: record.region.name, uniqueID: record.region.clusterID)
             summary.set("certificate authority", to: [record.region.caPEM])
@@ -123,8 +122,7 @@ extension ComparisonRule {
             summary.attributes["rules", default: []].write(record.rules)
             return summary
         },
-        .decoding("regions", prefix: AccountLink.keyPrefix.array) { _, row, _ in
-            let link = try AccountLink(decoding: row.span.bytes)
+        .decoding(AccountLink.self) { _, link, _ in
             let arn = link.linkedARN.description
             var summary = RowSummary(type: "replication-with", name: arn, uniqueID: arn)
             if case .primary(let association) = link { summary.set("role", to: [association.role ?? ""]) }

@@ -8,8 +8,7 @@ package import State
 /// overwrite the row, so there is one row per secret and region, and the sender reads the secret's state at delivery
 /// time.
 package struct DeliveryRow: Equatable {
-
-    package enum Kind: Equatable {
+    package enum Kind: Equatable, Sendable {
         /// The secret changed, or the region has just been added as a replica.
         case changed
         /// Like `changed`, for a replica that was in sync and has all values up to the value number `deliveredUpToValueNumber`.
@@ -46,44 +45,6 @@ package struct DeliveryRow: Equatable {
     /// ``pendingSince``, or nil if only a read notification is pending.
     package var changedSince: Timestamp? { if case .read = kind { nil } else { pendingSince } }
 
-    func encode() -> [UInt8] {
-        var writer = [UInt8](capacity: 128)
-        writer.write(resource.kind.rawValue)
-        writer.write(logIndex)
-        writer.write(pendingSince)
-        writer.write(resource)
-        switch kind {
-        case .changed: writer.write(UInt8(1))
-        case .removed: writer.write(UInt8(2))
-        case .detached(let requestIndex):
-            writer.write(UInt8(3))
-            writer.write(requestIndex)
-        case .resendRequested: writer.write(UInt8(4))
-        case .behind(let deliveredUpToValueNumber):
-            writer.write(UInt8(5))
-            writer.write(deliveredUpToValueNumber)
-        case .read(let day):
-            writer.write(UInt8(6))
-            writer.write(day)
-        case .primaryDeleted(let claim):
-            writer.write(UInt8(7))
-            claim.write(to: &writer)
-        }
-        attribution?.write(to: &writer)
-        return writer
-    }
-
-    init(
-        logIndex: UInt64, pendingSince: Timestamp, resource: ReplicatedResource, kind: Kind,
-        attribution: ChangeAttribution? = nil
-    ) {
-        self.logIndex = logIndex
-        self.pendingSince = pendingSince
-        self.resource = resource
-        self.kind = kind
-        self.attribution = attribution
-    }
-
     /// Returns the row's log index if its kind is ``Kind/behind(deliveredUpToValueNumber:)``. Skips the name, since validating it
     /// takes longer than settling the row.
     static func logIndexIfBehind(decoding bytes: RawSpan) throws(DecodingFailure) -> UInt64? {
@@ -96,28 +57,63 @@ package struct DeliveryRow: Equatable {
             return try reader.number(UInt8.self) == 5 ? logIndex : nil
         }
     }
+}
 
-    package init(decoding bytes: RawSpan) throws(DecodingFailure) {
-        self = try ByteReader.decode(bytes) { reader throws(DecodingFailure) in
-            let resourceKind: ReplicatedResource.Kind = try reader.enumCase()
-            let logIndex = try reader.number(UInt64.self)
-            let since = try reader.timestamp()
-            let resource = try reader.resource(of: resourceKind)
-            let kind: Kind
-            switch try reader.number(UInt8.self) {
-            case 1: kind = .changed
-            case 2: kind = .removed
-            case 3: kind = .detached(requestIndex: try reader.number())
-            case 4: kind = .resendRequested
-            case 5: kind = .behind(deliveredUpToValueNumber: try reader.number())
-            case 6: kind = .read(try reader.day())
-            case 7: kind = .primaryDeleted(try reader.takeoverClaim())
-            default: throw .unknownValue
-            }
-            return DeliveryRow(
-                logIndex: logIndex, pendingSince: since, resource: resource, kind: kind,
-                attribution: reader.isAtEnd ? nil : try ChangeAttribution(from: &reader))
+extension DeliveryRow: StateRow {
+    package static let table = TableDescription.deliveries
+
+    package static func all(to region: String) -> RowKey<Self> {
+        RowKey(stored: StateKeys.deliveries(to: region).array)
+    }
+
+    package static func key(to region: String, resource number: UInt64) -> RowKey<Self> {
+        RowKey(stored: StateKeys.delivery(to: region, resource: number).array)
+    }
+
+    package init(from reader: inout ByteReader) throws(DecodingFailure) {
+        let resourceKind: ReplicatedResource.Kind = try reader.enumCase()
+        let logIndex = try reader.number(UInt64.self)
+        let since = try reader.timestamp()
+        let resource = try reader.resource(of: resourceKind)
+        let kind: Kind
+        switch try reader.number(UInt8.self) {
+        case 1: kind = .changed
+        case 2: kind = .removed
+        case 3: kind = .detached(requestIndex: try reader.number())
+        case 4: kind = .resendRequested
+        case 5: kind = .behind(deliveredUpToValueNumber: try reader.number())
+        case 6: kind = .read(try reader.day())
+        case 7: kind = .primaryDeleted(try reader.takeoverClaim())
+        default: throw .unknownValue
         }
+        self.init(
+            logIndex: logIndex, pendingSince: since, resource: resource, kind: kind,
+            attribution: reader.isAtEnd ? nil : try ChangeAttribution(from: &reader))
+    }
+
+    package func write(to bytes: inout [UInt8]) {
+        bytes.write(resource.kind.rawValue)
+        bytes.write(logIndex)
+        bytes.write(pendingSince)
+        bytes.write(resource)
+        switch kind {
+        case .changed: bytes.write(UInt8(1))
+        case .removed: bytes.write(UInt8(2))
+        case .detached(let requestIndex):
+            bytes.write(UInt8(3))
+            bytes.write(requestIndex)
+        case .resendRequested: bytes.write(UInt8(4))
+        case .behind(let deliveredUpToValueNumber):
+            bytes.write(UInt8(5))
+            bytes.write(deliveredUpToValueNumber)
+        case .read(let day):
+            bytes.write(UInt8(6))
+            bytes.write(day)
+        case .primaryDeleted(let claim):
+            bytes.write(UInt8(7))
+            claim.write(to: &bytes)
+        }
+        attribution?.write(to: &bytes)
     }
 }
 

@@ -1,5 +1,4 @@
 internal import ByteCodec
-internal import Keyring
 package import LMDB
 internal import Secrets
 package import State
@@ -28,8 +27,7 @@ package enum ReplicationGroup: RowGroup {
     )
         throws -> [Self: Timestamp]
     {
-        let plaintext = try store.keyring.openRecord(value, table: table.name, key: key.span.bytes)
-        let row = try store.decode(store.tables.replication) { try ReplicationRow(decoding: plaintext.span.bytes) }
+        let row = try store.decode(ReplicationRow.self, stored: value, at: key.span.bytes)
         var groups: [Self] = row.replication.successor.map { [.superseded(by: $0.region, row.resource.kind)] } ?? []
         if case .replica(let origin) = row.replication, origin.isOrphaned {
             groups.append(.orphaned(row.resource.account))

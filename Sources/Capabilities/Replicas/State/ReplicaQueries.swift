@@ -107,9 +107,8 @@ package struct ReplicaQueries: Sendable {
     )
         throws
     {
-        try store.tables.replication.raw.forEach(in: txn) { key, sealed in
-            let plaintext = try store.keyring.openRecord(sealed, table: store.tables.replication.name, key: key)
-            try body(try store.decode(store.tables.replication) { try ReplicationRow(decoding: plaintext.span.bytes) })
+        try store.scan(ReplicationRow.all, in: txn) { _, row in
+            try body(row)
             return .continue
         }
     }
@@ -163,8 +162,7 @@ package struct ReplicaQueries: Sendable {
     package func replicationRow(at key: [UInt8], in txn: borrowing some Transaction & ~Copyable) throws
         -> ReplicationRow?
     {
-        guard let number = StateKeys.number(decoding: key.span.bytes) else { return nil }
-        return try replicationRow(of: number, in: txn)
+        try store.get(RowKey(stored: key), in: txn)
     }
 
     /// Like ``replication(of:in:)``, but decrypts into the reusable `buffer`, replacing its contents.
@@ -237,8 +235,7 @@ package struct ReplicaQueries: Sendable {
     ) throws {
         let table = store.tables.replication
         try table.raw.forEach(prefix: RawSpan(), from: .after(StateKeys.number(number).array), in: txn) { key, sealed in
-            let plaintext = try store.keyring.openRecord(sealed, table: table.name, key: key)
-            let row = try store.decode(table) { try ReplicationRow(decoding: plaintext.span.bytes) }
+            let row = try store.decode(ReplicationRow.self, stored: sealed, at: key)
             guard let number = StateKeys.number(decoding: key) else { throw StoreError.corrupted(table: table.name) }
             return try body(LocalResource(number: number, id: row.resource), row.replication)
         }

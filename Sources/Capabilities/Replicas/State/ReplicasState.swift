@@ -9,6 +9,7 @@ package import State
 package enum ReplicasState {
     private static let rows: [any StateRow.Type] = [
         RegionTokenRecord.self, RegionRecord.self, RegionLevel.self, RegionSuccession.self,
+        DeliveryRow.self, ReplicationRow.self, AccountLink.self,
     ]
 
     /// The arguments are the commands and rows that the module `Standby` defines for these tables.

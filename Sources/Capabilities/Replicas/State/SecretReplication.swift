@@ -281,14 +281,6 @@ package struct ReplicationRow: Equatable {
     package var resource: ReplicatedResource
     package var replication: SecretReplication
 
-    func encode() -> [UInt8] {
-        var writer = [UInt8](capacity: 192)
-        writer.write(resource.kind.rawValue)
-        writer.write(resource)
-        replication.encode(to: &writer)
-        return writer
-    }
-
     /// Decodes only the replication state. Skips the name, since validating it takes as long as decrypting the row, and
     /// this runs on every write of a replicated secret.
     package static func replication(decoding bytes: RawSpan) throws(DecodingFailure) -> SecretReplication {
@@ -299,12 +291,20 @@ package struct ReplicationRow: Equatable {
     }
 }
 
-extension ReplicationRow {
-    package init(decoding bytes: RawSpan) throws(DecodingFailure) {
-        self = try ByteReader.decode(bytes) { reader throws(DecodingFailure) in
-            ReplicationRow(
-                resource: try reader.resource(of: try reader.enumCase()), replication: try reader.replication())
-        }
+extension ReplicationRow: StateRow {
+    package static let table = TableDescription.replication
+
+    package static func key(of resourceNumber: UInt64) -> RowKey<Self> { makeKey { $0.write(resourceNumber) } }
+
+    package init(from reader: inout ByteReader) throws(DecodingFailure) {
+        self.init(
+            resource: try reader.resource(of: try reader.enumCase()), replication: try reader.replication())
+    }
+
+    package func write(to bytes: inout [UInt8]) {
+        bytes.write(resource.kind.rawValue)
+        bytes.write(resource)
+        replication.encode(to: &bytes)
     }
 }
 

@@ -135,7 +135,7 @@ extension Transition {
             row.replication = .primary(replicas, former: formerPrimary)
             try save(row.replication, of: row.resource, in: &txn)
         }
-        for key in try deliveryKeys(to: name, in: txn) { try delete(tables.deliveries, key: key.span.bytes, in: &txn) }
+        try deleteAll(DeliveryRow.all(to: name), in: &txn)
         try delete(RegionRecord.key(of: name), in: &txn)
         try delete(RegionLevel.key(of: name), in: &txn)
         try removeStandbyRows(of: name, in: &txn)
@@ -304,15 +304,6 @@ extension Transition {
     )? {
         guard let row = try store.replicas.replicationRow(of: number, in: txn) else { return nil }
         return (LocalResource(number: number, id: row.resource), row.replication)
-    }
-
-    private func deliveryKeys(to region: String, in txn: borrowing WriteTransaction) throws -> [[UInt8]] {
-        var keys: [[UInt8]] = []
-        try tables.deliveries.raw.forEach(prefix: StateKeys.deliveries(to: region).span.bytes, in: txn) { key, _ in
-            keys.append(key.withUnsafeBytes { [UInt8]($0) })
-            return .continue
-        }
-        return keys
     }
 }
 

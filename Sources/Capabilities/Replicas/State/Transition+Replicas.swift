@@ -200,9 +200,7 @@ extension Transition {
         in txn: inout WriteTransaction
     ) throws {
         for replica in try store.replicas.replication(of: resource.number, in: txn)?.replicas ?? [] {
-            try delete(
-                tables.deliveries, key: StateKeys.delivery(to: replica.region, resource: resource.number).span.bytes,
-                in: &txn)
+            try delete(DeliveryRow.key(to: replica.region, resource: resource.number), in: &txn)
             // The successor may not know this replica.
             if replica.region != successor.region {
                 try announceRoleChange(of: resource, to: [replica.region], in: &txn)
@@ -326,9 +324,11 @@ extension Transition {
     mutating func save(_ row: DeliveryRow, to region: String, of resourceNumber: UInt64, in txn: inout WriteTransaction)
         throws
     {
+        var value = [UInt8](capacity: 128)
+        row.write(to: &value)
         try put(
             tables.deliveries, key: StateKeys.delivery(to: region, resource: resourceNumber).span.bytes,
-            value: row.encode().span.bytes, in: &txn)
+            value: value.span.bytes, in: &txn)
     }
 
     package mutating func save(
@@ -340,10 +340,9 @@ extension Transition {
             let replicas = try store.replicas.replication(of: resource.number, in: txn)?.replicas, !replicas.isEmpty,
             replicas.allSatisfy(\.isRuleReplica)
         {
-            return try delete(tables.replication, key: StateKeys.number(resource.number).span.bytes, in: &txn)
+            return try delete(ReplicationRow.key(of: resource.number), in: &txn)
         }
-        let row = ReplicationRow(resource: resource.id, replication: replication).encode()
-        try seal(
-            tables.replication, key: StateKeys.number(resource.number).span.bytes, plaintext: row.span.bytes, in: &txn)
+        let row = ReplicationRow(resource: resource.id, replication: replication)
+        try seal(tables.replication, key: StateKeys.number(resource.number).span.bytes, in: &txn, row.write)
     }
 }

@@ -254,8 +254,7 @@ extension Transition {
         let updatedReplication = SecretReplication.primary(replicas, former: formerPrimary)
         replication = updatedReplication
         try save(updatedReplication, of: resource, in: &txn)
-        try delete(
-            tables.deliveries, key: StateKeys.delivery(to: region, resource: resource.number).span.bytes, in: &txn)
+        try delete(DeliveryRow.key(to: region, resource: resource.number), in: &txn)
     }
 
     /// What the local resource with a delivered resource's name is to the region that sent it.

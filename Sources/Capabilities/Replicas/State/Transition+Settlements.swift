@@ -68,9 +68,7 @@ extension Transition {
         // If the secret changed again after it was sent, measure its lag from now.
         if isFinal { row.pendingSince = mutation.at }
         if isFinal, settlement.logIndex == row.logIndex || RegionFaultInjector.isPlanted(.newerChangeSettled) {
-            try delete(
-                tables.deliveries, key: StateKeys.delivery(to: region, resource: settlement.resourceNumber).span.bytes,
-                in: &txn)
+            try delete(DeliveryRow.key(to: region, resource: settlement.resourceNumber), in: &txn)
         } else if isFinal || row != originalRow {
             try save(row, to: region, of: settlement.resourceNumber, in: &txn)
         }
@@ -116,9 +114,7 @@ extension Transition {
         }
         if settlement.result == .detached {
             replicas.remove(at: replicaIndex)
-            try delete(
-                tables.deliveries, key: StateKeys.delivery(to: region, resource: settlement.resourceNumber).span.bytes,
-                in: &txn)
+            try delete(DeliveryRow.key(to: region, resource: settlement.resourceNumber), in: &txn)
         } else {
             if mutation.level >= .v0_11, settlement.result == .nameTaken,
                 replicas[replicaIndex].deliveredUpToValueNumber != nil,

@@ -385,13 +385,10 @@ extension StandbyKeyQueries {
         throws -> (numbers: [UInt64], cursor: UInt64?)
     {
         try store.environment.read { txn in
-            var keys: [[UInt8]] = []
-            try store.tables.replication.raw.forEach(
-                prefix: RawSpan(), from: .after(StateKeys.number(cursor).array), in: txn
-            ) { key, _ in
-                keys.append(key.withUnsafeBytes { [UInt8]($0) })
-                return keys.count < StandbyKeysCommand.requeuedCountMax ? .continue : .stop
-            }
+            let keys = try store.keys(
+                ReplicationRow.all, from: .after(ReplicationRow.key(of: cursor).bytes),
+                limit: StandbyKeysCommand.requeuedCountMax, in: txn
+            ).map(\.bytes)
             var numbers: [UInt64] = []
             var lastNumber: UInt64?
             for key in keys {

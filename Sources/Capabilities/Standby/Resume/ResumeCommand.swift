@@ -150,8 +150,7 @@ extension Transition {
                     isNameReused: true, in: &txn)
                 // Withdraws the removals that this has queued, since the replicas belong to the recovered parameter.
                 for replica in row?.replication.replicas ?? [] where isSame {
-                    let key = StateKeys.delivery(to: replica.region, resource: number)
-                    try delete(tables.deliveries, key: key.span.bytes, in: &txn)
+                    try delete(DeliveryRow.key(to: replica.region, resource: number), in: &txn)
                 }
             }
         }

@@ -132,11 +132,7 @@ extension FunctionQueries {
     package func list(toCopyTo region: String, isSwitchingOver: Bool) throws -> [FunctionKey] {
         let rules = try store.standby.records(.outgoing).first { $0.region == region }
         return try list { number, txn in
-            guard
-                let plaintext = try store.open(
-                    store.tables.replication, key: StateKeys.number(number).span.bytes, in: txn)
-            else { return false }
-            let row = try ReplicationRow(decoding: plaintext.span.bytes)
+            guard let row = try store.replicas.replicationRow(of: number, in: txn) else { return false }
             if isSwitchingOver, try store.switchOver.movesRotation(of: number, row, to: region, in: txn) { return true }
             return row.replication.replicas.contains {
                 $0.region == region && ($0.isRuleReplica || rules?.covers(row.resource) == true)

@@ -66,10 +66,8 @@ extension SwitchOverQueries {
                     continue
                 }
                 for entry in entries.prefix(limit - resources.count) {
-                    guard let row = try store.open(store.tables.replication, key: entry.key.span.bytes, in: txn) else {
-                        continue
-                    }
-                    resources.append((try ReplicationRow(decoding: row.span.bytes).resource, region))
+                    guard let row = try store.replicas.replicationRow(at: entry.key, in: txn) else { continue }
+                    resources.append((row.resource, region))
                 }
             }
             return resources

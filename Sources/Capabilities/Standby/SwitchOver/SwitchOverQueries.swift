@@ -195,11 +195,8 @@ package struct SwitchOverQueries: Sendable {
     {
         if RegionFaultInjector.isPlanted(.handoverBeforeDrain) { return nil }
         var count = try store.replicas.regionRows(prefix: PendingAccount.keyPrefix(of: target), in: txn).count
-        try store.tables.deliveries.raw.forEach(prefix: StateKeys.deliveries(to: target).span.bytes, in: txn) {
-            _, row in
-            if try store.decode(store.tables.deliveries, { try DeliveryRow(decoding: row) }).changedSince != nil {
-                count += 1
-            }
+        try store.scan(DeliveryRow.all(to: target), in: txn) { _, row in
+            if row.changedSince != nil { count += 1 }
             return .continue
         }
         return count == 0 ? nil : .waiting(for: "region \(target) to confirm the last changes (\(count) left)")

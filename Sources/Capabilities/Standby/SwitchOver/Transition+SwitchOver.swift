@@ -110,8 +110,7 @@ extension Transition {
             try setRotation(rotation, ofReplica: record, in: &txn)
         }
         for replica in replication.replicas {
-            let key = StateKeys.delivery(to: replica.region, resource: resource.number)
-            try delete(tables.deliveries, key: key.span.bytes, in: &txn)
+            try delete(DeliveryRow.key(to: replica.region, resource: resource.number), in: &txn)
         }
         return true
     }

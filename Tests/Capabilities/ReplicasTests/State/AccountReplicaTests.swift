@@ -67,7 +67,7 @@ struct AccountReplicaTests {
             (.replica(of: secret.arn, wasAssociated: true), [[1], arn, [0, 1]]),
         ]
         for (link, parts) in links {
-            let bytes = written { link.encode(to: &$0) }
+            let bytes = link.encoded
             #expect(try bytes == Array(parts.joined()) && AccountLink(decoding: bytes.span.bytes) == link)
         }
         let commands: [(AccountReplicaCommand, [[UInt8]])] = [

@@ -158,7 +158,7 @@ struct RegionFormatTests {
                 logIndex: 1, pendingSince: StoreFixture.start, resource: .secret(key, SecretReference.of("n").suffix),
                 kind: kind)
         }
-        for row in deliveries { #expect(try DeliveryRow(decoding: row.encode().span.bytes) == row) }
+        for row in deliveries { #expect(try DeliveryRow(decoding: row.encoded.span.bytes) == row) }
         let origin = SecretReplication.Origin(
             region: "r", requestIndex: 5, promotionEpoch: 2, otherReplicas: Self.request.targets)
         let statuses: [SecretReplication.Status] = [.inProgress, .inSync, .failed(.nameTaken)]
@@ -174,11 +174,11 @@ struct RegionFormatTests {
         .map { replication in
             ReplicationRow(resource: .secret(key, SecretReference.of("n").suffix), replication: replication)
         }
-        for row in rows { #expect(try ReplicationRow(decoding: row.encode().span.bytes) == row) }
+        for row in rows { #expect(try ReplicationRow(decoding: row.encoded.span.bytes) == row) }
         #expect(
             Self.shortHash(
-                [record.encoded] + tokens.map { $0.encoded } + deliveries.map { $0.encode() }
-                    + rows.map { $0.encode() }) == "6660286c35a6")
+                [record.encoded] + tokens.map { $0.encoded } + deliveries.map { $0.encoded }
+                    + rows.map { $0.encoded }) == "6660286c35a6")
     }
 
     @Test("a replica's last-read day has a stable encoding in commands, the queue and the primary's row")
@@ -193,18 +193,18 @@ struct RegionFormatTests {
         let suffix = SecretReference.of("n").suffix
         let waiting = DeliveryRow(
             logIndex: 1, pendingSince: StoreFixture.start, resource: .secret(key, suffix), kind: .read(day))
-        #expect(try DeliveryRow(decoding: waiting.encode().span.bytes) == waiting)
-        #expect(Array(waiting.encode().suffix(5)) == [6] + dayBytes)
+        #expect(try DeliveryRow(decoding: waiting.encoded.span.bytes) == waiting)
+        #expect(Array(waiting.encoded.suffix(5)) == [6] + dayBytes)
 
         let replicas = [nil, day].map {
             SecretReplication.Replica(
                 region: "r", conflictPolicy: .none, requestIndex: 6, status: .inSync, lastAccessedDay: $0)
         }
         let row = ReplicationRow(resource: .secret(key, suffix), replication: .primary(replicas, former: nil))
-        #expect(try ReplicationRow(decoding: row.encode().span.bytes) == row)
+        #expect(try ReplicationRow(decoding: row.encoded.span.bytes) == row)
         let replica: [UInt8] = [1, 114, 0, 0, 0, 0, 0, 0, 0, 0, 0, 6, 0, 1]
         let expected: [[UInt8]] = [[3, 2], replica, [0], replica, [1], dayBytes, [0]]
-        #expect(row.encode().suffix(37).elementsEqual(expected.joined()))
+        #expect(row.encoded.suffix(37).elementsEqual(expected.joined()))
     }
 
     @Test("a copy with invalid versions fails to decode", arguments: 0..<3)

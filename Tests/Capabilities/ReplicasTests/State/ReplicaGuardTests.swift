@@ -225,8 +225,8 @@ struct ReplicaGuardFormatTests {
         for (replication, parts) in cases {
             let row = ReplicationRow(resource: .secret(key, secret.suffix), replication: replication)
             let end = Array(parts.joined())
-            #expect(try ReplicationRow(decoding: row.encode().span.bytes) == row)
-            #expect(Array(row.encode().suffix(end.count)) == end)
+            #expect(try ReplicationRow(decoding: row.encoded.span.bytes) == row)
+            #expect(Array(row.encoded.suffix(end.count)) == end)
         }
 
         let record = SecretRecord(

@@ -287,7 +287,7 @@ struct ReplicaRecoveryTests {
         let resource = try #require(try a.fixture.record("s")).localResource.id
         let row = ReplicationRow(resource: resource, replication: .replica(origin))
         let rowBytes: [UInt8] = [7, 1, 114, 0, 0, 0, 0, 0, 0, 0, 6, 0, 0, 0, 0, 0, 0, 1, 1, 3] + positionBytes
-        #expect(Array(row.encode().suffix(rowBytes.count)) == rowBytes)
-        #expect(try ReplicationRow(decoding: row.encode().span.bytes) == row)
+        #expect(Array(row.encoded.suffix(rowBytes.count)) == rowBytes)
+        #expect(try ReplicationRow(decoding: row.encoded.span.bytes) == row)
     }
 }

@@ -1,3 +1,4 @@
+import ByteCodec
 import Testing
 
 @testable import RegionLinks
@@ -69,6 +70,6 @@ struct RegionRestoreTests {
             logIndex: 1, pendingSince: StoreFixture.start,
             resource: .secret(SecretKey(account: account, name: secret.name), secret.suffix),
             kind: .behind(deliveredUpToValueNumber: 7))
-        #expect(Array(row.encode().dropFirst(17)) == name + [5, 0, 0, 0, 0, 0, 0, 0, 7])
+        #expect(Array(row.encoded.dropFirst(17)) == name + [5, 0, 0, 0, 0, 0, 0, 0, 7])
     }
 }

@@ -1,6 +1,6 @@
-import ByteCodec
+package import ByteCodec
 package import Secrets
-import State
+internal import State
 
 /// A secret's link to its primary or replica in another account. Each secret stores its own link, and values are copied
 /// while the two links point at each other.
@@ -23,46 +23,50 @@ package enum AccountLink: Equatable, Sendable {
     /// has this name.
     static let queueName = ""
 
-    /// The key of a secret's link in the table `regions`. These rows sort after the rows of shared accounts.
-    static func key(_ secretNumber: UInt64) -> ShortBytes {
-        var key = keyPrefix
-        key.write(secretNumber)
-        return key
-    }
-
-    static var keyPrefix: ShortBytes { ShortBytes { $0.write(UInt8(6)) } }
-
     var linkedARN: SecretARN {
         switch self {
         case .primary(let association): association.replica
         case .replica(let primary, _): primary
         }
     }
+}
 
-    func encode(to writer: inout [UInt8]) {
-        writer.write(Self.format)
-        writer.write(linkedARN)
-        switch self {
-        case .primary(let association):
-            writer.write(true)
-            writer.write(optional: association.role) { $0.write($1) }
-            writer.write(association.minimumLogIndex)
-            writer.write(association.result)
-        case .replica(_, let wasAssociated):
-            writer.write(false)
-            writer.write(wasAssociated)
+extension AccountLink: RegionRow {
+    package static let prefix: [UInt8] = [6]
+
+    /// Unlike a ``RowKey``, does not allocate, since every write of a secret looks for its link.
+    static func key(_ secretNumber: UInt64) -> ShortBytes {
+        ShortBytes {
+            $0.write(raw: prefix)
+            $0.write(secretNumber)
         }
     }
 
-    init(decoding bytes: RawSpan) throws(DecodingFailure) {
-        self = try ByteReader.decode(bytes) { reader throws(DecodingFailure) -> AccountLink in
-            try reader.expect(Self.format)
-            let linkedARN = try reader.arn()
-            guard try reader.flag() else { return .replica(of: linkedARN, wasAssociated: try reader.flag()) }
-            return .primary(
-                Association(
-                    replica: linkedARN, role: try reader.replicationRole(), minimumLogIndex: try reader.number(),
-                    result: try reader.deliveryResult()))
+    package init(from reader: inout ByteReader) throws(DecodingFailure) {
+        try reader.expect(Self.format)
+        let linkedARN = try reader.arn()
+        guard try reader.flag() else {
+            self = .replica(of: linkedARN, wasAssociated: try reader.flag())
+            return
+        }
+        self = .primary(
+            Association(
+                replica: linkedARN, role: try reader.replicationRole(), minimumLogIndex: try reader.number(),
+                result: try reader.deliveryResult()))
+    }
+
+    package func write(to bytes: inout [UInt8]) {
+        bytes.write(Self.format)
+        bytes.write(linkedARN)
+        switch self {
+        case .primary(let association):
+            bytes.write(true)
+            bytes.write(optional: association.role)
+            bytes.write(association.minimumLogIndex)
+            bytes.write(association.result)
+        case .replica(_, let wasAssociated):
+            bytes.write(false)
+            bytes.write(wasAssociated)
         }
     }
 }

@@ -58,14 +58,7 @@ package struct AccountReplicaQueries: Sendable {
     }
 
     package func hasAccountReplicas() throws -> Bool {
-        try store.environment.read { txn in
-            var hasLink = false
-            try store.tables.regions.raw.forEach(prefix: AccountLink.keyPrefix.span.bytes, in: txn) { _, _ in
-                hasLink = true
-                return .stop
-            }
-            return hasLink
-        }
+        try store.environment.read { try !store.keys(AccountLink.all, limit: 1, in: $0).isEmpty }
     }
 
     /// - Parameter number: The secret number of the last primary that the previous call returned; 0 to start.

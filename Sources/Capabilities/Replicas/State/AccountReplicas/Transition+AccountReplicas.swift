@@ -191,12 +191,10 @@ extension Transition {
     }
 
     private mutating func saveLink(_ record: SecretRecord, _ link: AccountLink, in txn: inout WriteTransaction) throws {
-        try seal(tables.regions, key: AccountLink.key(record.number).span.bytes, in: &txn) { link.encode(to: &$0) }
+        try seal(tables.regions, key: AccountLink.key(record.number).span.bytes, in: &txn, link.write)
     }
 
     private mutating func clearPendingCopy(_ pair: AccountPair, in txn: inout WriteTransaction) throws {
-        try delete(
-            tables.deliveries,
-            key: StateKeys.delivery(to: AccountLink.queueName, resource: pair.primary.number).span.bytes, in: &txn)
+        try delete(DeliveryRow.key(to: AccountLink.queueName, resource: pair.primary.number), in: &txn)
     }
 }

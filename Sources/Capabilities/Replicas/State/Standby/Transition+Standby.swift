@@ -166,7 +166,7 @@ extension Transition {
                 replica.region, needsClaim || mayBeFormerPrimary ? .primaryDeleted(claim) : .removed, of: resource,
                 in: &txn)
         }
-        try delete(tables.replication, key: StateKeys.number(resource.number).span.bytes, in: &txn)
+        try delete(ReplicationRow.key(of: resource.number), in: &txn)
     }
 
     private mutating func backfill(_ region: String, in txn: inout WriteTransaction) throws {
