@@ -128,11 +128,10 @@ extension ComparisonRule {
             if case .primary(let association) = link { summary.set("role", to: [association.role ?? ""]) }
             return summary
         },
-        .decoding("regions", prefix: ReplacedSecret.unindexedKeyPrefix.array, summarizeReplacedSecret),
-        .decoding("regions", prefix: ReplacedSecret.indexedKeyPrefix.array, summarizeReplacedSecret),
-        .decoding("regions", prefix: ReplacedParameter.Key.prefix.array) { _, row, store in
-            let id = try ReplacedParameter(decoding: row.span.bytes).parameter.id
-            return RowSummary(type: "replaced-parameter", name: id.arn(in: store.scope))
+        .decoding("regions", prefix: ReplacedSecret.unindexed.bytes, summarizeReplacedSecret),
+        .decoding("regions", prefix: ReplacedSecret.indexed.bytes, summarizeReplacedSecret),
+        .decoding(ReplacedParameter.self) { _, replaced, store in
+            RowSummary(type: "replaced-parameter", name: replaced.parameter.id.arn(in: store.scope))
         },
         .decoding("regions", prefix: StateKeys.accountSyncStates.array) { key, row, store in
             let account = try store.comparisons.account(inKey: Array(key.dropFirst()), of: "regions")
@@ -145,7 +144,7 @@ extension ComparisonRule {
         .exempt("regions", prefix: PendingAccount.keyPrefix.array, because: "it is a queue"),
         .exempt(RegionLevel.self, because: "a region reports its level in each greeting"),
         .exempt("regions", prefix: [20], because: "a primary announces its rules in each session"),
-        .exempt("regions", prefix: [21, 1], because: "it is the index of replaced secrets"),
+        .exempt(ReplacedSecretIndexEntry.self, because: "it is the index of replaced secrets"),
         .exempt("regions", prefix: [23], because: "regions compare their KMS keys in each session"),
         .exempt("regions", prefix: [25], because: "a region announces its switch-over in each session"),
         .exempt("regions", prefix: [26], because: "regions report their readiness every minute"),

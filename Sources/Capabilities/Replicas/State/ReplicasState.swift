@@ -10,6 +10,7 @@ package enum ReplicasState {
     private static let rows: [any StateRow.Type] = [
         RegionTokenRecord.self, RegionRecord.self, RegionLevel.self, RegionSuccession.self,
         DeliveryRow.self, ReplicationRow.self, AccountLink.self,
+        ReplacedSecret.self, ReplacedSecretIndexEntry.self, ReplacedParameter.self,
     ]
 
     /// The arguments are the commands and rows that the module `Standby` defines for these tables.
@@ -70,7 +71,7 @@ extension SweepRule {
                         identity: stagedRow.content, at: Array(row.key.dropFirst(StateKeys.stagedRows.count))))
                 return rewrappedRow
             }
-            guard ReplacedSecret.keyPrefixes.contains(where: { row.key.starts(with: $0.array) }) else { return cost }
+            guard ReplacedSecret.ownPrefixes.contains(where: { row.key.starts(with: $0) }) else { return cost }
             return cost
                 + (try transition.rewrapDataKeys(
                     of: try ReplacedSecret(decoding: plaintext.span.bytes).record, in: &txn))

@@ -18,12 +18,11 @@ extension Salvage {
         for var secret in try store.replicas.replacedSecrets() {
             try store.environment.write { txn in
                 if let indexKey = secret.indexKey {
-                    try seal(secret.key.array, in: tables.regions, key: indexKey.array, &txn)
+                    let entry = ReplacedSecretIndexEntry(target: secret.key)
+                    try seal(entry.encoded, in: tables.regions, key: indexKey.bytes, &txn)
                 }
                 guard try keepReadableVersions(of: &secret.record, in: txn) else { return }
-                var row: [UInt8] = []
-                secret.encode(to: &row)
-                try seal(row, in: tables.regions, key: secret.key.array, &txn)
+                try seal(secret.encoded, in: tables.regions, key: secret.key.bytes, &txn)
             }
         }
         try salvageReplacedParameters()

@@ -21,37 +21,26 @@ extension Transition {
         guard days > 0 else { return try destroy(parameter, in: &txn) }
         let replaced = ReplacedParameter(
             region: region, replacedAt: mutation.at, deletionDate: mutation.at.adding(days: days), parameter: parameter)
-        let key = replaced.key.bytes
-        try seal(tables.regions, key: key.span.bytes, in: &txn) { replaced.encode(to: &$0) }
+        try put(replaced, at: replaced.key.rowKey, in: &txn)
         auditEvent(.parameterReplaced, on: id, region: region, error: nil)
     }
 
     mutating func restoreReplaced(_ id: ParameterID, at key: ReplacedParameter.Key, in txn: inout WriteTransaction)
         throws
     {
-        guard let replaced = try replacedParameter(at: key, in: txn), replaced.parameter.id == id else {
+        guard let replaced = try store.get(key.rowKey, in: txn), replaced.parameter.id == id else {
             throw StoreFailure.secretNotFound
         }
         try restore(replaced.parameter, in: &txn)
-        let rowKey = key.bytes
-        try delete(tables.regions, key: rowKey.span.bytes, in: &txn)
+        try delete(key.rowKey, in: &txn)
     }
 
     mutating func purgeReplacedParameters(_ keys: [ReplacedParameter.Key], in txn: inout WriteTransaction) throws {
         for key in keys where key.deletionDate <= mutation.at {
-            guard let replaced = try replacedParameter(at: key, in: txn) else { continue }
+            guard let replaced = try store.get(key.rowKey, in: txn) else { continue }
             try destroy(replaced.parameter, in: &txn)
-            let rowKey = key.bytes
-            try delete(tables.regions, key: rowKey.span.bytes, in: &txn)
+            try delete(key.rowKey, in: &txn)
             auditEvent(.replacedParameterPurged, on: replaced.parameter.id, region: replaced.region, error: nil)
         }
-    }
-
-    private func replacedParameter(at key: ReplacedParameter.Key, in txn: borrowing WriteTransaction) throws
-        -> ReplacedParameter?
-    {
-        let rowKey = key.bytes
-        guard let row = try store.open(tables.regions, key: rowKey.span.bytes, in: txn) else { return nil }
-        return try store.decode(tables.regions) { try ReplacedParameter(decoding: row.span.bytes) }
     }
 }

@@ -98,7 +98,7 @@ struct ParameterReplicaFormatTests {
             region: "x", replacedAt: time, deletionDate: time,
             parameter: ArchivedParameter(id: id, number: 9, versionNumber: 3, labels: [], tags: []))
         var row: [UInt8] = []
-        replaced.encode(to: &row)
+        replaced.write(to: &row)
         let parts: [[UInt8]] = [[1, 1, 0x78], number(5), number(5), idBytes, number(9), number(3), [0, 0]]
         #expect(row == parts.flatMap { $0 })
         let decodedRow = try ReplacedParameter(decoding: row.span.bytes)

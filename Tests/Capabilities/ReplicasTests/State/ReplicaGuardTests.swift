@@ -233,7 +233,7 @@ struct ReplicaGuardFormatTests {
             number: 2, account: key.account, name: key.name, suffix: secret.suffix, createdAt: Self.time,
             changedAt: Self.time, versions: [])
         let replaced = ReplacedSecret(record: record, policy: "p", region: "r", replacedAt: Self.time)
-        let replacedBytes = Self.bytes { replaced.encode(to: &$0) }
+        let replacedBytes = Self.bytes { replaced.write(to: &$0) }
         let replacedParts: [[UInt8]] = [
             [1, 1, 114], Self.uint64Bytes(5), [1, 1, 112], Self.bytes { record.encode(to: &$0) },
         ]

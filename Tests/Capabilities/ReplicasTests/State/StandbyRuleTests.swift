@@ -226,9 +226,9 @@ struct StandbyRuleTests {
             record: try #require(try home.fixture.record("s")), region: "r", replacedAt: deletion.requestedAt,
             recoveryWindowEnd: deletion.date)
         row = []
-        replaced.encode(to: &row)
+        replaced.write(to: &row)
         #expect(row.starts(with: [[2, 1, 114], uint64(5), uint64(6), [0]].joined()))
-        #expect(replaced.key.array.starts(with: [21, 0] + uint64(6)))
+        #expect(replaced.key.bytes.starts(with: [21, 0] + uint64(6)))
         let decodedReplaced = try ReplacedSecret(decoding: row.span.bytes)
         #expect(decodedReplaced.recoveryWindowEnd == deletion.date)
     }

@@ -1,6 +1,5 @@
-import ByteCodec
+package import ByteCodec
 import Crypto
-import Keyring
 package import LMDB
 package import Secrets
 package import State
@@ -16,31 +15,6 @@ package struct ReplacedSecret: Equatable, Sendable {
     /// The recovery window of a rule's replica that has no history of its own.
     static let standbyRecoveryWindowDays = 7
 
-    /// The key prefix of format 1. Like ``indexedKeyPrefix``, it is followed by the deletion date and the secret's
-    /// number, so rows sort by expiry.
-    static var unindexedKeyPrefix: ShortBytes { ShortBytes { $0.write(UInt8(16)) } }
-    /// The key prefix of format 2. Each such row has an index row, whose sealed value is the row's key.
-    static var indexedKeyPrefix: ShortBytes { prefix(section: 0) }
-    static var keyPrefixes: [ShortBytes] { [unindexedKeyPrefix, indexedKeyPrefix] }
-
-    /// The key prefix of the index rows of one ARN, which the secret's number follows. Hashes the name, because keys
-    /// are short and stored unencrypted.
-    static func indexKeyPrefix(of secret: SecretReference, in account: AccountID) -> ShortBytes {
-        var bytes: [UInt8] = []
-        bytes.write(account)
-        bytes.write(secret)
-        var key = prefix(section: 1)
-        key.write(SHA256.hash(bytes.span.bytes))
-        return key
-    }
-
-    private static func prefix(section: UInt8) -> ShortBytes {
-        ShortBytes {
-            $0.write(UInt8(21))
-            $0.write(section)
-        }
-    }
-
     package var record: SecretRecord
     var policy: String?
     /// The region that overwrote or removed the secret.
@@ -53,47 +27,74 @@ package struct ReplacedSecret: Equatable, Sendable {
     package var deletionDate: Timestamp {
         recoveryWindowEnd ?? record.deletion?.date ?? replacedAt.adding(days: Self.recoveryWindowDays)
     }
+}
 
-    var key: ShortBytes {
-        var key = recoveryWindowEnd == nil ? Self.unindexedKeyPrefix : Self.indexedKeyPrefix
-        key.write(deletionDate)
-        key.write(record.number)
-        return key
+extension ReplacedSecret: RegionRow {
+    /// The rows of format 1.
+    static let unindexed = RowKey<Self>(stored: [16])
+    /// The rows of format 2, each of which has a ``ReplacedSecretIndexEntry``.
+    static let indexed = RowKey<Self>(stored: [21, 0])
+    static let keyPrefixes = [unindexed, indexed]
+    package static let ownPrefixes = keyPrefixes.map(\.bytes)
+
+    /// The rows of each format sort by expiry.
+    var key: RowKey<Self> {
+        Self.makeKey {
+            $0.write(raw: (recoveryWindowEnd == nil ? Self.unindexed : Self.indexed).bytes)
+            $0.write(deletionDate)
+            $0.write(record.number)
+        }
     }
 
     /// Nil in format 1.
-    var indexKey: ShortBytes? {
+    var indexKey: RowKey<ReplacedSecretIndexEntry>? {
         guard recoveryWindowEnd != nil else { return nil }
-        var key = Self.indexKeyPrefix(of: record.reference, in: record.account)
-        key.write(record.number)
-        return key
+        return ReplacedSecretIndexEntry.key(of: record.reference, in: record.account, number: record.number)
     }
 
-    func encode(to writer: inout some ByteWriter) {
-        writer.write(UInt8(recoveryWindowEnd == nil ? 1 : 2))
-        writer.write(region)
-        writer.write(replacedAt)
-        if let recoveryWindowEnd { writer.write(recoveryWindowEnd) }
-        writer.write(optional: policy) { $0.write($1) }
-        record.encode(to: &writer)
+    package init(from reader: inout ByteReader) throws(DecodingFailure) {
+        let format = try reader.number(UInt8.self)
+        guard format == 1 || format == 2 else { throw .unknownValue }
+        let region = try reader.regionName()
+        let time = try reader.timestamp()
+        let recoveryWindowEnd = format == 2 ? try reader.timestamp() : nil
+        let policy = try reader.optionalText(max: StateLimits.policyBytesMax)
+        let record = try reader.rest()
+        self.init(
+            record: try SecretRecord(decoding: record.span.bytes), policy: policy, region: region, replacedAt: time,
+            recoveryWindowEnd: recoveryWindowEnd)
+    }
+
+    package func write(to bytes: inout [UInt8]) {
+        bytes.write(UInt8(recoveryWindowEnd == nil ? 1 : 2))
+        bytes.write(region)
+        bytes.write(replacedAt)
+        if let recoveryWindowEnd { bytes.write(recoveryWindowEnd) }
+        bytes.write(optional: policy)
+        record.encode(to: &bytes)
     }
 }
 
-extension ReplacedSecret {
-    init(decoding bytes: RawSpan) throws(DecodingFailure) {
-        self = try ByteReader.decode(bytes) { reader throws(DecodingFailure) in
-            let format = try reader.number(UInt8.self)
-            guard format == 1 || format == 2 else { throw .unknownValue }
-            let region = try reader.regionName()
-            let time = try reader.timestamp()
-            let recoveryWindowEnd = format == 2 ? try reader.timestamp() : nil
-            let policy = try reader.optionalText(max: StateLimits.policyBytesMax)
-            let record = try reader.rest()
-            return ReplacedSecret(
-                record: try SecretRecord(decoding: record.span.bytes), policy: policy, region: region, replacedAt: time,
-                recoveryWindowEnd: recoveryWindowEnd)
+/// Finds a ``ReplacedSecret`` of format 2 by its ARN.
+struct ReplacedSecretIndexEntry {
+    var target: RowKey<ReplacedSecret>
+}
+
+extension ReplacedSecretIndexEntry: RegionRow {
+    static let prefix: [UInt8] = [21, 1]
+
+    /// Hashes the name, because keys are short and stored unencrypted. Without a number, selects all entries of the ARN.
+    static func key(of secret: SecretReference, in account: AccountID, number: UInt64? = nil) -> RowKey<Self> {
+        var name = account.encoded
+        name.write(secret)
+        return makeKey {
+            $0.write(SHA256.hash(name.span.bytes))
+            if let number { $0.write(number) }
         }
     }
+
+    init(from reader: inout ByteReader) throws(DecodingFailure) { target = RowKey(stored: try reader.rest()) }
+    func write(to bytes: inout [UInt8]) { bytes.write(raw: target.bytes) }
 }
 
 extension ReplicaQueries {
@@ -112,7 +113,7 @@ extension ReplicaQueries {
             var matchCount = 0
             for keyPrefix in ReplacedSecret.keyPrefixes {
                 let countBefore = matchCount
-                try forEachReplacedSecret(keyPrefix: keyPrefix, in: txn) { secret in
+                try store.scan(keyPrefix, in: txn) { _, secret in
                     guard secret.record.name.rawValue.utf8.starts(with: namePrefix.utf8) else { return .continue }
                     if matchCount - countBefore < limit { secrets.append(secret) }
                     matchCount += 1
@@ -132,15 +133,14 @@ extension ReplicaQueries {
         in txn: borrowing some Transaction & ~Copyable
     ) throws -> [ReplacedSecret] {
         var matches: [ReplacedSecret] = []
-        try forEachReplacedSecret(keyPrefix: ReplacedSecret.unindexedKeyPrefix, in: txn) { replaced in
+        try store.scan(ReplacedSecret.unindexed, in: txn) { _, replaced in
             if let time, replaced.deletionDate > time { return .stop }
             if replaced.record.account == account, replaced.record.reference == secret { matches.append(replaced) }
             return time == nil || matches.isEmpty ? .continue : .stop
         }
-        for (_, key) in try regionRows(prefix: ReplacedSecret.indexKeyPrefix(of: secret, in: account), in: txn) {
+        for entry in try store.rows(ReplacedSecretIndexEntry.key(of: secret, in: account), in: txn) {
             // A salvage may have lost the row.
-            guard let row = try store.open(store.tables.regions, key: key.span.bytes, in: txn) else { continue }
-            let replaced = try store.decode(store.tables.regions) { try ReplacedSecret(decoding: row.span.bytes) }
+            guard let replaced = try store.get(entry.target, in: txn) else { continue }
             if time.map({ replaced.deletionDate <= $0 }) ?? true { matches.append(replaced) }
         }
         return matches
@@ -154,7 +154,7 @@ extension ReplicaQueries {
     {
         var expiredARNs: [SecretARN] = []
         for keyPrefix in ReplacedSecret.keyPrefixes {
-            try forEachReplacedSecret(keyPrefix: keyPrefix, in: txn) { secret in
+            try store.scan(keyPrefix, in: txn) { _, secret in
                 guard expiredARNs.count < limit, secret.deletionDate <= time else { return .stop }
                 if start.map({ secret.deletionDate > $0 }) ?? true {
                     expiredARNs.append(store.secrets.arn(of: secret.record))
@@ -163,14 +163,5 @@ extension ReplicaQueries {
             }
         }
         return expiredARNs
-    }
-
-    private func forEachReplacedSecret(
-        keyPrefix: ShortBytes, in txn: borrowing some Transaction & ~Copyable, _ body: (ReplacedSecret) -> Step
-    ) throws {
-        try store.tables.regions.raw.forEach(prefix: keyPrefix.span.bytes, in: txn) { key, sealed in
-            let row = try store.keyring.openRecord(sealed, table: store.tables.regions.name, key: key)
-            return body(try store.decode(store.tables.regions) { try ReplacedSecret(decoding: row.span.bytes) })
-        }
     }
 }

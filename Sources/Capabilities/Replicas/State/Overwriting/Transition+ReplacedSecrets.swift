@@ -43,10 +43,9 @@ extension Transition {
 
     private mutating func save(_ replaced: ReplacedSecret, in txn: inout WriteTransaction) throws {
         let record = replaced.record
-        let key = replaced.key
-        try seal(tables.regions, key: key.span.bytes, in: &txn) { replaced.encode(to: &$0) }
+        try put(replaced, at: replaced.key, in: &txn)
         if let indexKey = replaced.indexKey {
-            try seal(tables.regions, key: indexKey.span.bytes, plaintext: key.span.bytes, in: &txn)
+            try put(ReplacedSecretIndexEntry(target: replaced.key), at: indexKey, in: &txn)
         }
         auditSecretEvent(ReplicasAuditAction.secretReplaced, on: arn(record), ["region": replaced.region])
         do {
@@ -120,8 +119,7 @@ extension Transition {
     }
 
     private mutating func deleteRows(of replaced: ReplacedSecret, in txn: inout WriteTransaction) throws {
-        for case let key? in [replaced.key, replaced.indexKey] {
-            try delete(tables.regions, key: key.span.bytes, in: &txn)
-        }
+        try delete(replaced.key, in: &txn)
+        if let indexKey = replaced.indexKey { try delete(indexKey, in: &txn) }
     }
 }

@@ -1,5 +1,4 @@
 package import ByteCodec
-internal import Keyring
 package import LMDB
 internal import Logging
 package import ParameterStore
@@ -12,21 +11,10 @@ package import State
 package struct ReplacedParameter: Equatable, Sendable {
     /// Rows sort by the end of their recovery window.
     package struct Key: Equatable, Sendable {
-        static var prefix: ShortBytes { ShortBytes { $0.write(UInt8(22)) } }
-
         package var deletionDate: Timestamp
         var number: UInt64
 
-        package var bytes: ShortBytes {
-            var key = Self.prefix
-            write(to: &key)
-            return key
-        }
-
-        package func write(to writer: inout some ByteWriter) {
-            writer.write(deletionDate)
-            writer.write(number)
-        }
+        package var rowKey: RowKey<ReplacedParameter> { ReplacedParameter.makeKey(write) }
     }
 
     /// The recovery window of a replica whose primary was deleted.
@@ -49,8 +37,19 @@ package struct ReplacedParameter: Equatable, Sendable {
     }
 
     package var key: Key { Key(deletionDate: deletionDate, number: parameter.number) }
+}
 
-    package func encode(to bytes: inout [UInt8]) {
+extension ReplacedParameter: RegionRow {
+    package static let prefix: [UInt8] = [22]
+
+    package init(from reader: inout ByteReader) throws(DecodingFailure) {
+        try reader.expect(Self.format)
+        self.init(
+            region: try reader.regionName(), replacedAt: try reader.timestamp(),
+            deletionDate: try reader.timestamp(), parameter: try ArchivedParameter(from: &reader))
+    }
+
+    package func write(to bytes: inout [UInt8]) {
         bytes.write(Self.format)
         bytes.write(region)
         bytes.write(replacedAt)
@@ -59,34 +58,24 @@ package struct ReplacedParameter: Equatable, Sendable {
     }
 }
 
-extension ReplacedParameter.Key {
+extension ReplacedParameter.Key: ByteCodable {
     package init(from reader: inout ByteReader) throws(DecodingFailure) {
         self.init(deletionDate: try reader.timestamp(), number: try reader.number())
     }
-}
 
-extension ReplacedParameter {
-    package init(decoding bytes: RawSpan) throws(DecodingFailure) {
-        self = try ByteReader.decode(bytes) { reader throws(DecodingFailure) in
-            try reader.expect(Self.format)
-            return ReplacedParameter(
-                region: try reader.regionName(), replacedAt: try reader.timestamp(),
-                deletionDate: try reader.timestamp(), parameter: try ArchivedParameter(from: &reader))
-        }
+    package func write(to bytes: inout [UInt8]) {
+        bytes.write(deletionDate)
+        bytes.write(number)
     }
 }
 
 extension ReplicaQueries {
     /// Visits the replaced parameters by deletion date, skipping those whose date is not after `start`.
     package func forEachReplacedParameter(after start: Timestamp? = nil, _ body: (ReplacedParameter) -> Step) throws {
-        let prefix = ReplacedParameter.Key.prefix
         let from: Start<[UInt8]> =
-            start.map { .after(ReplacedParameter.Key(deletionDate: $0, number: .max).bytes.array) } ?? .edge
+            start.map { .after(ReplacedParameter.Key(deletionDate: $0, number: .max).rowKey.bytes) } ?? .edge
         try store.environment.read { txn in
-            try store.tables.regions.raw.forEach(prefix: prefix.span.bytes, from: from, in: txn) { key, sealed in
-                let row = try store.keyring.openRecord(sealed, table: store.tables.regions.name, key: key)
-                return body(try store.decode(store.tables.regions) { try ReplacedParameter(decoding: row.span.bytes) })
-            }
+            try store.scan(ReplacedParameter.all, from: from, in: txn) { _, replaced in body(replaced) }
         }
     }
 
@@ -106,14 +95,10 @@ extension ReplicaQueries {
 
 extension Salvage {
     func salvageReplacedParameters() throws {
-        var rows: [ReplacedParameter] = []
-        try store.replicas.forEachReplacedParameter { replaced in
-            rows.append(replaced)
-            return .continue
-        }
+        let rows = try store.rows(ReplacedParameter.all)
         try store.environment.write { txn in
             for replaced in rows where try !keepReadableVersions(of: replaced.parameter, in: &txn) {
-                let key = replaced.key.bytes
+                let key = replaced.key.rowKey.bytes
                 try store.tables.regions.raw.delete(key.span.bytes, in: &txn)
             }
         }
