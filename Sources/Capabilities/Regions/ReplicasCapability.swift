@@ -16,7 +16,7 @@ internal import Telemetry
 /// module.
 package struct ReplicasCapability: Capability {
     package static var stateDescription: StateDescription {
-        ReplicasState.description(adding: StandbyRegistry.commands)
+        ReplicasState.description(adding: StandbyRegistry.commands, rows: StandbyRegistry.rows)
     }
     package static var services: [Service] { [.adminQueries(ListRegions.self, CheckStandby.self)] }
     package static var auditActions: [any DocumentedAuditAction] { ReplicasAuditAction.allCases }

@@ -14,6 +14,10 @@ package enum StandbyRegistry {
         ComparisonCommand.self,
     ]
 
+    package static let rows: [any StateRow.Type] = [
+        FunctionUpload.self
+    ]
+
     /// In the order in which they send.
     package static let channelTypes: [any DeliveryChannel.Type] = [
         StandbyRulesChannel.self,

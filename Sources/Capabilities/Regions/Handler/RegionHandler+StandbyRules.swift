@@ -32,7 +32,7 @@ extension RegionHandler {
         let store = localCluster.store
         let deadline = localCluster.runtime.now + Self.standbyReportTimeout
         func sharesAccounts() throws -> Bool? {
-            guard let row = try store.standby.storedFacts(.remote, of: region),
+            guard let row = try store.get(StoredFacts.key(.remote, of: region)),
                 row.ageSeconds(at: localCluster.clock()) <= StoredFacts.staleSeconds
             else { return nil }
             return row.facts?.sharesAccounts

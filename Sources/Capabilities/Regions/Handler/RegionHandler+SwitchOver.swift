@@ -131,7 +131,7 @@ extension RegionHandler {
     }
 
     private func lastSwitchOver(to target: String, id: String?) throws -> SwitchOver {
-        guard let switchOver = try store.environment.read({ txn in try store.standby.lastSwitchOver(in: txn) }),
+        guard let switchOver = try store.get(SwitchOver.key),
             switchOver.target == target, id == nil || id == "\(switchOver.id)"
         else {
             throw CommandFailure(
@@ -179,7 +179,7 @@ extension RegionHandler {
         var status = status
         status.otherStandbys = try store.standby.records(.outgoing, in: txn)
             .filter { $0.region != status.region && !$0.rules.isEmpty }.map(\.region)
-        status.functionWarnings = (try store.standby.storedFacts(.remote, of: status.region)?.facts?.findings ?? [])
+        status.functionWarnings = (try store.get(StoredFacts.key(.remote, of: status.region))?.facts?.findings ?? [])
             .filter { $0.code.hasPrefix("standby-function-") }.map { "\($0.subject): \($0.text) \($0.advice)" }
         return status
     }

@@ -31,7 +31,7 @@ extension NodeContext {
             try source.addFeatures(to: &facts.features, on: self)
         }
         let runners = try services().state.component(RunnerRegistry.self)
-        let remoteAccounts = try store.standby.storedFacts(.remote, of: region)?.facts?.primary?.rotatingAccounts ?? []
+        let remoteAccounts = try store.get(StoredFacts.key(.remote, of: region))?.facts?.primary?.rotatingAccounts ?? []
         for account in remoteAccounts.prefix(RegionFacts.rotatingAccountsMax).compactMap({ AccountID($0) })
         where try await runners.hasActiveRunner(in: account) {
             facts.accountsWithRunner.append(account.description)

@@ -36,7 +36,7 @@ struct ReadinessReporter: LeaderTask {
             scan = (.now, record, result)
         }
         let json = try await node.regionFacts(for: region, uncovered: scan?.result).encode()
-        if let row = try store.standby.storedFacts(.local, of: region), row.json == json,
+        if let row = try store.get(StoredFacts.key(.local, of: region)), row.json == json,
             row.ageSeconds(at: state.now) < StoredFacts.refreshSeconds
         {
             return

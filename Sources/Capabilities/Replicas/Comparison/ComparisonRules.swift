@@ -116,10 +116,10 @@ extension ComparisonRule {
             summary.set("takeover", to: ["\(record.lastPromotion?.epoch ?? 0)"])
             return summary
         },
-        .decoding("regions", prefix: StandbyRecord.Direction.outgoing.keyPrefix.array) { _, row, _ in
+        .decoding("regions", prefix: StandbyRecord.all(.outgoing).bytes) { _, row, _ in
             let record = try StandbyRecord(decoding: row.span.bytes)
             var summary = RowSummary(type: "standby", name: record.region)
-            summary.attributes["rules", default: []].write(record.rules)
+            summary.attributes["rules", default: []].write(list: record.rules)
             return summary
         },
         .decoding(AccountLink.self) { _, link, _ in
@@ -138,17 +138,19 @@ extension ComparisonRule {
             return RowSummary(type: "shared-account", name: "\(account)", attributes: ["state": row])
         },
         .setting("home of the accounts", in: "regions", key: StateKeys.accountsHome.array),
-        .setting("switch-over", in: "regions", key: SwitchOver.key.array),
+        .setting("switch-over", SwitchOver.self),
         .exempt(RegionTokenRecord.self, because: "a restore deletes pairing tokens"),
         .exempt("regions", prefix: StateKeys.stagedRows.array, because: "staged rows have no effect"),
         .exempt("regions", prefix: PendingAccount.keyPrefix.array, because: "it is a queue"),
         .exempt(RegionLevel.self, because: "a region reports its level in each greeting"),
-        .exempt("regions", prefix: [20], because: "a primary announces its rules in each session"),
+        .exempt(
+            "regions", prefix: StandbyRecord.all(.incoming).bytes,
+            because: "a primary announces its rules in each session"),
         .exempt(ReplacedSecretIndexEntry.self, because: "it is the index of replaced secrets"),
         .exempt("regions", prefix: [23], because: "regions compare their KMS keys in each session"),
-        .exempt("regions", prefix: [25], because: "a region announces its switch-over in each session"),
-        .exempt("regions", prefix: [26], because: "regions report their readiness every minute"),
-        .exempt("regions", prefix: [27], because: "a primary checks for a takeover at each start"),
+        .exempt(IncomingSwitchOver.self, because: "a region announces its switch-over in each session"),
+        .exempt(StoredFacts.self, because: "regions report their readiness every minute"),
+        .exempt(TakeoverCheck.self, because: "a primary checks for a takeover at each start"),
         .exempt(RegionSuccession.self, because: "a region reports its timeline in each greeting"),
         .exempt("regions", prefix: [54], because: "it tracks the progress of a resume"),
         .exempt("regions", prefix: [55], because: "it tracks the progress of a resume"),

@@ -78,7 +78,7 @@ package struct PromotionPlan: Sendable {
         for regions in [followingRegions, unpairedRegions] { bytes.write(list: regions) { $0.write($1) } }
         if !parameters.isEmpty { bytes.write(list: parameters) { $0.write($1) } }
         if !adoptedRules.isEmpty || !orphans.isEmpty {
-            bytes.write(adoptedRules)
+            bytes.write(list: adoptedRules)
             bytes.write(list: orphans) { $0.write($1) }
         }
         return SHA256.hash(bytes.span.bytes)

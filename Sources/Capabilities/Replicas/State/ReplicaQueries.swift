@@ -93,7 +93,7 @@ package struct ReplicaQueries: Sendable {
             }
             plan.endsSwitchOver =
                 try store.standby.activeSwitchOver(in: txn)?.target == region
-                || store.tables.regions.raw.contains(IncomingSwitchOver.key(of: region).span.bytes, in: txn)
+                || store.contains(IncomingSwitchOver.key(of: region), in: txn)
             otherRegions.remove(store.scope.region)
             plan.epoch = PromotionRank(promotionEpoch: highestEpoch, region: region).nextPromotionEpoch
             plan.followingRegions = otherRegions.intersection(pairedRegions.map(\.region.name)).sorted()

@@ -11,6 +11,7 @@ package enum ReplicasState {
         RegionTokenRecord.self, RegionRecord.self, RegionLevel.self, RegionSuccession.self,
         DeliveryRow.self, ReplicationRow.self, AccountLink.self,
         ReplacedSecret.self, ReplacedSecretIndexEntry.self, ReplacedParameter.self,
+        StandbyRecord.self, SwitchOver.self, IncomingSwitchOver.self, TakeoverCheck.self, StoredFacts.self,
     ]
 
     /// The arguments are the commands and rows that the module `Standby` defines for these tables.

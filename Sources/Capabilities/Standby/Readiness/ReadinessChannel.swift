@@ -23,7 +23,7 @@ struct ReadinessChannel: DeliveryChannel {
         guard localCluster.runtime.now >= nextPollAt else { return nil }
         nextPollAt = localCluster.runtime.now + .milliseconds(500)
         // Skips old facts, such as those from before a restart, since the receiver dates facts by their arrival.
-        guard let row = try localCluster.store.standby.storedFacts(.local, of: region), row != sentFacts,
+        guard let row = try localCluster.store.get(StoredFacts.key(.local, of: region)), row != sentFacts,
             row.ageSeconds(at: localCluster.clock()) <= StoredFacts.refreshSeconds
         else { return nil }
         sentFacts = row

@@ -48,9 +48,8 @@ extension ReadinessCommand: StandbyStateCommand {
         } else {
             _ = try transition.requireRegion(region, in: txn)
         }
-        let key = (session == nil ? FactsAuthor.local : .remote).rowKey(of: region)
-        let row = StoredFacts(storedAt: transition.mutation.at, json: json)
-        try transition.seal(transition.tables.regions, key: key.span.bytes, in: &txn) { row.encode(to: &$0) }
+        let key = StoredFacts.key(session == nil ? .local : .remote, of: region)
+        try transition.put(StoredFacts(storedAt: transition.mutation.at, json: json), at: key, in: &txn)
         return .done
     }
 }

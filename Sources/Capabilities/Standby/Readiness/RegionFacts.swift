@@ -1,6 +1,7 @@
 internal import CommandLine
 internal import Crypto
 package import Operator
+package import Replicas
 
 /// The features that each region sets up for itself, and that therefore do not follow a promotion.
 package struct RegionFeatures: Codable, Equatable, Sendable {
@@ -60,7 +61,7 @@ package struct RegionFacts: Codable, Equatable, Sendable {
         }
     }
 
-    static let byteCountMax = 128 << 10
+    static let byteCountMax = StoredFacts.byteCountMax
     package static let rotatingAccountsMax = 2_000
     package static let listedMax = 20
 
@@ -106,4 +107,8 @@ extension RegionFacts {
         else { return nil }
         self = facts
     }
+}
+
+extension StoredFacts {
+    package var facts: RegionFacts? { RegionFacts(json: json) }
 }

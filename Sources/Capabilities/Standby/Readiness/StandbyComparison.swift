@@ -231,8 +231,8 @@ extension StandbyQueries {
     package func comparisons(with region: String, localFacts: RegionFacts? = nil, at now: Timestamp) throws
         -> [StandbyComparison]
     {
-        func storedSide(_ author: FactsAuthor, named name: String) throws -> StandbyComparison.Side {
-            guard let row = try storedFacts(author, of: region) else { return .init(region: name) }
+        func storedSide(_ author: StoredFacts.Author, named name: String) throws -> StandbyComparison.Side {
+            guard let row = try store.get(StoredFacts.key(author, of: region)) else { return .init(region: name) }
             return .init(
                 region: name, facts: row.facts, storedAt: row.storedAt,
                 isStale: row.ageSeconds(at: now) > StoredFacts.staleSeconds)

@@ -12,34 +12,31 @@ extension Transition {
             for region in try store.standby.regionsWithRuleReplicas(in: txn) {
                 var check = try store.standby.takeoverCheck(with: region, in: txn)
                 check.requestedIndex = index
-                try save(check, with: region, in: &txn)
+                try put(check, at: TakeoverCheck.key(of: region), in: &txn)
             }
         case .confirmNoTakeover(let region, let confirmedIndex):
             var check = try store.standby.takeoverCheck(with: region, in: txn)
             guard confirmedIndex > check.confirmedIndex, confirmedIndex <= check.requestedIndex else { return }
             check.confirmedIndex = confirmedIndex
             check.hasTakenOver = false
-            try save(check, with: region, in: &txn)
+            try put(check, at: TakeoverCheck.key(of: region), in: &txn)
         case .recordTakeover(let region):
             _ = try requireRegion(region, in: txn)
             var check = try store.standby.takeoverCheck(with: region, in: txn)
             check.hasTakenOver = true
-            try save(check, with: region, in: &txn)
+            try put(check, at: TakeoverCheck.key(of: region), in: &txn)
         case .beginUpload(let region, let session, let id):
             try requireCurrentSession(session: session, of: region, in: txn)
             try requireSharedAccount(mutation.account, with: region, in: txn)
-            if let previous = try store.functions.functionUpload(from: region, in: txn) {
+            if let previous = try store.get(FunctionUpload.key(of: region), in: txn) {
                 try dropUpload(previous.id, of: previous.account, in: &txn)
             }
-            let upload = FunctionUpload(account: mutation.account, id: id)
-            try seal(tables.regions, key: FunctionUpload.key(of: region).span.bytes, in: &txn) {
-                upload.encode(to: &$0)
-            }
+            try put(FunctionUpload(account: mutation.account, id: id), at: FunctionUpload.key(of: region), in: &txn)
         case .putCode(let region, let session, let id, let part, let bytes):
             try requireCurrentSession(session: session, of: region, in: txn)
             try requireSharedAccount(mutation.account, with: region, in: txn)
             guard
-                try store.functions.functionUpload(from: region, in: txn)
+                try store.get(FunctionUpload.key(of: region), in: txn)
                     == FunctionUpload(account: mutation.account, id: id)
             else { return }
             try putCopiedCode(id, part: part, bytes, in: &txn)
@@ -69,10 +66,6 @@ extension Transition {
             throw StandbyFailure.accountsNotShared.asFailure
         }
     }
-
-    private mutating func save(_ check: TakeoverCheck, with region: String, in txn: inout WriteTransaction) throws {
-        try seal(tables.regions, key: TakeoverCheck.key(of: region).span.bytes, in: &txn) { check.encode(to: &$0) }
-    }
 }
 
 extension StandbyQueries {
@@ -84,7 +77,7 @@ extension StandbyQueries {
     )
         throws -> Set<FunctionKey>
     {
-        if try store.tables.regions.raw.contains(IncomingSwitchOver.key(of: region).span.bytes, in: txn) {
+        if try store.contains(IncomingSwitchOver.key(of: region), in: txn) {
             return Set(keys)
         }
         let rules = try record(.incoming, of: region, in: txn).rules

@@ -24,7 +24,7 @@ struct StandbyRulesChannel: DeliveryChannel {
         guard rules != announcedRules else { return nil }
         announcedRules = rules
         var bytes: [UInt8] = []
-        bytes.write(rules)
+        bytes.write(list: rules)
         return bytes.withUnsafeBytes { SecretBytes(copying: $0) }
     }
 

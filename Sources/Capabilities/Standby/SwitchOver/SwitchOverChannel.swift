@@ -146,7 +146,7 @@ struct SwitchOverChannel: DeliveryChannel {
         }
         let message = try SwitchOverMessage(decoding: request.bytes)
         let store = localCluster.store
-        if try store.switchOver.incomingSwitchOvers().contains(where: { $0.source == region }) == (message == .idle) {
+        if try store.rows(IncomingSwitchOver.all).contains(where: { $0.source == region }) == (message == .idle) {
             _ = try await propose(.setIncoming(message != .idle, source: region, session: session))
         }
         switch message {

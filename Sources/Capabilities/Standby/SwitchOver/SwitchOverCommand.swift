@@ -71,7 +71,7 @@ extension SwitchOverCommand: StandbyStateCommand {
             switch kind {
             case .begin: .begin(target: try reader.regionName())
             case .storeReport:
-                .storeReport(id: try reader.number(), phase: try reader.enumCase(), try reader.targetReport())
+                .storeReport(id: try reader.number(), phase: try reader.enumCase(), try reader.read())
             case .fence: .fence(id: try reader.number())
             case .beginHandover: .beginHandover(id: try reader.number())
             case .demote:

@@ -15,7 +15,7 @@ extension SwitchOverQueries {
                 severity: since.adding(milliseconds: Self.criticalAfterMilliseconds) < now ? .critical : .warning,
                 subject: "region \(region)", text: text, advice: advice, since: since, gracePeriod: .seconds(10))
         }
-        var findings = try incomingSwitchOvers().map {
+        var findings = try store.rows(IncomingSwitchOver.all).map {
             finding(
                 $0.source, since: $0.startedAt,
                 "The switch-over from region \($0.source) is unfinished, so writes may be failing in both regions. "
@@ -58,7 +58,7 @@ extension SwitchOverQueries {
     /// Returns demoted resources that no running switch-over is handing over, and that the target has not confirmed.
     package func resourcesWithoutPrimary(limit: Int) throws -> [(resource: ReplicatedResource, region: String)] {
         try store.withIndex(ReplicationGroup.self) { index, txn in
-            let switchOver = try store.standby.lastSwitchOver(in: txn)
+            let switchOver = try store.get(SwitchOver.key, in: txn)
             var resources: [(resource: ReplicatedResource, region: String)] = []
             for case (.demoted(let region, let epoch), let entries) in index.entries {
                 if let switchOver, switchOver.target == region, switchOver.epoch == epoch, switchOver.refusedCount == 0

@@ -78,7 +78,7 @@ extension SwitchOverTargetState {
     init(decoding bytes: RawSpan) throws(DecodingFailure) {
         self = try ByteReader.decode(bytes) { reader throws(DecodingFailure) in
             SwitchOverTargetState(
-                report: try reader.targetReport(), homeRegion: try reader.flag() ? try reader.regionName() : nil,
+                report: try reader.read(), homeRegion: try reader.flag() ? try reader.regionName() : nil,
                 pairedRegions: try reader.pairedRegionNames(), accounts: try reader.accountSummaries() ?? [],
                 remainingAccountsDigest: try reader.flag() ? try reader.digest() : nil)
         }

@@ -46,14 +46,6 @@ extension StateStore {
 package struct SwitchOverQueries: Sendable {
     package let store: StateStore
 
-    func incomingSwitchOvers() throws -> [IncomingSwitchOver] {
-        try store.environment.read { txn in
-            try store.replicas.regionRows(prefix: IncomingSwitchOver.keyPrefix, in: txn).map { _, row in
-                try store.decode(store.tables.regions) { try IncomingSwitchOver(decoding: row.span.bytes) }
-            }
-        }
-    }
-
     /// Whether the target of a switch-over needs a copy of the secret's rotation function. That includes a demoted
     /// secret, which the target may not have taken over yet. The target accepts copies only in shared accounts.
     func movesRotation(

@@ -15,13 +15,13 @@ extension Transition {
             var switchOver = try requireSwitchOver(id, in: phase, txn)
             guard !switchOver.hasBegunHandover else { throw SwitchOverFailure.stepRefused.asFailure }
             switchOver.report = report
-            try save(switchOver, in: &txn)
+            try put(switchOver, in: &txn)
         case .fence(let id):
             var switchOver = try requireSwitchOver(id, in: .quiescing, txn)
             switchOver.scope = try scanUnlessBlocked(switchOver, in: txn).scope
             switchOver.phase = .fenced
             switchOver.report = nil
-            try save(switchOver, in: &txn)
+            try put(switchOver, in: &txn)
         case .beginHandover(let id): try beginHandover(try requireSwitchOver(id, in: .fenced, txn), in: &txn)
         case .demote(let id, let resources):
             var switchOver = try requireSwitchOver(id, in: .handover, txn)
@@ -32,24 +32,23 @@ extension Transition {
             for resource in resources where try demote(resource, for: switchOver, in: &txn) {
                 switchOver.demotedCount += 1
             }
-            try save(switchOver, in: &txn)
+            try put(switchOver, in: &txn)
         case .complete(let id, let refusedCount):
             var switchOver = try requireSwitchOver(id, in: .handover, txn)
             switchOver.phase = .completed
             switchOver.refusedCount = refusedCount
-            try save(switchOver, in: &txn)
+            try put(switchOver, in: &txn)
         case .abort(let id):
             guard let switchOver = try store.standby.activeSwitchOver(in: txn), switchOver.id == id,
                 !switchOver.hasBegunHandover
             else { throw SwitchOverFailure.stepRefused.asFailure }
-            try delete(tables.regions, key: SwitchOver.key.span.bytes, in: &txn)
+            try delete(SwitchOver.key, in: &txn)
         case .setIncoming(let isActive, let source, let session):
             try requireCurrentSession(session: session, of: source, in: txn)
             let key = IncomingSwitchOver.key(of: source)
-            try delete(tables.regions, key: key.span.bytes, in: &txn)
+            try delete(key, in: &txn)
             guard isActive else { break }
-            let incoming = IncomingSwitchOver(source: source, startedAt: mutation.at)
-            try seal(tables.regions, key: key.span.bytes, in: &txn) { incoming.encode(to: &$0) }
+            try put(IncomingSwitchOver(source: source, startedAt: mutation.at), at: key, in: &txn)
         case .takeOver(let source, let session, let handover):
             try requireCurrentSession(session: session, of: source, in: txn)
             return .deliveries(try takeOver(handover, from: source, in: &txn))
@@ -69,7 +68,7 @@ extension Transition {
             throw SwitchOverFailure.stepRefused.asFailure
         }
         let scope = try store.switchOver.scan(to: target, in: txn).scope
-        try save(SwitchOver(target: target, id: mutation.id.low, startedAt: mutation.at, scope: scope), in: &txn)
+        try put(SwitchOver(target: target, id: mutation.id.low, startedAt: mutation.at, scope: scope), in: &txn)
     }
 
     private mutating func beginHandover(_ fenced: SwitchOver, in txn: inout WriteTransaction) throws {
@@ -81,7 +80,7 @@ extension Transition {
         switchOver.phase = .handover
         switchOver.scope = scan.scope
         switchOver.epoch = highestEpoch + 1
-        try save(switchOver, in: &txn)
+        try put(switchOver, in: &txn)
         try handOverStandbyRules(to: switchOver.target, where: { _ in true }, in: &txn)
         if scan.scope.movesHome {
             try handOverAccounts(to: switchOver.target, promotionEpoch: switchOver.epoch, in: &txn)
@@ -131,10 +130,6 @@ extension Transition {
             case let scan = try store.switchOver.scan(to: switchOver.target, in: txn), scan.blocker == nil
         else { throw SwitchOverFailure.stepRefused.asFailure }
         return scan
-    }
-
-    private mutating func save(_ switchOver: SwitchOver, in txn: inout WriteTransaction) throws {
-        try seal(tables.regions, key: SwitchOver.key.span.bytes, in: &txn) { switchOver.encode(to: &$0) }
     }
 
     // MARK: The target

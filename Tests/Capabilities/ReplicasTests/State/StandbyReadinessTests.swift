@@ -98,7 +98,7 @@ struct StandbyReadinessTests {
         #expect(decoded == command)
 
         var row: [UInt8] = []
-        StoredFacts(storedAt: Timestamp(millisecondsSince1970: 5), json: command.json).encode(to: &row)
+        StoredFacts(storedAt: Timestamp(millisecondsSince1970: 5), json: command.json).write(to: &row)
         #expect(row == [1, 0, 0, 0, 0, 0, 0, 0, 5, 2, 0x7B, 0x7D])
 
         let json =

@@ -60,19 +60,19 @@ struct StandbyRotationFormatTests {
 
     @Test func `rows have fixed bytes`() throws {
         let check = TakeoverCheck(requestedIndex: 3, confirmedIndex: 2, hasTakenOver: true)
-        let row = bytes { check.encode(to: &$0) }
+        let row = bytes { check.write(to: &$0) }
         #expect(row == [1, 0, 0, 0, 0, 0, 0, 0, 3, 0, 0, 0, 0, 0, 0, 0, 2, 1])
         let decoded = try TakeoverCheck(decoding: row.span.bytes)
         #expect(decoded == check)
-        #expect(FunctionUpload.key(of: "r").array == [27, 1, 0x72, 1])
+        #expect(FunctionUpload.key(of: "r").bytes == [27, 1, 0x72, 1])
 
         let upload = FunctionUpload(account: try key().account, id: code)
-        let uploadRow = bytes { upload.encode(to: &$0) }
+        let uploadRow = bytes { upload.write(to: &$0) }
         let members = bytes { $0.write(upload.account) } + bytes { $0.write(code) }
         #expect(uploadRow == [1] + members)
 
         let incoming = IncomingSwitchOver(source: "r", startedAt: Timestamp(millisecondsSince1970: 5))
-        let incomingRow = bytes { incoming.encode(to: &$0) }
+        let incomingRow = bytes { incoming.write(to: &$0) }
         #expect(incomingRow == [1, 1, 0x72, 0, 0, 0, 0, 0, 0, 0, 5])
         let decodedIncoming = try IncomingSwitchOver(decoding: incomingRow.span.bytes)
         #expect(decodedIncoming == incoming)

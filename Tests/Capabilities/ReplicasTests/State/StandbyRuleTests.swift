@@ -195,7 +195,7 @@ struct StandbyRuleTests {
 
         let standbyRecord = StandbyRecord(region: "r", rules: rules, backfill: .init(lastKey: [7], visitedCount: 3))
         var row: [UInt8] = []
-        standbyRecord.encode(to: &row)
+        standbyRecord.write(to: &row)
         #expect(row == Array([[1, 1, 114], ruleBytes, [1, 1, 1, 1, 7], uint64(3)].joined()))
         let decodedRecord = try StandbyRecord(decoding: row.span.bytes)
         #expect(decodedRecord == standbyRecord)

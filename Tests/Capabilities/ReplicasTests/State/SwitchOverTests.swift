@@ -195,7 +195,7 @@ struct SwitchOverTests {
         var record = try #require(try a.store.standby.records(.outgoing).first)
         #expect(record.handedOverRules == [StandbyRule(prefix: "ruled")])
         var row: [UInt8] = []
-        record.encode(to: &row)
+        record.write(to: &row)
         let decoded = try StandbyRecord(decoding: row.span.bytes)
         #expect(row.first == 3 && decoded == record)
 
@@ -319,7 +319,7 @@ struct SwitchOverTests {
         var time: [UInt8] = []
         time.write(StoreFixture.start)
         var row: [UInt8] = []
-        switchOver.encode(to: &row)
+        switchOver.write(to: &row)
         let parts: [[UInt8]] = [
             [1, 1, 98], number(7), time, [3], number(4), number(5), [1, 1, 1, 99, 1], reportBytes, [0, 0, 0, 0],
             number(2), number(0),

@@ -69,7 +69,7 @@ package struct KeyReport: Equatable, Sendable {
 
     package static func digest(of rules: [StandbyRule]) -> Digest {
         var bytes: [UInt8] = []
-        bytes.write(rules)
+        bytes.write(list: rules)
         return SHA256.hash(bytes.span.bytes)
     }
 

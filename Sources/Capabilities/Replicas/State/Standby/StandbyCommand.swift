@@ -62,15 +62,15 @@ extension StandbyCommand: StandbyStateCommand {
         switch self {
         case .addRules(let region, let rules):
             writeHeader(.addRules, region)
-            bytes.write(rules)
+            bytes.write(list: rules)
         case .removeRules(let region, let rules):
             writeHeader(.removeRules, region)
-            bytes.write(rules)
+            bytes.write(list: rules)
         case .backfill(let region): writeHeader(.backfill, region)
         case .storeIncomingRules(let region, let session, let rules):
             writeHeader(.storeIncomingRules, region)
             bytes.write(session)
-            bytes.write(rules)
+            bytes.write(list: rules)
         case .retry(let region, let numbers):
             writeHeader(.retry, region)
             bytes.write(list: numbers) { $0.write($1) }

@@ -18,9 +18,7 @@ package struct StandbyQueries: Sendable {
         throws
         -> [StandbyRecord]
     {
-        try store.replicas.regionRows(prefix: direction.keyPrefix, in: txn).map { _, row in
-            try store.decode(store.tables.regions) { try StandbyRecord(decoding: row.span.bytes) }
-        }
+        try store.rows(StandbyRecord.all(direction), in: txn)
     }
 
     /// Returns a record without rules if none is stored.

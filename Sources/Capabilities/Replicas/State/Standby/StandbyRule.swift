@@ -39,22 +39,25 @@ package struct StandbyRule: Equatable, Sendable {
     }
 }
 
+extension StandbyRule: ByteCodable {
+    package init(from reader: inout ByteReader) throws(DecodingFailure) {
+        self.init(account: try reader.read(), prefix: try reader.text(max: Self.prefixBytesMax))
+    }
+
+    package func write(to bytes: inout [UInt8]) {
+        bytes.write(account)
+        bytes.write(prefix)
+    }
+}
+
 /// A region's rules, and how far they have been applied to existing resources. Sealed, in the table `regions`.
 package struct StandbyRecord: Equatable, Sendable {
     /// The first byte of the row's key, which the region's name follows.
-    package enum Direction: UInt8 {
+    package enum Direction: UInt8, CaseIterable {
         /// The named region is a standby of this one.
         case outgoing = 19
         /// This region is a standby of the named one, which has announced these rules.
         case incoming = 20
-
-        var keyPrefix: ShortBytes { ShortBytes { $0.write(rawValue) } }
-
-        func key(of region: String) -> ShortBytes {
-            var key = keyPrefix
-            key.write(region)
-            return key
-        }
     }
 
     /// The position of the scan that enrolls existing resources.
@@ -87,15 +90,40 @@ package struct StandbyRecord: Equatable, Sendable {
     }
 
     package func covers(_ resource: ReplicatedResource) -> Bool { rules.contains { $0.covers(resource) } }
+}
+
+extension StandbyRecord: RegionRow {
+    package static let ownPrefixes = Direction.allCases.map { all($0).bytes }
+
+    static func all(_ direction: Direction) -> RowKey<Self> { makeKey { $0.write(direction.rawValue) } }
+
+    static func key(_ direction: Direction, of region: String) -> RowKey<Self> {
+        makeKey {
+            $0.write(direction.rawValue)
+            $0.write(region)
+        }
+    }
+
+    package init(from reader: inout ByteReader) throws(DecodingFailure) {
+        let format = try reader.number(UInt8.self)
+        guard (1...4).contains(format) else { throw .unknownValue }
+        self.init(region: try reader.regionName(), rules: try reader.standbyRules())
+        hasSkippedBackfill = format == 2 || format == 4
+        if format >= 3 { handedOverRules = try reader.standbyRules() }
+        guard try reader.flag() else { return }
+        backfill = Backfill(
+            kind: try reader.enumCase(), lastKey: try reader.flag() ? try reader.field() : nil,
+            visitedCount: try reader.number())
+    }
 
     /// Formats 2 and 4 mean ``hasSkippedBackfill``. Formats 3 and 4 include ``handedOverRules``.
-    func encode(to writer: inout [UInt8]) {
+    package func write(to bytes: inout [UInt8]) {
         let format: UInt8 = (handedOverRules.isEmpty ? 1 : 3) + (hasSkippedBackfill ? 1 : 0)
-        writer.write(format)
-        writer.write(region)
-        writer.write(rules)
-        if !handedOverRules.isEmpty { writer.write(handedOverRules) }
-        writer.write(optional: backfill) {
+        bytes.write(format)
+        bytes.write(region)
+        bytes.write(list: rules)
+        if !handedOverRules.isEmpty { bytes.write(list: handedOverRules) }
+        bytes.write(optional: backfill) {
             $0.write($1.kind.rawValue)
             $0.write(optional: $1.lastKey) { $0.write(field: $1) }
             $0.write($1.visitedCount)
@@ -103,38 +131,8 @@ package struct StandbyRecord: Equatable, Sendable {
     }
 }
 
-extension StandbyRecord {
-    init(decoding bytes: RawSpan) throws(DecodingFailure) {
-        self = try ByteReader.decode(bytes) { reader throws(DecodingFailure) in
-            let format = try reader.number(UInt8.self)
-            guard (1...4).contains(format) else { throw .unknownValue }
-            var record = StandbyRecord(region: try reader.regionName(), rules: try reader.standbyRules())
-            record.hasSkippedBackfill = format == 2 || format == 4
-            if format >= 3 { record.handedOverRules = try reader.standbyRules() }
-            guard try reader.flag() else { return record }
-            record.backfill = Backfill(
-                kind: try reader.enumCase(), lastKey: try reader.flag() ? try reader.field() : nil,
-                visitedCount: try reader.number())
-            return record
-        }
-    }
-}
-
-extension ByteWriter {
-    package mutating func write(_ rules: [StandbyRule]) {
-        write(list: rules) {
-            $0.write(optional: $1.account) { $0.write($1) }
-            $0.write($1.prefix)
-        }
-    }
-}
-
 extension ByteReader {
     package mutating func standbyRules() throws(DecodingFailure) -> [StandbyRule] {
-        try list(max: StandbyRule.countMax) { reader throws(DecodingFailure) in
-            StandbyRule(
-                account: try reader.flag() ? try reader.account() : nil,
-                prefix: try reader.text(max: StandbyRule.prefixBytesMax))
-        }
+        try list(max: StandbyRule.countMax)
     }
 }

@@ -36,7 +36,6 @@ package struct SwitchOver: Equatable, Sendable {
     }
 
     private static let format: UInt8 = 1
-    package static var key: ShortBytes { ShortBytes { $0.write(UInt8(24)) } }
 
     package var target: String
     package var id: UInt64
@@ -69,37 +68,84 @@ package struct SwitchOver: Equatable, Sendable {
     }
 
     package var hasBegunHandover: Bool { phase == .handover || phase == .completed }
+}
 
-    package func encode(to writer: inout [UInt8]) {
-        writer.write(Self.format)
-        writer.write(target)
-        writer.write(id)
-        writer.write(startedAt)
-        writer.write(phase.rawValue)
-        writer.write(scope.secretCount)
-        writer.write(scope.parameterCount)
-        writer.write(scope.movesHome)
-        writer.write(list: scope.followingRegions) { $0.write($1) }
-        writer.write(optional: report) { $0.write($1) }
-        writer.write(epoch)
-        writer.write(demotedCount)
-        writer.write(refusedCount)
+extension SwitchOver.TargetReport: ByteCodable {
+    package init(from reader: inout ByteReader) throws(DecodingFailure) {
+        self.init(historyID: try reader.number(), highestEpoch: try reader.number())
+        switch try reader.number(UInt8.self) {
+        case 0: break
+        case 1: refusalReason = .hasOwnSwitchOver
+        case 2: refusalReason = .isPaused
+        case 3: refusalReason = .accountsNotShared
+        case 4: refusalReason = .contestedAccount(try reader.account())
+        case 5: refusalReason = .accountBehind(try reader.account())
+        case 6: refusalReason = .notPaired(with: try reader.regionName())
+        case 7: refusalReason = .functionBehind(try reader.functionKey())
+        case 8:
+            refusalReason = .functionUnusable(
+                try reader.functionKey(), problem: try reader.text(max: TargetRefusalReason.problemBytesMax))
+        default: throw .unknownValue
+        }
+    }
+
+    package func write(to bytes: inout [UInt8]) {
+        bytes.write(historyID)
+        bytes.write(highestEpoch)
+        switch refusalReason {
+        case nil: bytes.write(UInt8(0))
+        case .hasOwnSwitchOver: bytes.write(UInt8(1))
+        case .isPaused: bytes.write(UInt8(2))
+        case .accountsNotShared: bytes.write(UInt8(3))
+        case .contestedAccount(let account):
+            bytes.write(UInt8(4))
+            bytes.write(account)
+        case .accountBehind(let account):
+            bytes.write(UInt8(5))
+            bytes.write(account)
+        case .notPaired(let region):
+            bytes.write(UInt8(6))
+            bytes.write(region)
+        case .functionBehind(let key):
+            bytes.write(UInt8(7))
+            bytes.write(key)
+        case .functionUnusable(let key, let problem):
+            bytes.write(UInt8(8))
+            bytes.write(key)
+            bytes.write(problem)
+        }
     }
 }
 
-extension SwitchOver {
-    init(decoding bytes: RawSpan) throws(DecodingFailure) {
-        self = try ByteReader.decode(bytes) { reader throws(DecodingFailure) in
-            try reader.expect(Self.format)
-            return SwitchOver(
-                target: try reader.regionName(), id: try reader.number(), startedAt: try reader.timestamp(),
-                phase: try reader.enumCase(),
-                scope: SwitchOverScope(
-                    secretCount: try reader.number(), parameterCount: try reader.number(), movesHome: try reader.flag(),
-                    followingRegions: try reader.pairedRegionNames()),
-                report: try reader.flag() ? try reader.targetReport() : nil, epoch: try reader.number(),
-                demotedCount: try reader.number(), refusedCount: try reader.number())
-        }
+extension SwitchOver: RegionRow, SingleRow {
+    package static let prefix: [UInt8] = [24]
+
+    package init(from reader: inout ByteReader) throws(DecodingFailure) {
+        try reader.expect(Self.format)
+        self.init(
+            target: try reader.regionName(), id: try reader.number(), startedAt: try reader.timestamp(),
+            phase: try reader.enumCase(),
+            scope: SwitchOverScope(
+                secretCount: try reader.number(), parameterCount: try reader.number(), movesHome: try reader.flag(),
+                followingRegions: try reader.pairedRegionNames()),
+            report: try reader.read(), epoch: try reader.number(),
+            demotedCount: try reader.number(), refusedCount: try reader.number())
+    }
+
+    package func write(to bytes: inout [UInt8]) {
+        bytes.write(Self.format)
+        bytes.write(target)
+        bytes.write(id)
+        bytes.write(startedAt)
+        bytes.write(phase.rawValue)
+        bytes.write(scope.secretCount)
+        bytes.write(scope.parameterCount)
+        bytes.write(scope.movesHome)
+        bytes.write(list: scope.followingRegions)
+        bytes.write(report)
+        bytes.write(epoch)
+        bytes.write(demotedCount)
+        bytes.write(refusedCount)
     }
 }
 
@@ -146,7 +192,6 @@ package enum TargetRefusalReason: Equatable, Sendable {
 /// functions of ordinary replicas.
 package struct IncomingSwitchOver: Equatable, Sendable {
     private static let format: UInt8 = 1
-    package static var keyPrefix: ShortBytes { ShortBytes { $0.write(UInt8(25)) } }
 
     package var source: String
     package var startedAt: Timestamp
@@ -155,26 +200,22 @@ package struct IncomingSwitchOver: Equatable, Sendable {
         self.source = source
         self.startedAt = startedAt
     }
-
-    package static func key(of source: String) -> ShortBytes {
-        var key = keyPrefix
-        key.write(source)
-        return key
-    }
-
-    package func encode(to writer: inout [UInt8]) {
-        writer.write(Self.format)
-        writer.write(source)
-        writer.write(startedAt)
-    }
 }
 
-extension IncomingSwitchOver {
-    package init(decoding bytes: RawSpan) throws(DecodingFailure) {
-        self = try ByteReader.decode(bytes) { reader throws(DecodingFailure) in
-            try reader.expect(Self.format)
-            return IncomingSwitchOver(source: try reader.regionName(), startedAt: try reader.timestamp())
-        }
+extension IncomingSwitchOver: RegionRow {
+    package static let prefix: [UInt8] = [25]
+
+    package static func key(of source: String) -> RowKey<Self> { makeKey { $0.write(source) } }
+
+    package init(from reader: inout ByteReader) throws(DecodingFailure) {
+        try reader.expect(Self.format)
+        self.init(source: try reader.regionName(), startedAt: try reader.timestamp())
+    }
+
+    package func write(to bytes: inout [UInt8]) {
+        bytes.write(Self.format)
+        bytes.write(source)
+        bytes.write(startedAt)
     }
 }
 
@@ -193,58 +234,10 @@ extension SecretReplication {
     }
 }
 
-extension [UInt8] {
-    package mutating func write(_ report: SwitchOver.TargetReport) {
-        write(report.historyID)
-        write(report.highestEpoch)
-        switch report.refusalReason {
-        case nil: write(UInt8(0))
-        case .hasOwnSwitchOver: write(UInt8(1))
-        case .isPaused: write(UInt8(2))
-        case .accountsNotShared: write(UInt8(3))
-        case .contestedAccount(let account):
-            write(UInt8(4))
-            write(account)
-        case .accountBehind(let account):
-            write(UInt8(5))
-            write(account)
-        case .notPaired(let region):
-            write(UInt8(6))
-            write(region)
-        case .functionBehind(let key):
-            write(UInt8(7))
-            write(key)
-        case .functionUnusable(let key, let problem):
-            write(UInt8(8))
-            write(key)
-            write(problem)
-        }
-    }
-}
-
 extension ByteReader {
-    package mutating func targetReport() throws(DecodingFailure) -> SwitchOver.TargetReport {
-        var report = SwitchOver.TargetReport(historyID: try number(), highestEpoch: try number())
-        switch try number(UInt8.self) {
-        case 0: break
-        case 1: report.refusalReason = .hasOwnSwitchOver
-        case 2: report.refusalReason = .isPaused
-        case 3: report.refusalReason = .accountsNotShared
-        case 4: report.refusalReason = .contestedAccount(try account())
-        case 5: report.refusalReason = .accountBehind(try account())
-        case 6: report.refusalReason = .notPaired(with: try regionName())
-        case 7: report.refusalReason = .functionBehind(try functionKey())
-        case 8:
-            report.refusalReason = .functionUnusable(
-                try functionKey(), problem: try text(max: TargetRefusalReason.problemBytesMax))
-        default: throw .unknownValue
-        }
-        return report
-    }
-
     /// Reads a list of region names. The number of pairings has no limit, so only the input's size bounds it.
     package mutating func pairedRegionNames() throws(DecodingFailure) -> [String] {
-        try list(max: Int(UInt16.max)) { reader throws(DecodingFailure) in try reader.regionName() }
+        try texts(max: Int(UInt16.max), bytesMax: StateLimits.regionBytesMax)
     }
 }
 
@@ -255,13 +248,7 @@ extension StandbyQueries {
     }
 
     package func activeSwitchOver(in txn: borrowing some Transaction & ~Copyable) throws -> SwitchOver? {
-        try lastSwitchOver(in: txn).flatMap { $0.phase == .completed ? nil : $0 }
-    }
-
-    package func lastSwitchOver(in txn: borrowing some Transaction & ~Copyable) throws -> SwitchOver? {
-        try store.open(store.tables.regions, key: SwitchOver.key.span.bytes, in: txn).map { row in
-            try store.decode(store.tables.regions) { try SwitchOver(decoding: row.span.bytes) }
-        }
+        try store.get(SwitchOver.key, in: txn).flatMap { $0.phase == .completed ? nil : $0 }
     }
 
     /// Returns the resource's replica in `target` if a switch-over moves its primary there.

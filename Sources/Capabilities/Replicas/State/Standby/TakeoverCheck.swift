@@ -1,6 +1,6 @@
 package import ByteCodec
 package import LMDB
-internal import State
+package import State
 
 /// Records whether a standby region has confirmed, since a node last started, that it has not taken over. It uses log
 /// indices, so it depends on no clock. Sealed, in the table `regions`.
@@ -13,30 +13,25 @@ package struct TakeoverCheck: Equatable, Sendable {
     package var confirmedIndex: UInt64 = 0
     /// Whether the region's latest answer was that it has taken over.
     package var hasTakenOver = false
-
-    package static func key(of region: String) -> ShortBytes {
-        ShortBytes {
-            $0.write(UInt8(27))
-            $0.write(region)
-        }
-    }
-
-    package func encode(to writer: inout [UInt8]) {
-        writer.write(Self.format)
-        writer.write(requestedIndex)
-        writer.write(confirmedIndex)
-        writer.write(hasTakenOver)
-    }
 }
 
-extension TakeoverCheck {
-    init(decoding bytes: RawSpan) throws(DecodingFailure) {
-        self = try ByteReader.decode(bytes) { reader throws(DecodingFailure) in
-            try reader.expect(Self.format)
-            return TakeoverCheck(
-                requestedIndex: try reader.number(), confirmedIndex: try reader.number(),
-                hasTakenOver: try reader.flag())
-        }
+extension TakeoverCheck: RegionRow {
+    package static let prefix: [UInt8] = [27]
+
+    package static func key(of region: String) -> RowKey<Self> { makeKey { $0.write(region) } }
+
+    package init(from reader: inout ByteReader) throws(DecodingFailure) {
+        try reader.expect(Self.format)
+        self.init(
+            requestedIndex: try reader.number(), confirmedIndex: try reader.number(),
+            hasTakenOver: try reader.flag())
+    }
+
+    package func write(to bytes: inout [UInt8]) {
+        bytes.write(Self.format)
+        bytes.write(requestedIndex)
+        bytes.write(confirmedIndex)
+        bytes.write(hasTakenOver)
     }
 }
 
@@ -59,10 +54,6 @@ extension StandbyQueries {
     package func takeoverCheck(with region: String, in txn: borrowing some Transaction & ~Copyable) throws
         -> TakeoverCheck
     {
-        guard let row = try store.open(store.tables.regions, key: TakeoverCheck.key(of: region).span.bytes, in: txn)
-        else {
-            return TakeoverCheck()
-        }
-        return try store.decode(store.tables.regions) { try TakeoverCheck(decoding: row.span.bytes) }
+        try store.get(TakeoverCheck.key(of: region), in: txn) ?? TakeoverCheck()
     }
 }

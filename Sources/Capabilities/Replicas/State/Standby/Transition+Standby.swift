@@ -99,7 +99,7 @@ extension Transition {
     }
 
     mutating func removeStandbyRows(of region: String, in txn: inout WriteTransaction) throws {
-        for author in FactsAuthor.allCases { try deleteRegionRows(author.rowKey(of: region), in: &txn) }
+        for author in StoredFacts.Author.allCases { try delete(StoredFacts.key(author, of: region), in: &txn) }
         for direction in [StandbyRecord.Direction.outgoing, .incoming] {
             try save(StandbyRecord(region: region), direction, in: &txn)
             try deleteRegionRows(KeyReport.rowKey(direction, of: region), in: &txn)
@@ -120,9 +120,9 @@ extension Transition {
     private mutating func save(
         _ record: StandbyRecord, _ direction: StandbyRecord.Direction, in txn: inout WriteTransaction
     ) throws {
-        let key = direction.key(of: record.region)
-        guard !record.rules.isEmpty else { return try deleteRegionRows(key, in: &txn) }
-        try seal(tables.regions, key: key.span.bytes, in: &txn) { record.encode(to: &$0) }
+        let key = StandbyRecord.key(direction, of: record.region)
+        guard !record.rules.isEmpty else { return try delete(key, in: &txn) }
+        try put(record, at: key, in: &txn)
     }
 
     // MARK: Resources
@@ -213,7 +213,7 @@ extension Transition {
     }
 
     mutating func removeRotationRows(of region: String, in txn: inout WriteTransaction) throws {
-        try deleteRegionRows(TakeoverCheck.key(of: region), in: &txn)
+        try deleteAll(TakeoverCheck.key(of: region), in: &txn)
         try removeUnusedFunctionCopies(from: region, in: &txn)
     }
 

@@ -31,8 +31,8 @@ extension Transition {
     /// Ends a switch-over with `region` in either direction, because of a promotion or the end of the pairing. Demoted
     /// resources stay replicas until they are promoted, and have a finding meanwhile.
     package mutating func endSwitchOvers(with region: String, in txn: inout WriteTransaction) throws {
-        try delete(tables.regions, key: IncomingSwitchOver.key(of: region).span.bytes, in: &txn)
+        try delete(IncomingSwitchOver.key(of: region), in: &txn)
         guard try store.standby.activeSwitchOver(in: txn)?.target == region else { return }
-        try delete(tables.regions, key: SwitchOver.key.span.bytes, in: &txn)
+        try delete(SwitchOver.key, in: &txn)
     }
 }
