@@ -15,7 +15,8 @@ package enum StandbyRegistry {
     ]
 
     package static let rows: [any StateRow.Type] = [
-        FunctionUpload.self
+        FunctionUpload.self,
+        RemoteKey.self, CompleteKeyCopies.self, KeyCopyPart.self, AliasLoss.self,
     ]
 
     /// In the order in which they send.

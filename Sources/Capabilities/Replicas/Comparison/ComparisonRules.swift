@@ -147,7 +147,8 @@ extension ComparisonRule {
             "regions", prefix: StandbyRecord.all(.incoming).bytes,
             because: "a primary announces its rules in each session"),
         .exempt(ReplacedSecretIndexEntry.self, because: "it is the index of replaced secrets"),
-        .exempt("regions", prefix: [23], because: "regions compare their KMS keys in each session"),
+        // Also covers the rows of the module `Standby` that share this prefix.
+        .exempt(KeyReport.self, because: "regions compare their KMS keys in each session"),
         .exempt(IncomingSwitchOver.self, because: "a region announces its switch-over in each session"),
         .exempt(StoredFacts.self, because: "regions report their readiness every minute"),
         .exempt(TakeoverCheck.self, because: "a primary checks for a takeover at each start"),

@@ -25,7 +25,7 @@ extension MarkerRow {
 }
 
 /// A row that stores a format byte, then one value as commands and messages encode it.
-protocol WrapperRow: RegionRow {
+package protocol WrapperRow: RegionRow {
     associatedtype Value: ByteCodable
 
     var value: Value { get }
@@ -33,12 +33,12 @@ protocol WrapperRow: RegionRow {
 }
 
 extension WrapperRow {
-    init(from reader: inout ByteReader) throws(DecodingFailure) {
+    package init(from reader: inout ByteReader) throws(DecodingFailure) {
         try reader.expect(rowFormat)
         self.init(value: try reader.read())
     }
 
-    func write(to bytes: inout [UInt8]) {
+    package func write(to bytes: inout [UInt8]) {
         bytes.write(rowFormat)
         bytes.write(value)
     }

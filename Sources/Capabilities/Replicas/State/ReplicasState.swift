@@ -12,6 +12,7 @@ package enum ReplicasState {
         DeliveryRow.self, ReplicationRow.self, AccountLink.self,
         ReplacedSecret.self, ReplacedSecretIndexEntry.self, ReplacedParameter.self,
         StandbyRecord.self, SwitchOver.self, IncomingSwitchOver.self, TakeoverCheck.self, StoredFacts.self,
+        KeyReport.self,
     ]
 
     /// The arguments are the commands and rows that the module `Standby` defines for these tables.

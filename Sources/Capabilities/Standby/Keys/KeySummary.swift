@@ -50,7 +50,7 @@ struct KeyComparisonRequest: Equatable, Sendable {
             for digest in [$1.policyDigest, $1.swappedPolicyDigest, $1.grantsDigest, $1.tagsDigest] { $0.write(digest) }
             $0.write(list: $1.aliases) { $0.write($1) }
         }
-        bytes.write(optional: report) { $1.encode(to: &$0) }
+        bytes.write(report)
         if let copyUpdates { bytes.write(list: copyUpdates) { $1.encode(to: &$0) } }
         return bytes
     }

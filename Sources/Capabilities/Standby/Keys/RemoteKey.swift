@@ -1,7 +1,6 @@
 internal import ByteCodec
 internal import Crypto
 internal import KMS
-internal import LMDB
 internal import Replicas
 package import State
 
@@ -19,28 +18,20 @@ struct RemoteKey: Equatable, Sendable {
     /// An alias, or a name of the ``KeyHistory``.
     var alias: String
     var target: RemoteAliasTarget
+}
+
+extension RemoteKey: RegionRow {
+    static let prefix: [UInt8] = [23, 0]
 
     /// Hashes the alias, since row keys are not encrypted.
-    static func rowKey(ofAlias alias: String, of account: AccountID, in region: String) -> ShortBytes {
-        ShortBytes {
-            $0.write(UInt8(23))
-            $0.write(UInt8(0))
+    static func key(ofAlias alias: String, of account: AccountID, in region: String) -> RowKey<Self> {
+        makeKey {
             $0.write(region)
             $0.write(account)
             $0.write(SHA256.hash(alias.utf8.span.bytes))
         }
     }
 
-    func encode(to writer: inout [UInt8]) {
-        writer.write(target.isDisabled ? Self.disabledFormat : Self.format)
-        writer.write(account)
-        writer.write(alias)
-        writer.write(target.keyID)
-        writer.write(list: target.aliases) { $0.write($1) }
-    }
-}
-
-extension RemoteKey {
     init(from reader: inout ByteReader) throws(DecodingFailure) {
         let format = try reader.number(UInt8.self)
         guard format == Self.format || format == Self.disabledFormat else { throw .unknownValue }
@@ -50,14 +41,20 @@ extension RemoteKey {
                 keyID: try reader.text(max: Self.idBytesMax), aliases: try reader.keyAliasNames(),
                 isDisabled: format == Self.disabledFormat))
     }
+
+    func write(to bytes: inout [UInt8]) {
+        bytes.write(target.isDisabled ? Self.disabledFormat : Self.format)
+        bytes.write(account)
+        bytes.write(alias)
+        bytes.write(target.keyID)
+        bytes.write(list: target.aliases)
+    }
 }
 
 extension ByteReader {
     /// Reads the aliases of one key.
     mutating func keyAliasNames() throws(DecodingFailure) -> [String] {
-        try list(max: KeyComparisonRequest.keysMax) { reader throws(DecodingFailure) in
-            try reader.text(max: KeyAlias.nameBytesMax)
-        }
+        try texts(max: KeyComparisonRequest.keysMax, bytesMax: KeyAlias.nameBytesMax)
     }
 }
 
@@ -71,11 +68,6 @@ package final class RemoteKeyReader: RemoteKeySource {
 
     /// Returns nil if the region has not reported the alias.
     func target(ofAlias alias: String, of account: AccountID, in region: String) throws -> RemoteAliasTarget? {
-        let key = RemoteKey.rowKey(ofAlias: alias, of: account, in: region)
-        let table = store.tables.regions
-        return try store.environment.read { txn -> RemoteAliasTarget? in
-            guard let row = try store.open(table, key: key.span.bytes, in: txn) else { return nil }
-            return try store.decode(table) { try ByteReader.decode(row.span.bytes, RemoteKey.init(from:)) }.target
-        }
+        try store.get(RemoteKey.key(ofAlias: alias, of: account, in: region))?.target
     }
 }

@@ -9,7 +9,7 @@ extension RemoteKeyReader {
         let target: RemoteAliasTarget
         /// Nil if the key was deleted.
         let copy: KeyCopy?
-        let aliasLoss: KeyCopies.AliasLoss?
+        let aliasLoss: AliasLoss?
 
         var aliases: [String] { copy?.aliases ?? [] }
         var isUnusable: Bool { copy?.record.state != .enabled }

@@ -66,18 +66,18 @@ extension StandbyKeysCommand: StandbyStateCommand {
         switch self {
         case .storeOutgoingReport(let region, let report):
             writeHeader(.storeOutgoingReport, region)
-            report.encode(to: &bytes)
+            bytes.write(report)
         case .storeIncomingReport(let region, let session, let report):
             writeHeader(.storeIncomingReport, region)
             bytes.write(session)
-            report.encode(to: &bytes)
+            bytes.write(report)
         case .requeue(let region, let numbers):
             writeHeader(.requeue, region)
             bytes.write(list: numbers) { $0.write($1) }
         case .storeRemoteKeys(let region, let session, let keys):
             writeHeader(.storeRemoteKeys, region)
             bytes.write(optional: session) { $0.write($1) }
-            bytes.write(list: keys) { $1.encode(to: &$0) }
+            bytes.write(list: keys)
         case .updateCopies(let region, let session, let updates):
             writeHeader(.updateCopies, region)
             bytes.write(session)
@@ -119,12 +119,10 @@ extension Transition {
         switch command {
         case .storeOutgoingReport(let region, let report):
             _ = try requireRegion(region, in: txn)
-            let key = KeyReport.rowKey(.outgoing, of: region)
-            try seal(tables.regions, key: key.span.bytes, in: &txn) { report.encode(to: &$0) }
+            try put(report, at: KeyReport.key(.outgoing, of: region), in: &txn)
         case .storeIncomingReport(let region, let session, let report):
             try requireCurrentSession(session: session, of: region, in: txn)
-            let key = KeyReport.rowKey(.incoming, of: region)
-            try seal(tables.regions, key: key.span.bytes, in: &txn) { report.encode(to: &$0) }
+            try put(report, at: KeyReport.key(.incoming, of: region), in: &txn)
         case .requeue(let region, let numbers):
             for number in numbers {
                 guard let row = try store.replicas.replicationRow(of: number, in: txn),
@@ -144,8 +142,7 @@ extension Transition {
             _ = try requireRegion(region, in: txn)
             if let session { try requireCurrentSession(session: session, of: region, in: txn) }
             for key in keys {
-                let rowKey = RemoteKey.rowKey(ofAlias: key.alias, of: key.account, in: region)
-                try seal(tables.regions, key: rowKey.span.bytes, in: &txn) { key.encode(to: &$0) }
+                try put(key, at: RemoteKey.key(ofAlias: key.alias, of: key.account, in: region), in: &txn)
             }
         case .updateCopies(let region, let session, let updates):
             try requireCurrentSession(session: session, of: region, in: txn)

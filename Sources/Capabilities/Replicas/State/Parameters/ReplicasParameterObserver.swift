@@ -30,10 +30,10 @@ package struct ReplicasParameterObserver: ParameterObserver {
             let outgoing = try store.standby.record(.outgoing, of: region, in: txn)
             if coversName(try store.standby.record(.incoming, of: region, in: txn)) {
                 if !(isHome && coversName(outgoing)) { return region }
-            } else if try store.replicas.hasKeyReport(.incoming, of: region, in: txn) {
+            } else if try store.contains(KeyReport.key(.incoming, of: region), in: txn) {
                 // Replicas and key reports outlive their rule, and nothing records which names it covered.
                 let isReversed =
-                    try store.replicas.hasKeyReport(.outgoing, of: region, in: txn) || !outgoing.rules.isEmpty
+                    try store.contains(KeyReport.key(.outgoing, of: region), in: txn) || !outgoing.rules.isEmpty
                 if !(isHome && isReversed) { formerPrimary = formerPrimary ?? region }
             }
         }
@@ -81,15 +81,6 @@ package struct ReplicasParameterObserver: ParameterObserver {
         let resource = LocalResource(number: number, id: row.resource)
         try transition.saveTombstone(of: resource, in: &txn)
         try transition.removeReplication(of: resource, in: &txn)
-    }
-}
-
-extension ReplicaQueries {
-    fileprivate func hasKeyReport(
-        _ direction: StandbyRecord.Direction, of region: String, in txn: borrowing ReadTransaction
-    ) throws -> Bool {
-        let key = KeyReport.rowKey(direction, of: region)
-        return try store.tables.regions.raw.contains(key.span.bytes, in: txn)
     }
 }
 

@@ -59,35 +59,25 @@ package struct KeyReport: Equatable, Sendable {
         self.regionalDenies = regionalDenies
     }
 
-    package static func rowKey(_ direction: StandbyRecord.Direction, of region: String) -> ShortBytes {
-        ShortBytes {
-            $0.write(UInt8(23))
-            $0.write(direction.rawValue)
-            $0.write(region)
-        }
-    }
-
     package static func digest(of rules: [StandbyRule]) -> Digest {
         var bytes: [UInt8] = []
         bytes.write(list: rules)
         return SHA256.hash(bytes.span.bytes)
     }
-
-    package func encode(to writer: inout [UInt8]) {
-        writer.write(Self.format)
-        writer.write(rulesDigest)
-        writer.write(aliasStatesDigest)
-        writer.write(list: differences) {
-            $0.write($1.account)
-            $0.write($1.alias)
-            $0.write($1.comparison.rawValue)
-        }
-        writer.write(omittedCount)
-        writer.write(list: regionalDenies) { $0.write($1) }
-    }
 }
 
-extension KeyReport {
+extension KeyReport: RegionRow {
+    /// Shared with the rows of the other region's keys, which have other second bytes.
+    package static let prefix: [UInt8] = [23]
+    package static let ownPrefixes = StandbyRecord.Direction.allCases.map { prefix + [$0.rawValue] }
+
+    package static func key(_ direction: StandbyRecord.Direction, of region: String) -> RowKey<Self> {
+        makeKey {
+            $0.write(direction.rawValue)
+            $0.write(region)
+        }
+    }
+
     package init(from reader: inout ByteReader) throws(DecodingFailure) {
         try reader.expect(Self.format)
         self.init(rulesDigest: try reader.digest(), aliasStatesDigest: try reader.digest())
@@ -97,30 +87,35 @@ extension KeyReport {
                 comparison: try reader.enumCase())
         }
         omittedCount = try reader.number()
-        regionalDenies = try reader.list(max: Self.differencesMax) { reader throws(DecodingFailure) in
-            try reader.text(max: 2_048)
+        regionalDenies = try reader.texts(max: Self.differencesMax, bytesMax: 2_048)
+    }
+
+    package func write(to bytes: inout [UInt8]) {
+        bytes.write(Self.format)
+        bytes.write(rulesDigest)
+        bytes.write(aliasStatesDigest)
+        bytes.write(list: differences) {
+            $0.write($1.account)
+            $0.write($1.alias)
+            $0.write($1.comparison.rawValue)
         }
+        bytes.write(omittedCount)
+        bytes.write(list: regionalDenies)
     }
 }
 
 extension StandbyQueries {
     package func keyReport(_ direction: StandbyRecord.Direction, of region: String) throws -> KeyReport? {
-        let key = KeyReport.rowKey(direction, of: region)
-        return try store.environment.read { txn -> KeyReport? in
-            guard let row = try store.open(store.tables.regions, key: key.span.bytes, in: txn) else { return nil }
-            return try store.decode(store.tables.regions) {
-                try ByteReader.decode(row.span.bytes, KeyReport.init(from:))
-            }
-        }
+        try store.get(KeyReport.key(direction, of: region))
     }
 }
 
 extension Transition {
     /// Stores an empty report if there is none, so that ``StandbyKeysChannel`` runs for a region without a rule.
     mutating func enableKeyComparison(with region: String, in txn: inout WriteTransaction) throws {
-        let key = KeyReport.rowKey(.outgoing, of: region)
-        guard try !tables.regions.raw.contains(key.span.bytes, in: txn) else { return }
+        let key = KeyReport.key(.outgoing, of: region)
+        guard try !store.contains(key, in: txn) else { return }
         let report = KeyReport(rulesDigest: KeyReport.digest(of: []), aliasStatesDigest: SHA256.hash(RawSpan()))
-        try seal(tables.regions, key: key.span.bytes, in: &txn) { report.encode(to: &$0) }
+        try put(report, at: key, in: &txn)
     }
 }

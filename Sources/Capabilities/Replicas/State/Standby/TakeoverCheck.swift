@@ -40,9 +40,7 @@ extension StandbyQueries {
     package func regionsWithRuleReplicas(in txn: borrowing some Transaction & ~Copyable) throws -> [String] {
         var names = try records(.outgoing, in: txn).map(\.region)
         for name in try store.replicas.regions(in: txn).map(\.region.name) where !names.contains(name) {
-            if try store.tables.regions.raw.contains(KeyReport.rowKey(.outgoing, of: name).span.bytes, in: txn) {
-                names.append(name)
-            }
+            if try store.contains(KeyReport.key(.outgoing, of: name), in: txn) { names.append(name) }
         }
         return names
     }

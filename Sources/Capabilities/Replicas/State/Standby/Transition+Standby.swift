@@ -102,7 +102,7 @@ extension Transition {
         for author in StoredFacts.Author.allCases { try delete(StoredFacts.key(author, of: region), in: &txn) }
         for direction in [StandbyRecord.Direction.outgoing, .incoming] {
             try save(StandbyRecord(region: region), direction, in: &txn)
-            try deleteRegionRows(KeyReport.rowKey(direction, of: region), in: &txn)
+            try delete(KeyReport.key(direction, of: region), in: &txn)
         }
         try removeRotationRows(of: region, in: &txn)
         try removeComparisons(with: region, in: &txn)
