@@ -69,7 +69,7 @@ struct RollbackGuard: Sendable {
 
     mutating func handleResponse(_ response: ByteBuffer) async throws {
         switch state {
-        case .unchecked: try check(try ByteReader.decode(response.readableBytesSpan, DeliveryCheckpoint.init(from:)))
+        case .unchecked: try check(try DeliveryCheckpoint(decoding: response.readableBytesSpan))
         case .comparing(var channel):
             await channel.handleResponse(response)
             state = .comparing(channel)
@@ -95,7 +95,7 @@ struct RollbackGuard: Sendable {
 
     private func request(storing checkpoint: DeliveryCheckpoint?) -> Delivery {
         var bytes: [UInt8] = []
-        bytes.write(optional: checkpoint) { $0.write(raw: $1.encode()) }
+        bytes.write(checkpoint)
         return Delivery(session: session, kind: .checkpoint, batch: SecretBytes(copying: bytes.span.bytes))
     }
 
@@ -108,7 +108,7 @@ struct RollbackGuard: Sendable {
         }
         // This node has begun the session, and so sees all earlier checkpoints.
         guard let checkpoint else {
-            return ByteBuffer(bytes: try localCluster.store.comparisons.checkpoint(.received, of: region).encode())
+            return ByteBuffer(bytes: try localCluster.store.comparisons.checkpoint(.received, of: region).encoded)
         }
         try await propose(
             .recordReceivedCheckpoint(region: region, session: delivery.session, checkpoint), in: localCluster)

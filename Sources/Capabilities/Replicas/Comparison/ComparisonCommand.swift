@@ -49,7 +49,7 @@ package struct DivergedReplicas: Equatable, Sendable {
 
 /// As much of a comparison's result as fits into a log entry. The first page replaces the previous result.
 package struct ComparisonPage: Equatable, Sendable {
-    private static let countMax = 500
+    static let countMax = 500
     private static let byteCountMax = 100 << 10
 
     var runID: UInt64
@@ -74,12 +74,6 @@ package struct ComparisonPage: Equatable, Sendable {
         }
         page.answeredRequest = request
         return pages + [page]
-    }
-
-    fileprivate func writeDifferences(to bytes: inout [UInt8]) { bytes.write(list: differences) { $1.write(to: &$0) } }
-
-    static func readDifferences(from reader: inout ByteReader) throws(DecodingFailure) -> [Difference] {
-        try reader.list(max: countMax, Difference.init(reading:))
     }
 }
 
@@ -112,7 +106,7 @@ extension ComparisonCommand: StandbyStateCommand {
             let page = ComparisonPage(
                 runID: try reader.number(), index: try reader.number(),
                 answeredRequest: try reader.flag() ? try reader.number(UInt64.self) : nil,
-                differences: try ComparisonPage.readDifferences(from: &reader))
+                differences: try StoredComparisonPage(from: &reader).differences)
             self = .storePage(region: region, purpose, page)
         case .repair:
             let numbers = try reader.list(max: StateLimits.deliveriesPerBatchMax) { reader throws(DecodingFailure) in
@@ -147,7 +141,7 @@ extension ComparisonCommand: StandbyStateCommand {
             bytes.write(page.runID)
             bytes.write(page.index)
             bytes.write(optional: page.answeredRequest) { $0.write($1) }
-            page.writeDifferences(to: &bytes)
+            bytes.write(StoredComparisonPage(differences: page.differences))
         case .repair(let region, let numbers):
             begin(.repair, region)
             bytes.write(list: numbers) { $0.write($1) }
@@ -157,11 +151,11 @@ extension ComparisonCommand: StandbyStateCommand {
             bytes.write(raw: replicas.encode())
         case .recordSentCheckpoint(let region, let checkpoint):
             begin(.recordSentCheckpoint, region)
-            bytes.write(raw: checkpoint.encode())
+            bytes.write(checkpoint)
         case .recordReceivedCheckpoint(let region, let session, let checkpoint):
             begin(.recordReceivedCheckpoint, region)
             bytes.write(session)
-            bytes.write(raw: checkpoint.encode())
+            bytes.write(checkpoint)
         }
     }
 
@@ -186,24 +180,24 @@ extension Transition {
             var record = try comparisonRecord(of: region, for: purpose, in: txn)
             record.request += 1
             record.acceptedPlan = acceptedPlan
-            try save(record, of: region, for: purpose, in: &txn)
+            try put(record, at: ComparisonRecord.key(of: region, purpose), in: &txn)
         case .setProgress(let region, let purpose, let pageCount):
             var record = try comparisonRecord(of: region, for: purpose, in: txn)
             record.pageCount = pageCount
-            try save(record, of: region, for: purpose, in: &txn)
+            try put(record, at: ComparisonRecord.key(of: region, purpose), in: &txn)
         case .storePage(let region, let purpose, let page):
             var record = try comparisonRecord(of: region, for: purpose, in: txn)
             // A comparison of another session has replaced the earlier pages.
             guard page.index == 0 || page.runID == record.runID else { throw RegionFailure.sessionEnded.asFailure }
-            if page.index == 0 { try deleteRegionRows(ComparisonRecord.key(of: region, purpose), in: &txn) }
-            let key = ComparisonRecord.key(of: region, purpose, page: page.index)
-            try seal(tables.regions, key: key.span.bytes, in: &txn, page.writeDifferences)
+            if page.index == 0 { try deleteAll(ComparisonRecord.key(of: region, purpose), in: &txn) }
+            let key = StoredComparisonPage.key(of: region, purpose, index: page.index)
+            try put(StoredComparisonPage(differences: page.differences), at: key, in: &txn)
             record.runID = page.runID
             record.isComplete = page.answeredRequest != nil
             record.answeredRequest = min(page.answeredRequest ?? 0, record.request)
             record.pageCount = record.isComplete ? 0 : record.pageCount &+ 1
             if !record.isOpen { record.acceptedPlan = nil }
-            try save(record, of: region, for: purpose, in: &txn)
+            try put(record, at: ComparisonRecord.key(of: region, purpose), in: &txn)
         case .repair(let region, let numbers):
             for number in numbers {
                 guard let row = try replicationRow(number, in: txn) else { continue }
@@ -232,7 +226,7 @@ extension Transition {
     }
 
     mutating func removeComparisons(with region: String, in txn: inout WriteTransaction) throws {
-        try deleteRegionRows(ComparisonRecord.keyPrefix(of: region), in: &txn)
+        try deleteAll(ComparisonRecord.all(of: region), in: &txn)
     }
 
     private func comparisonRecord(of region: String, for purpose: ComparisonPurpose, in txn: borrowing WriteTransaction)
@@ -240,12 +234,5 @@ extension Transition {
     {
         _ = try requireRegion(region, in: txn)
         return try store.comparisons.record(of: region, for: purpose, in: txn)
-    }
-
-    private mutating func save(
-        _ record: ComparisonRecord, of region: String, for purpose: ComparisonPurpose, in txn: inout WriteTransaction
-    ) throws {
-        let key = ComparisonRecord.key(of: region, purpose)
-        try seal(tables.regions, key: key.span.bytes, in: &txn, record.write)
     }
 }

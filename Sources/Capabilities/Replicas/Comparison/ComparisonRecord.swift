@@ -1,4 +1,4 @@
-internal import ByteCodec
+package import ByteCodec
 package import Crypto
 internal import LMDB
 internal import State
@@ -19,10 +19,7 @@ package enum ComparisonPurpose: UInt8, CaseIterable, Sendable {
 
 /// The requests to compare with one region for one purpose, and the last result. They are replicated, because any node
 /// may ask or report, while only the node with the delivery session can compare. Since ``FeatureLevel/v0_11``.
-///
-/// The sealed row is in the table `regions`, at `52 | region | purpose`. The result's pages add their index to that key.
 package struct ComparisonRecord: Equatable, Sendable {
-    static let rowType: UInt8 = 52
     private static let format: UInt8 = 1
 
     /// The number of the last request; 0 if there was none.
@@ -39,35 +36,58 @@ package struct ComparisonRecord: Equatable, Sendable {
     var isComplete = true
 
     package var isOpen: Bool { answeredRequest < request }
+}
 
-    static func keyPrefix(of region: String) -> ShortBytes {
-        ShortBytes {
-            $0.write(rowType)
+extension ComparisonRecord: RegionRow {
+    package static let prefix: [UInt8] = [52]
+
+    /// Also selects the region's ``StoredComparisonPage``s and ``DeliveryCheckpoint``s, so it serves only to delete.
+    static func all(of region: String) -> RowKey<Self> { makeKey { $0.write(region) } }
+
+    static func key(of region: String, _ purpose: ComparisonPurpose) -> RowKey<Self> {
+        makeKey {
             $0.write(region)
+            $0.write(purpose.rawValue)
         }
     }
 
-    static func key(of region: String, _ purpose: ComparisonPurpose, page: UInt32? = nil) -> ShortBytes {
-        var key = keyPrefix(of: region)
-        key.write(purpose.rawValue)
-        if let page { key.write(page) }
-        return key
+    package init(from reader: inout ByteReader) throws(DecodingFailure) {
+        try reader.expect(Self.format)
+        self.init(
+            request: try reader.number(), acceptedPlan: try reader.read(),
+            answeredRequest: try reader.number(), pageCount: try reader.number(), runID: try reader.number(),
+            isComplete: try reader.flag())
     }
 
-    func write(to bytes: inout [UInt8]) {
+    package func write(to bytes: inout [UInt8]) {
         bytes.write(Self.format)
         bytes.write(request)
-        bytes.write(optional: acceptedPlan) { $0.write($1) }
+        bytes.write(acceptedPlan)
         for number in [answeredRequest, pageCount, runID] { bytes.write(number) }
         bytes.write(isComplete)
     }
+}
 
-    fileprivate static func read(from reader: inout ByteReader) throws(DecodingFailure) -> Self {
-        try reader.expect(format)
-        return Self(
-            request: try reader.number(), acceptedPlan: try reader.flag() ? try reader.digest() : nil,
-            answeredRequest: try reader.number(), pageCount: try reader.number(), runID: try reader.number(),
-            isComplete: try reader.flag())
+/// The differences in one page of a comparison's result.
+struct StoredComparisonPage {
+    var differences: [Difference]
+}
+
+extension StoredComparisonPage: RegionRow {
+    static let prefix = ComparisonRecord.prefix
+    static let ownPrefixes: [[UInt8]] = []
+
+    /// Extends the key of the ``ComparisonRecord``.
+    static func key(of region: String, _ purpose: ComparisonPurpose, index: UInt32) -> RowKey<Self> {
+        RowKey(stored: ComparisonRecord.key(of: region, purpose).bytes + index.encoded)
+    }
+
+    init(from reader: inout ByteReader) throws(DecodingFailure) {
+        differences = try reader.list(max: ComparisonPage.countMax, Difference.init(reading:))
+    }
+
+    func write(to bytes: inout [UInt8]) {
+        bytes.write(list: differences) { $1.write(to: &$0) }
     }
 }
 
@@ -84,11 +104,7 @@ extension ComparisonQueries {
     func record(
         of region: String, for purpose: ComparisonPurpose, in txn: borrowing some Transaction & ~Copyable
     ) throws -> ComparisonRecord {
-        let key = ComparisonRecord.key(of: region, purpose)
-        guard let row = try store.open(store.tables.regions, key: key.span.bytes, in: txn) else {
-            return ComparisonRecord()
-        }
-        return try store.decode(store.tables.regions) { try ByteReader.decode(row.span.bytes, ComparisonRecord.read) }
+        try store.get(ComparisonRecord.key(of: region, purpose), in: txn) ?? ComparisonRecord()
     }
 
     /// Returns the whole result of a comparison that began after the request; nil until there is one.
@@ -115,10 +131,6 @@ extension ComparisonQueries {
     private func page(
         _ index: UInt32, of region: String, for purpose: ComparisonPurpose, in txn: borrowing ReadTransaction
     ) throws -> [Difference]? {
-        let key = ComparisonRecord.key(of: region, purpose, page: index)
-        guard let row = try store.open(store.tables.regions, key: key.span.bytes, in: txn) else { return nil }
-        return try store.decode(store.tables.regions) {
-            try ByteReader.decode(row.span.bytes, ComparisonPage.readDifferences)
-        }
+        try store.get(StoredComparisonPage.key(of: region, purpose, index: index), in: txn)?.differences
     }
 }

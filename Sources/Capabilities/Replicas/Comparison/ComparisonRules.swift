@@ -153,11 +153,11 @@ extension ComparisonRule {
         .exempt(StoredFacts.self, because: "regions report their readiness every minute"),
         .exempt(TakeoverCheck.self, because: "a primary checks for a takeover at each start"),
         .exempt(RegionSuccession.self, because: "a region reports its timeline in each greeting"),
-        .exempt("regions", prefix: [54], because: "it tracks the progress of a resume"),
-        .exempt("regions", prefix: [55], because: "it tracks the progress of a resume"),
+        .exempt(ResumeHold.self, because: "it tracks the progress of a resume"),
+        .exempt(RecoveryMark.self, because: "it tracks the progress of a resume"),
         .exempt("regions", prefix: [58], because: "the summaries of identities cover revoked keys"),
         .exempt("regions", prefix: [59], because: "it tracks the sharing of accounts"),
-        .exempt("regions", prefix: [ComparisonRecord.rowType], because: "regions are compared in each session"),
+        .exempt(ComparisonRecord.self, because: "regions are compared in each session"),
     ]
 
     @Sendable private static func summarizeReplacedSecret(_: [UInt8], _ row: [UInt8], _ store: StateStore) throws

@@ -12,12 +12,6 @@ package struct DeliveryCheckpoint: Equatable, Sendable {
     package enum Direction: UInt8 {
         case sent = 128
         case received = 129
-
-        fileprivate func key(of region: String) -> ShortBytes {
-            var key = ComparisonRecord.keyPrefix(of: region)
-            key.write(rawValue)
-            return key
-        }
     }
 
     /// The sender's timeline.
@@ -28,16 +22,26 @@ package struct DeliveryCheckpoint: Equatable, Sendable {
         self.timeline = timeline
         self.number = number
     }
+}
+
+extension DeliveryCheckpoint: RegionRow {
+    package static let prefix = ComparisonRecord.prefix
+    package static let ownPrefixes: [[UInt8]] = []
+
+    fileprivate static func key(_ direction: Direction, of region: String) -> RowKey<Self> {
+        makeKey {
+            $0.write(region)
+            $0.write(direction.rawValue)
+        }
+    }
 
     package init(from reader: inout ByteReader) throws(DecodingFailure) {
         self.init(timeline: try reader.timelineID(), number: try reader.number())
     }
 
-    package func encode() -> [UInt8] {
-        var bytes: [UInt8] = []
+    package func write(to bytes: inout [UInt8]) {
         bytes.write(timeline)
         bytes.write(number)
-        return bytes
     }
 }
 
@@ -70,13 +74,8 @@ extension ComparisonQueries {
     fileprivate func checkpoint(
         _ direction: DeliveryCheckpoint.Direction, of region: String, in txn: borrowing some Transaction & ~Copyable
     ) throws -> DeliveryCheckpoint {
-        let key = direction.key(of: region)
-        guard let row = try store.open(store.tables.regions, key: key.span.bytes, in: txn) else {
-            return DeliveryCheckpoint(timeline: .founding, number: 0)
-        }
-        return try store.decode(store.tables.regions) {
-            try ByteReader.decode(row.span.bytes, DeliveryCheckpoint.init(from:))
-        }
+        try store.get(DeliveryCheckpoint.key(direction, of: region), in: txn)
+            ?? DeliveryCheckpoint(timeline: .founding, number: 0)
     }
 }
 
@@ -90,7 +89,6 @@ extension Transition {
         guard try checkpoint.number > store.comparisons.checkpoint(direction, of: region, in: txn).number else {
             return
         }
-        let key = direction.key(of: region)
-        try seal(tables.regions, key: key.span.bytes, in: &txn) { $0 += checkpoint.encode() }
+        try put(checkpoint, at: DeliveryCheckpoint.key(direction, of: region), in: &txn)
     }
 }

@@ -7,31 +7,24 @@ package import State
 /// Records that an item's last change was its recovery from a replica, and not a client's. Another region's replica
 /// may then still replace it, if that is newer. Sealed, in the table `regions`, while any ``ResumeHold`` exists.
 struct RecoveryMark {
-    static let keyPrefix = ShortBytes { $0.write(UInt8(55)) }
-
     /// The log index of the recovery. The mark is void once the item has another change index.
     var changeIndex: UInt64
     /// The position that the replica held.
     var position: TimelinePosition
+}
 
-    static func key(of resourceNumber: UInt64) -> ShortBytes {
-        var key = keyPrefix
-        key.write(resourceNumber)
-        return key
+extension RecoveryMark: RegionRow {
+    static let prefix: [UInt8] = [55]
+
+    static func key(of resourceNumber: UInt64) -> RowKey<Self> { makeKey { $0.write(resourceNumber) } }
+
+    init(from reader: inout ByteReader) throws(DecodingFailure) {
+        self.init(changeIndex: try reader.number(), position: try reader.timelinePosition())
     }
 
     func write(to bytes: inout [UInt8]) {
         bytes.write(changeIndex)
         bytes.write(position)
-    }
-}
-
-extension RecoveryMark {
-    fileprivate init(decoding bytes: RawSpan) throws(DecodingFailure) {
-        self = try ByteReader.decode(bytes) { reader throws(DecodingFailure) in
-            RecoveryMark(
-                changeIndex: try reader.number(), position: try reader.timelinePosition())
-        }
     }
 }
 
@@ -63,12 +56,8 @@ extension RecoveryQueries {
     {
         guard let (number, changeIndex) = try lastChange(of: resource, in: txn) else { return .absent }
         guard try store.replicas.replication(of: number, in: txn)?.primaryRegion == nil else { return .protected }
-        let key = RecoveryMark.key(of: number)
-        if let row = try store.open(store.tables.regions, key: key.span.bytes, in: txn) {
-            let mark = try store.decode(store.tables.regions) { try RecoveryMark(decoding: row.span.bytes) }
-            if mark.changeIndex == changeIndex {
-                return .replaceable(recoveredAt: mark.position == .unknown ? nil : mark.position)
-            }
+        if let mark = try store.get(RecoveryMark.key(of: number), in: txn), mark.changeIndex == changeIndex {
+            return .replaceable(recoveredAt: mark.position == .unknown ? nil : mark.position)
         }
         guard changeIndex <= (try store.timeline(in: txn).forkIndex(from: position.timeline)) else { return .protected }
         return .replaceable(recoveredAt: nil)
@@ -83,19 +72,9 @@ extension RecoveryQueries {
         case .parameter(let id, _): try store.parameters.lastChange(ofParameter: id, in: txn)
         }
     }
-}
 
-extension RecoveryQueries {
     /// The number of items that the unfinished resume has recovered, which shows its progress.
     package func recoveredItemCount() throws -> Int {
-        var count = 0
-        let prefix = RecoveryMark.keyPrefix
-        try store.environment.read { txn in
-            try store.tables.regions.raw.forEach(prefix: prefix.span.bytes, in: txn) { _, _ in
-                count += 1
-                return .continue
-            }
-        }
-        return count
+        try store.environment.read { try store.keys(RecoveryMark.all, in: $0).count }
     }
 }

@@ -24,18 +24,12 @@ package enum ResumeHold: Equatable, Sendable {
     case approved(Policy, losses: Digest)
 
     package var isApproved: Bool { if case .approved = self { true } else { false } }
+}
 
-    package func write(to bytes: inout [UInt8]) {
-        switch self {
-        case .awaitingOperator(let problem):
-            bytes.write(UInt8(1))
-            bytes.write(optional: problem) { $0.write($1) }
-        case .approved(let policy, let losses):
-            bytes.write(UInt8(2))
-            bytes.write(policy.rawValue)
-            bytes.write(losses)
-        }
-    }
+extension ResumeHold: RegionRow {
+    package static let prefix: [UInt8] = [54]
+
+    static func key(of region: String) -> RowKey<Self> { makeKey { $0.write(region) } }
 
     package init(from reader: inout ByteReader) throws(DecodingFailure) {
         switch try reader.number(UInt8.self) {
@@ -44,15 +38,17 @@ package enum ResumeHold: Equatable, Sendable {
         default: throw .unknownValue
         }
     }
-}
 
-extension StateKeys {
-    static let resumeHolds = ShortBytes { $0.write(UInt8(54)) }
-
-    static func resumeHold(of region: String) -> ShortBytes {
-        var key = resumeHolds
-        key.write(region)
-        return key
+    package func write(to bytes: inout [UInt8]) {
+        switch self {
+        case .awaitingOperator(let problem):
+            bytes.write(UInt8(1))
+            bytes.write(optional: problem)
+        case .approved(let policy, let losses):
+            bytes.write(UInt8(2))
+            bytes.write(policy.rawValue)
+            bytes.write(losses)
+        }
     }
 }
 
@@ -67,14 +63,9 @@ extension RecoveryQueries {
         let timeline = try store.timeline(in: txn)
         // Ignores the row in a copy, since it may be an approval that was given to the original.
         guard timeline.isActive else { return .awaitingOperator(problem: nil) }
-        let key = StateKeys.resumeHold(of: region)
-        guard let row = try store.open(store.tables.regions, key: key.span.bytes, in: txn) else {
-            // A succession below `FeatureLevel.v0_11` stores no hold. A fork resets the history ID until a delivery.
-            return timeline.parent != nil && record.remoteHistoryID == 0 ? .awaitingOperator(problem: nil) : nil
-        }
-        return try store.decode(store.tables.regions) {
-            try ByteReader.decode(row.span.bytes) { reader throws(DecodingFailure) in try ResumeHold(from: &reader) }
-        }
+        if let hold = try store.get(ResumeHold.key(of: region), in: txn) { return hold }
+        // A succession below `FeatureLevel.v0_11` stores no hold. A fork resets the history ID until a delivery.
+        return timeline.parent != nil && record.remoteHistoryID == 0 ? .awaitingOperator(problem: nil) : nil
     }
 
     func wasKeyCreatedDuringHold(_ keyID: String, of account: AccountID, in txn: borrowing ReadTransaction) throws
@@ -92,8 +83,7 @@ extension Transition {
     /// Does nothing unless the region is paused.
     package mutating func save(_ hold: ResumeHold, of region: String, in txn: inout WriteTransaction) throws {
         guard try requireRegion(region, in: txn).isPaused else { return }
-        let key = StateKeys.resumeHold(of: region)
-        try seal(tables.regions, key: key.span.bytes, in: &txn) { hold.write(to: &$0) }
+        try put(hold, at: ResumeHold.key(of: region), in: &txn)
     }
 
     /// Resumes the region, unless its approval has been withdrawn or replaced.
@@ -117,9 +107,9 @@ extension Transition {
 
     /// Removes all ``RecoveryMark``s and records of new keys with the last hold.
     mutating func removeResumeHold(of region: String, in txn: inout WriteTransaction) throws {
-        try deleteRegionRows(StateKeys.resumeHold(of: region), in: &txn)
-        guard try store.replicas.regionRows(prefix: StateKeys.resumeHolds, in: txn).isEmpty else { return }
-        try deleteRegionRows(RecoveryMark.keyPrefix, in: &txn)
+        try delete(ResumeHold.key(of: region), in: &txn)
+        guard try store.rows(ResumeHold.all, in: txn).isEmpty else { return }
+        try deleteAll(RecoveryMark.all, in: &txn)
         try deleteRegionRows(RecoveryRow.createdKey.key(), in: &txn)
     }
 }

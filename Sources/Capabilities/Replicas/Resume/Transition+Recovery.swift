@@ -93,8 +93,7 @@ extension Transition {
         try enqueueDeliveries(replicas, of: resource, in: &txn)
         try enroll(resource, in: &txn)
         let mark = RecoveryMark(changeIndex: changeIndex, position: source.position)
-        let key = RecoveryMark.key(of: number)
-        try seal(tables.regions, key: key.span.bytes, in: &txn) { mark.write(to: &$0) }
+        try put(mark, at: RecoveryMark.key(of: number), in: &txn)
         auditEvent(.recoveredFromReplica, on: id, region: region, error: nil)
     }
 }

@@ -13,6 +13,7 @@ package enum ReplicasState {
         ReplacedSecret.self, ReplacedSecretIndexEntry.self, ReplacedParameter.self,
         StandbyRecord.self, SwitchOver.self, IncomingSwitchOver.self, TakeoverCheck.self, StoredFacts.self,
         KeyReport.self,
+        ComparisonRecord.self, StoredComparisonPage.self, DeliveryCheckpoint.self, ResumeHold.self, RecoveryMark.self,
     ]
 
     /// The arguments are the commands and rows that the module `Standby` defines for these tables.
