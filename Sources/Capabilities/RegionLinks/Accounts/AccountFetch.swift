@@ -47,7 +47,7 @@ package struct AccountFetch: Sendable {
         let page = try ByteReader.decode(response.readableBytesSpan) {
             reader throws(DecodingFailure) -> PlaintextAccountPart? in
             guard try reader.flag() else { return nil }
-            return try reader.plaintextAccountPart(version: try reader.flag() ? try reader.accountVersion() : nil)
+            return try reader.plaintextAccountPart(version: try reader.read())
         }
         guard var part = try page?.wrapped(for: account, store.keyring),
             try store.sharedAccounts.home()?.region == store.scope.region
@@ -98,7 +98,7 @@ package struct AccountFetch: Sendable {
         }
         var response = ByteBuffer()
         response.write(optional: page) {
-            $0.write(optional: $1.version) { $0.write($1) }
+            $0.write(raw: $1.version.encoded)
             $0.write($1)
         }
         return response

@@ -182,7 +182,7 @@ struct AccountsOutbox: Sendable {
                 staleAccounts = []
                 if accounts != nil { revocations.retryNow() }
             case .mergeResult?: revocations.handleResponse(isAccepted: try reader.flag(), at: cluster.runtime.now)
-            case .reportedHome?: homeCheck.reportedHome = try reader.flag() ? try reader.accountsHome() : nil
+            case .reportedHome?: homeCheck.reportedHome = try reader.read()
             case .digestPage(let account)?:
                 let page = try reader.rowDigests()
                 try remoteAccounts?[account]?.add(page: page)

@@ -44,7 +44,7 @@ extension LocalClusterContext {
             }
         case .checkHome(let epoch):
             let home = try await HomeCheck.answer(promotionEpoch: epoch, from: region, session: session, in: self)
-            answer.write(optional: home) { $0.write($1) }
+            answer.write(raw: home.encoded)
         }
         return answer
     }

@@ -48,19 +48,19 @@ enum AccountsRequest: PlaintextMessage, Sendable {
         case .heartbeat: writer.write(Tag.heartbeat.rawValue)
         case .announceHome(let home):
             writer.write(Tag.announceHome.rawValue)
-            writer.write(home)
+            writer.write(raw: home.encoded)
         case .listRowDigests(let account, let key):
             writer.write(Tag.listRowDigests.rawValue)
             writer.write(account.description)
             writer.write(field: key)
         case .storePart(let account, let part):
             writer.write((part.version == nil ? Tag.storePart : .storeVersionedPart).rawValue)
-            if let version = part.version { writer.write(version) }
+            if let version = part.version { writer.write(raw: version.encoded) }
             writer.write(account.description)
             writer.write(part)
         case .mergeRevocations(let revocations):
             writer.write(Tag.mergeRevocations.rawValue)
-            writer.write(list: revocations) { $0.write($1) }
+            writer.write(list: revocations) { $0.write(raw: $1.encoded) }
         case .retainRootKeys(let accounts, let isLast):
             writer.write(Tag.retainRootKeys.rawValue)
             writer.write(list: accounts) {
@@ -79,14 +79,14 @@ enum AccountsRequest: PlaintextMessage, Sendable {
             guard let tag = Tag(rawValue: try reader.number()) else { throw .unknownValue }
             switch tag {
             case .heartbeat: return .heartbeat
-            case .announceHome: return .announceHome(try reader.accountsHome())
+            case .announceHome: return .announceHome(try reader.read())
             case .listRowDigests:
                 return .listRowDigests(
                     try reader.accountID(), after: try reader.field(max: StateLimits.identityKeyBytesMax))
             case .storePart, .storeVersionedPart:
-                let version = tag == .storePart ? nil : try reader.accountVersion()
+                let version = tag == .storePart ? nil : try reader.read(AccountVersion.self)
                 return .storePart(try reader.accountID(), try reader.plaintextAccountPart(version: version))
-            case .mergeRevocations: return .mergeRevocations(try reader.keyRevocations())
+            case .mergeRevocations: return .mergeRevocations(try reader.list(max: KeyRevocation.batchSizeMax))
             case .retainRootKeys:
                 let accounts = try reader.list(max: Self.accountCountMax) { reader throws(DecodingFailure) in
                     try reader.rootKeyIDs()

@@ -100,7 +100,7 @@ extension ComparisonQueries {
         guard !keyID.isEmpty else { return false }
         if let rootKey = try store.accessKey(keyID, in: txn), rootKey.account == account { return !rootKey.isActive }
         return try store.sharedAccounts.isAccessKeyRevoked(keyID, of: account, in: txn)
-            || store.sharedAccounts.hasRecoveryRow(LocalRevocation(account: account, keyID: keyID).key, in: txn)
+            || store.get(LocalRevocation(account: account, keyID: keyID).key, in: txn) != nil
     }
 
     /// Returns the keys of the unconfirmed items that this region has neither as replaced nor as a tombstone.

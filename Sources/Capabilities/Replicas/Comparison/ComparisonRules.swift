@@ -8,7 +8,9 @@ internal import State
 /// The rules for the tables of this module and of those below it. Other capabilities have theirs in their
 /// ``StateDescription``.
 extension ComparisonRule {
-    static let builtIn: [Self] = kernel + items + keysAndFunctions + regions
+    static let builtIn: [Self] =
+        kernel + items + keysAndFunctions + regions
+        + ReplicasState.recoveryRows.map { .exempt($0, because: "it tracks the sharing of accounts") }
 
     private static let kernel: [Self] = [
         .decoding("accounts") { key, _, store in
@@ -133,15 +135,15 @@ extension ComparisonRule {
         .decoding(ReplacedParameter.self) { _, replaced, store in
             RowSummary(type: "replaced-parameter", name: replaced.parameter.id.arn(in: store.scope))
         },
-        .decoding("regions", prefix: StateKeys.accountSyncStates.array) { key, row, store in
-            let account = try store.comparisons.account(inKey: Array(key.dropFirst()), of: "regions")
-            return RowSummary(type: "shared-account", name: "\(account)", attributes: ["state": row])
+        .decoding(AccountSyncState.self) { key, state, store in
+            let account = try store.comparisons.account(inKey: Array(key.suffix), of: "regions")
+            return RowSummary(type: "shared-account", name: "\(account)", attributes: ["state": state.encoded])
         },
-        .setting("home of the accounts", in: "regions", key: StateKeys.accountsHome.array),
+        .setting("home of the accounts", StoredHome.self),
         .setting("switch-over", SwitchOver.self),
         .exempt(RegionTokenRecord.self, because: "a restore deletes pairing tokens"),
-        .exempt("regions", prefix: StateKeys.stagedRows.array, because: "staged rows have no effect"),
-        .exempt("regions", prefix: PendingAccount.keyPrefix.array, because: "it is a queue"),
+        .exempt(StagedIdentity.self, because: "staged rows have no effect"),
+        .exempt(StoredPendingAccount.self, because: "it is a queue"),
         .exempt(RegionLevel.self, because: "a region reports its level in each greeting"),
         .exempt(
             "regions", prefix: StandbyRecord.all(.incoming).bytes,
@@ -155,8 +157,7 @@ extension ComparisonRule {
         .exempt(RegionSuccession.self, because: "a region reports its timeline in each greeting"),
         .exempt(ResumeHold.self, because: "it tracks the progress of a resume"),
         .exempt(RecoveryMark.self, because: "it tracks the progress of a resume"),
-        .exempt("regions", prefix: [58], because: "the summaries of identities cover revoked keys"),
-        .exempt("regions", prefix: [59], because: "it tracks the sharing of accounts"),
+        .exempt(StoredRevocation.self, because: "the summaries of identities cover revoked keys"),
         .exempt(ComparisonRecord.self, because: "regions are compared in each session"),
     ]
 

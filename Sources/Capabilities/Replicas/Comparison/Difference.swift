@@ -177,7 +177,7 @@ extension Difference {
         bytes.write(list: effects) { $0.write($1.rawValue) }
         bytes.write(optionalResource: resource)
         bytes.write(optional: account) { $0.write($1) }
-        bytes.write(optional: accountVersion) { $0.write($1) }
+        bytes.write(accountVersion)
         bytes.write(optional: position) { $0.write($1) }
     }
 
@@ -191,7 +191,7 @@ extension Difference {
             })
         resource = try reader.optionalResource()
         account = try reader.flag() ? try reader.account() : nil
-        accountVersion = try reader.flag() ? try reader.accountVersion() : nil
+        accountVersion = try reader.read()
         position = try reader.flag() ? try reader.timelinePosition() : nil
     }
 }

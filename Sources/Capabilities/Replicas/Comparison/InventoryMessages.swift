@@ -103,7 +103,7 @@ extension InventoryRequest {
             })
         for _ in 0..<(try reader.count(max: Inventory.pageRowCountMax)) {
             let account = try reader.account()
-            request.accountVersions[account] = try reader.accountVersion()
+            request.accountVersions[account] = try reader.read(AccountVersion.self)
         }
         return request
     }
@@ -134,7 +134,7 @@ extension InventoryResponse {
             rows: try reader.list(max: 2 * Inventory.pageRowCountMax) { reader throws(DecodingFailure) in
                 Row(
                     key: try reader.rowKey(), row: try reader.inventoryRow(), revokedKeyIDs: try reader.keyIDs(),
-                    accountVersion: try reader.flag() ? try reader.accountVersion() : nil,
+                    accountVersion: try reader.read(),
                     isOtherItem: try reader.flag(),
                     keyName: try reader.flag() ? try reader.replicaKeyName() : nil)
             })
@@ -157,7 +157,7 @@ extension InventoryResponse.Row {
             bytes.write(optional: entry.position) { $0.write($1) }
         }
         bytes.write(list: revokedKeyIDs) { $0.write($1) }
-        bytes.write(optional: accountVersion) { $0.write($1) }
+        bytes.write(accountVersion)
         bytes.write(isOtherItem)
         bytes.write(optional: keyName) {
             $0.write(optional: $1.name) { $0.write($1) }

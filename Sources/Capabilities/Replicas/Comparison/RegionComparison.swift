@@ -235,8 +235,7 @@ package struct RegionComparison: Sendable {
     ) throws {
         switch purpose {
         case .verification, .dryRun:
-            let key = PendingAccount.key(of: peer, account)
-            if try store.tables.regions.raw.contains(key.span.bytes, in: txn) { return }
+            if try store.contains(StoredPendingAccount.key(of: peer, account), in: txn) { return }
         case .resume:
             if remote.row == .unshared, let local {
                 let ids = remote.revokedKeyIDs.filter { local.summary.accessKeys[$0] == true }

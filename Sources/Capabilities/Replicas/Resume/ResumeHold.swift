@@ -71,11 +71,7 @@ extension RecoveryQueries {
     func wasKeyCreatedDuringHold(_ keyID: String, of account: AccountID, in txn: borrowing ReadTransaction) throws
         -> Bool
     {
-        let timelines = try store.sharedAccounts.recoveryRows(RecoveryRow.createdKey.key(account, name: keyID), in: txn)
-        {
-            reader throws(DecodingFailure) in try reader.timelineID()
-        }
-        return timelines == [try store.timeline(in: txn).id]
+        try store.get(KeyCreatedDuringHold.key(of: keyID, in: account), in: txn)?.value == store.timeline(in: txn).id
     }
 }
 
@@ -100,8 +96,8 @@ extension Transition {
         let timeline = try store.timeline(in: txn).id
         for record in try store.replicas.regions(in: txn)
         where try store.recovery.resumeHold(of: record.region.name, in: txn) != nil {
-            let key = RecoveryRow.createdKey.key(mutation.account, name: keyID)
-            return try saveRecoveryRow(key, in: &txn) { $0.write(timeline) }
+            let key = KeyCreatedDuringHold.key(of: keyID, in: mutation.account)
+            return try put(KeyCreatedDuringHold(value: timeline), at: key, in: &txn)
         }
     }
 
@@ -110,6 +106,6 @@ extension Transition {
         try delete(ResumeHold.key(of: region), in: &txn)
         guard try store.rows(ResumeHold.all, in: txn).isEmpty else { return }
         try deleteAll(RecoveryMark.all, in: &txn)
-        try deleteRegionRows(RecoveryRow.createdKey.key(), in: &txn)
+        try deleteAll(KeyCreatedDuringHold.all, in: &txn)
     }
 }

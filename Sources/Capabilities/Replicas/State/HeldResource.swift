@@ -11,21 +11,35 @@ struct HeldResource {
     var resource: ReplicatedResource
 }
 
+extension HeldResource: RegionRow {
+    static let prefix: [UInt8] = [59, 8]
+    private static let format: UInt8 = 1
+
+    static func all(of region: String) -> RowKey<Self> { makeKey { $0.write(region) } }
+
+    var key: RowKey<Self> { RowKey(stored: Self.all(of: region).bytes + resource.digest.encoded) }
+
+    init(from reader: inout ByteReader) throws(DecodingFailure) {
+        try reader.expect(Self.format)
+        resource = try reader.resource(of: try reader.enumCase())
+        region = try reader.regionName()
+        promotionEpoch = try reader.number()
+    }
+
+    func write(to bytes: inout [UInt8]) {
+        bytes.write(Self.format)
+        bytes.write(resource.kind.rawValue)
+        bytes.write(resource)
+        bytes.write(region)
+        bytes.write(promotionEpoch)
+    }
+}
+
 extension ReplicaQueries {
     /// The number of held resources, by the region that has taken them over.
     func heldResourceCounts() throws -> [String: [ReplicatedResource.Kind: Int]] {
-        try store.environment.read { txn in try heldResources(of: nil, in: txn) }.reduce(into: [:]) { counts, held in
+        try store.rows(HeldResource.all).reduce(into: [:]) { counts, held in
             counts[held.region, default: [:]][held.resource.kind, default: 0] += 1
-        }
-    }
-
-    func heldResources(of region: String?, in txn: borrowing some Transaction & ~Copyable) throws -> [HeldResource] {
-        try store.sharedAccounts.recoveryRows(RecoveryRow.heldResource.key(name: region), in: txn) {
-            reader throws(DecodingFailure) in
-            guard let kind = ReplicatedResource.Kind(rawValue: try reader.number()) else { throw .unknownValue }
-            let resource = try reader.resource(of: kind)
-            return HeldResource(
-                region: try reader.regionName(), promotionEpoch: try reader.number(), resource: resource)
         }
     }
 }
@@ -34,26 +48,19 @@ extension Transition {
     mutating func holdUntilRejoin(_ resource: ReplicatedResource, claim: PrimaryClaim, in txn: inout WriteTransaction)
         throws
     {
-        let region = claim.origin.region
-        var identity = [resource.kind.rawValue]
-        identity.write(resource)
-        var key = RecoveryRow.heldResource.key(name: region)
-        key.write(SHA256.hash(identity.span.bytes))
-        try saveRecoveryRow(key, in: &txn) {
-            $0.write(raw: identity)
-            $0.write(region)
-            $0.write(claim.origin.promotionEpoch)
-        }
+        let held = HeldResource(
+            region: claim.origin.region, promotionEpoch: claim.origin.promotionEpoch, resource: resource)
+        try put(held, at: held.key, in: &txn)
     }
 
     /// Asks the region for the held resources.
     mutating func releaseHeldResources(of region: String, in txn: inout WriteTransaction) throws {
         guard mutation.level >= .v0_11 else { return }
-        for held in try store.replicas.heldResources(of: region, in: txn) {
+        for held in try store.rows(HeldResource.all(of: region), in: txn) {
             try deleteTombstones(of: held.resource, in: &txn)
             let resource = LocalResource(number: takeResourceNumber(), id: held.resource)
             try enqueueDelivery(region, .resendRequested, of: resource, in: &txn)
         }
-        try deleteRegionRows(RecoveryRow.heldResource.key(name: region), in: &txn)
+        try deleteAll(HeldResource.all(of: region), in: &txn)
     }
 }

@@ -112,7 +112,7 @@ extension [UInt8] {
         case .settleAccounts(let region, let accounts):
             write(RegionCommandTag.settleAccounts)
             write(region)
-            write(list: accounts) { $0.write($1) }
+            write(list: accounts)
         case .beginSession(let region):
             write(RegionCommandTag.beginSession)
             write(region)
@@ -185,12 +185,7 @@ extension ByteReader {
             return .rejoinAsPlanned(region: try regionName(), plan: try digest(), keepsHistory: try flag())
         case .restoreReplaced: return .restoreReplaced(try reference())
         case .settleAccounts:
-            let region = try regionName()
-            return .settleAccounts(
-                region: region,
-                try list(max: StateLimits.deliveriesPerBatchMax) { reader throws(DecodingFailure) in
-                    try reader.pendingAccount()
-                })
+            return .settleAccounts(region: try regionName(), try list(max: StateLimits.deliveriesPerBatchMax))
         case .beginSession: return .beginSession(from: try regionName())
         case .setHistoryID: return .setHistoryID(of: try regionName(), to: try number())
         case .deliver:

@@ -95,7 +95,7 @@ extension ReplicaQueries {
                         keptVersionCount: min(keptVersionsMax, record.versions.count)))
                 return .continue
             }
-            let deletions = try heldResources(of: region, in: txn).map(\.resource).map { resource in
+            let deletions = try store.rows(HeldResource.all(of: region), in: txn).map(\.resource).map { resource in
                 var difference = Difference(
                     type: "\(resource.kind)", name: resource.arn(in: store.scope), change: .deleted,
                     effects: [.deletionReverted])
@@ -122,7 +122,7 @@ extension ReplicaQueries {
             guard row.replication.successor?.region == region else { return }
             bytes.write(row.resource)
         }
-        for held in try heldResources(of: region, in: txn) { bytes.write(held.resource) }
+        for held in try store.rows(HeldResource.all(of: region), in: txn) { bytes.write(held.resource) }
         return SHA256.hash(bytes.span.bytes)
     }
 

@@ -1,4 +1,4 @@
-package import ByteCodec
+import ByteCodec
 package import Crypto
 package import Keyring
 package import LMDB
@@ -123,21 +123,6 @@ package struct ReplicaQueries: Sendable {
 
     package func regions(in txn: borrowing some Transaction & ~Copyable) throws -> [RegionRecord] {
         try store.rows(RegionRecord.all, in: txn)
-    }
-
-    package func regionRows(
-        prefix: ShortBytes, in txn: borrowing some Transaction & ~Copyable
-    ) throws -> [(key: [UInt8], plaintext: [UInt8])] {
-        var rows: [(key: [UInt8], plaintext: [UInt8])] = []
-        try store.tables.regions.raw.forEach(prefix: prefix.span.bytes, in: txn) { key, sealed in
-            rows.append(
-                (
-                    key.withUnsafeBytes { [UInt8]($0) },
-                    try store.keyring.openRecord(sealed, table: store.tables.regions.name, key: key)
-                ))
-            return .continue
-        }
-        return rows
     }
 
     /// Returns a secret's replication state, or nil if it was never replicated.

@@ -14,6 +14,14 @@ package enum ReplicasState {
         StandbyRecord.self, SwitchOver.self, IncomingSwitchOver.self, TakeoverCheck.self, StoredFacts.self,
         KeyReport.self,
         ComparisonRecord.self, StoredComparisonPage.self, DeliveryCheckpoint.self, ResumeHold.self, RecoveryMark.self,
+        StoredHome.self, AccountSyncState.self, StoredPendingAccount.self, StoredRevocation.self, StagedIdentity.self,
+    ]
+
+    /// The rows that let revocations and deletions survive a takeover or a restore.
+    static let recoveryRows: [any StateRow.Type] = [
+        LastRevocation.self, SharedRootKey.self, CurrentAccountVersion.self, ReceivedAccountVersion.self,
+        UnfinishedRejoin.self, ReportedHome.self, OversizedAccount.self, LastFetch.self, SharingStopped.self,
+        KeyCreatedDuringHold.self, LocalRevocation.self, HeldResource.self, Tombstone.self,
     ]
 
     /// The arguments are the commands and rows that the module `Standby` defines for these tables.
@@ -25,7 +33,8 @@ package enum ReplicasState {
                 + commands,
             answers: [RegionAnswer.self],
             refusals: [RegionFailure.self, StandbyFailure.self, SwitchOverFailure.self],
-            tables: [.regions, .replication, .deliveries], rows: Self.rows + rows, observers: [PairedRegions()],
+            tables: [.regions, .replication, .deliveries], rows: Self.rows + recoveryRows + rows,
+            observers: [PairedRegions()],
             salvage: { try $0.salvageReplicas() },
             listOverdueDeletions: { store, time, limit in
                 try store.replicas.expiredReplacedParameters(by: time, limit: limit).map {
@@ -64,15 +73,10 @@ extension SweepRule {
         .regions,
         rewrap: { row, transition, txn in
             let (plaintext, cost) = try transition.reseal(row, in: &txn) { plaintext, step in
-                guard row.key.starts(with: StateKeys.stagedRows.array) else { return plaintext }
-                let stagedRow = try ByteReader.decode(plaintext.span.bytes) { reader throws(DecodingFailure) in
-                    try reader.identityRow()
-                }
-                var rewrappedRow: [UInt8] = []
-                rewrappedRow.write(
-                    try step.rewrap(
-                        identity: stagedRow.content, at: Array(row.key.dropFirst(StateKeys.stagedRows.count))))
-                return rewrappedRow
+                guard row.key.starts(with: StagedIdentity.prefix) else { return plaintext }
+                let content = try StagedIdentity(decoding: plaintext.span.bytes).row.content
+                let identityKey = Array(row.key.dropFirst(StagedIdentity.prefix.count))
+                return StagedIdentity(row: try step.rewrap(identity: content, at: identityKey)).encoded
             }
             guard ReplacedSecret.ownPrefixes.contains(where: { row.key.starts(with: $0) }) else { return cost }
             return cost

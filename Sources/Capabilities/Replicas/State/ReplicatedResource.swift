@@ -1,4 +1,5 @@
 package import ByteCodec
+internal import Crypto
 internal import LMDB
 package import ParameterStore
 package import Secrets
@@ -30,6 +31,13 @@ package enum ReplicatedResource: Equatable, Sendable {
     package var secret: (key: SecretKey, reference: SecretReference)? {
         guard case .secret(let key, let suffix) = self else { return nil }
         return (key, SecretReference(name: key.name, suffix: suffix))
+    }
+
+    /// Identifies the resource in a row key, which is stored unencrypted.
+    var digest: Digest {
+        var identity = [kind.rawValue]
+        identity.write(self)
+        return SHA256.hash(identity.span.bytes)
     }
 
     package func arn(in scope: ARNScope) -> String {

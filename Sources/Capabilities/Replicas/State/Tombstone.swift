@@ -10,19 +10,31 @@ struct Tombstone {
     /// The rank of the primary under which the resource was removed.
     var rank: PromotionRank
     var resourceNumber: UInt64
+}
 
-    fileprivate static func keyPrefix(period: Int64) -> ShortBytes {
-        var key = RecoveryRow.tombstone.key()
-        key.write(UInt32(clamping: period))
-        return key
+extension Tombstone: RegionRow {
+    static let prefix: [UInt8] = [59, 11]
+    private static let format: UInt8 = 1
+
+    fileprivate static func all(inPeriod period: Int64) -> RowKey<Self> {
+        makeKey { $0.write(UInt32(clamping: period)) }
     }
 
-    fileprivate static func key(of resource: ReplicatedResource, after prefix: ShortBytes) -> ShortBytes {
-        var identity = [resource.kind.rawValue]
-        identity.write(resource)
-        var key = prefix
-        key.write(SHA256.hash(identity.span.bytes))
-        return key
+    fileprivate static func key(of resource: ReplicatedResource, in period: RowKey<Self>) -> RowKey<Self> {
+        RowKey(stored: period.bytes + resource.digest.encoded)
+    }
+
+    init(from reader: inout ByteReader) throws(DecodingFailure) {
+        try reader.expect(Self.format)
+        rank = PromotionRank(promotionEpoch: try reader.number(), region: try reader.regionName())
+        resourceNumber = try reader.number()
+    }
+
+    func write(to bytes: inout [UInt8]) {
+        bytes.write(Self.format)
+        bytes.write(rank.promotionEpoch)
+        bytes.write(rank.region)
+        bytes.write(resourceNumber)
     }
 }
 
@@ -30,30 +42,21 @@ extension ReplicaQueries {
     func tombstone(of resource: ReplicatedResource, in txn: borrowing some Transaction & ~Copyable) throws -> Tombstone?
     {
         for key in try tombstoneKeys(of: resource, in: txn).reversed() {
-            let rows = try store.sharedAccounts.recoveryRows(key, in: txn) { reader throws(DecodingFailure) in
-                Tombstone(
-                    rank: PromotionRank(promotionEpoch: try reader.number(), region: try reader.regionName()),
-                    resourceNumber: try reader.number())
-            }
-            if let tombstone = rows.first { return tombstone }
+            if let tombstone = try store.get(key, in: txn) { return tombstone }
         }
         return nil
     }
 
     /// Returns the resource's key in each period that has tombstones, oldest first.
     fileprivate func tombstoneKeys(of resource: ReplicatedResource, in txn: borrowing some Transaction & ~Copyable)
-        throws -> [ShortBytes]
+        throws -> [RowKey<Tombstone>]
     {
-        let prefix = RecoveryRow.tombstone.key()
-        var keys: [ShortBytes] = []
-        var start: Start<[UInt8]>? = .edge
-        while let from = start.take() {
-            try store.tables.regions.raw.forEach(prefix: prefix.span.bytes, from: from, in: txn) { key, _ in
-                let period = Array(key.array.dropLast(Digest.byteCount))
-                keys.append(Tombstone.key(of: resource, after: ShortBytes { $0.write(raw: period) }))
-                start = .after(period + [UInt8](repeating: .max, count: Digest.byteCount))
-                return .stop
-            }
+        var keys: [RowKey<Tombstone>] = []
+        var start = Start<[UInt8]>.edge
+        while let first = try store.keys(Tombstone.all, from: start, limit: 1, in: txn).first {
+            let period = Array(first.bytes.dropLast(Digest.byteCount))
+            keys.append(Tombstone.key(of: resource, in: RowKey(stored: period)))
+            start = .after(period + [UInt8](repeating: .max, count: Digest.byteCount))
         }
         return keys
     }
@@ -73,12 +76,9 @@ extension Transition {
             !replication.isDetached, replication.primaryRegion == nil || replication.promotionEpoch > 0
         else { return }
         let region = replication.primaryRegion ?? store.scope.region
-        let key = Tombstone.key(of: resource.id, after: Tombstone.keyPrefix(period: currentPeriod))
-        try saveRecoveryRow(key, in: &txn) {
-            $0.write(replication.promotionEpoch)
-            $0.write(region)
-            $0.write(resource.number)
-        }
+        let rank = PromotionRank(promotionEpoch: replication.promotionEpoch, region: region)
+        let key = Tombstone.key(of: resource.id, in: Tombstone.all(inPeriod: currentPeriod))
+        try put(Tombstone(rank: rank, resourceNumber: resource.number), at: key, in: &txn)
         try pruneTombstones(in: &txn)
     }
 
@@ -92,7 +92,7 @@ extension Transition {
     }
 
     mutating func deleteTombstones(of resource: ReplicatedResource, in txn: inout WriteTransaction) throws {
-        for key in try store.replicas.tombstoneKeys(of: resource, in: txn) { try deleteRegionRows(key, in: &txn) }
+        for key in try store.replicas.tombstoneKeys(of: resource, in: txn) { try delete(key, in: &txn) }
     }
 
     /// Called before a delivery creates a replica.
@@ -120,14 +120,8 @@ extension Transition {
     }
 
     private mutating func pruneTombstones(in txn: inout WriteTransaction) throws {
-        let prefix = RecoveryRow.tombstone.key()
-        let firstLiveKey = Tombstone.keyPrefix(period: currentPeriod - 1).array
-        var expiredKeys: [[UInt8]] = []
-        try tables.regions.raw.forEach(prefix: prefix.span.bytes, in: txn) { key, _ in
-            guard key.array.lexicographicallyPrecedes(firstLiveKey) else { return .stop }
-            expiredKeys.append(key.array)
-            return expiredKeys.count < Self.prunedCountMax ? .continue : .stop
-        }
-        for key in expiredKeys { try delete(tables.regions, key: key.span.bytes, in: &txn) }
+        let firstLiveKey = Tombstone.all(inPeriod: currentPeriod - 1).bytes
+        let oldestKeys = try store.keys(Tombstone.all, limit: Self.prunedCountMax, in: txn)
+        for key in oldestKeys where key.bytes.lexicographicallyPrecedes(firstLiveKey) { try delete(key, in: &txn) }
     }
 }

@@ -186,7 +186,7 @@ package struct SwitchOverQueries: Sendable {
         -> SwitchOverBlocker?
     {
         if RegionFaultInjector.isPlanted(.handoverBeforeDrain) { return nil }
-        var count = try store.replicas.regionRows(prefix: PendingAccount.keyPrefix(of: target), in: txn).count
+        var count = try store.sharedAccounts.pending(for: target, in: txn).count
         try store.scan(DeliveryRow.all(to: target), in: txn) { _, row in
             if row.changedSince != nil { count += 1 }
             return .continue

@@ -147,8 +147,8 @@ struct RegionFormatTests {
             remoteHistoryID: 3,
             lastPromotion: Promotion(epoch: 2, at: StoreFixture.start))
         #expect(try RegionRecord(decoding: record.encoded.span.bytes) == record)
-        #expect(Self.home.encode() == [1, 1, 114, 0, 0, 0, 2, 1, 1, 115, 0])
-        #expect(try AccountsHome(decoding: Self.home.encode().span.bytes) == Self.home)
+        #expect(StoredHome(home: Self.home).encoded == [1, 1, 114, 0, 0, 0, 2, 1, 1, 115, 0])
+        #expect(try StoredHome(decoding: StoredHome(home: Self.home).encoded.span.bytes).home == Self.home)
         let tokens = [nil, "c"].map { RegionTokenRecord(key: .of("t"), expiresAt: StoreFixture.start, clusterID: $0) }
         for token in tokens { #expect(try RegionTokenRecord(decoding: token.encoded.span.bytes) == token) }
         let key = SecretKey(account: StoreFixture.account, name: SecretReference.of("n").name)

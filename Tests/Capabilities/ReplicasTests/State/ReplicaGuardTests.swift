@@ -242,7 +242,7 @@ struct ReplicaGuardFormatTests {
         let waitingParts: [[UInt8]] = [
             [1], Self.bytes { $0.write(key.account) }, Self.uint64Bytes(3), Self.uint64Bytes(5),
         ]
-        let waitingBytes = Self.bytes { Self.waiting.encode(to: &$0) }
+        let waitingBytes = StoredPendingAccount(value: Self.waiting).encoded
         #expect(waitingBytes == Array(waitingParts.joined()))
     }
 

@@ -18,17 +18,16 @@ package struct AccountVersion: Equatable, Sendable {
     }
 }
 
-extension ByteWriter {
-    package mutating func write(_ version: AccountVersion) {
-        write(version.region)
-        write(version.position)
-        write(version.isInitial)
+extension AccountVersion: ByteCodable {
+    package init(from reader: inout ByteReader) throws(DecodingFailure) {
+        self.init(
+            region: try reader.regionName(), position: try reader.timelinePosition(), isInitial: try reader.flag())
     }
-}
 
-extension ByteReader {
-    package mutating func accountVersion() throws(DecodingFailure) -> AccountVersion {
-        AccountVersion(region: try regionName(), position: try timelinePosition(), isInitial: try flag())
+    package func write(to bytes: inout [UInt8]) {
+        bytes.write(region)
+        bytes.write(position)
+        bytes.write(isInitial)
     }
 }
 
@@ -37,14 +36,14 @@ extension SharedAccountQueries {
     package func accountVersion(of account: AccountID, in txn: borrowing some Transaction & ~Copyable) throws
         -> AccountVersion?
     {
-        try version(.accountVersion, of: account, in: txn)
+        try store.get(CurrentAccountVersion.key(of: account), in: txn)?.value
     }
 
     /// Returns nil unless the identities last arrived from a home that records its revocations.
     func receivedAccountVersion(of account: AccountID, in txn: borrowing some Transaction & ~Copyable) throws
         -> AccountVersion?
     {
-        try version(.receivedAccountVersion, of: account, in: txn)
+        try store.get(ReceivedAccountVersion.key(of: account), in: txn)?.value
     }
 
     /// Whether the account's identities here descend from those with the given version. False if that is unknown.
@@ -74,10 +73,7 @@ extension SharedAccountQueries {
         guard let local = try accountVersion(of: account, in: txn) else {
             if let version, !version.isInitial { return try !includes(version, of: account, in: txn) }
             // Neither side has recorded a change, so only the queue shows whether this one may be ahead.
-            return try !store.replicas.regionRows(prefix: PendingAccount.keyPrefix, in: txn).contains { _, row in
-                let pending = try store.decode(store.tables.regions) { try PendingAccount(decoding: row.span.bytes) }
-                return pending.account == account
-            }
+            return try !store.rows(StoredPendingAccount.all, in: txn).contains { $0.value.account == account }
         }
         guard let version, try !includes(version, of: account, in: txn) else { return false }
         guard local.region == store.scope.region else { return true }
@@ -87,29 +83,23 @@ extension SharedAccountQueries {
         }.dropFirst()
         return local.position.timeline != timeline.id && !laterAncestors.contains(local.position.timeline)
     }
-
-    private func version(_ row: RecoveryRow, of account: AccountID, in txn: borrowing some Transaction & ~Copyable)
-        throws -> AccountVersion?
-    {
-        try recoveryRows(row.key(account), in: txn) { reader throws(DecodingFailure) in try reader.accountVersion() }
-            .first
-    }
 }
 
 extension Transition {
     mutating func advanceAccountVersion(in txn: inout WriteTransaction) throws {
         let position = TimelinePosition(timeline: try store.timeline(in: txn).id, index: index)
         let version = AccountVersion(region: store.scope.region, position: position)
-        try saveRecoveryRow(RecoveryRow.accountVersion.key(mutation.account), in: &txn) { $0.write(version) }
+        try put(CurrentAccountVersion(value: version), at: CurrentAccountVersion.key(of: mutation.account), in: &txn)
     }
 
     mutating func saveReceivedVersion(_ version: AccountVersion?, in txn: inout WriteTransaction) throws {
-        for row in [RecoveryRow.accountVersion, .receivedAccountVersion] {
-            if let version {
-                try saveRecoveryRow(row.key(mutation.account), in: &txn) { $0.write(version) }
-            } else {
-                try deleteRegionRows(row.key(mutation.account), in: &txn)
-            }
+        let account = mutation.account
+        if let version {
+            try put(CurrentAccountVersion(value: version), at: CurrentAccountVersion.key(of: account), in: &txn)
+            try put(ReceivedAccountVersion(value: version), at: ReceivedAccountVersion.key(of: account), in: &txn)
+        } else {
+            try delete(CurrentAccountVersion.key(of: account), in: &txn)
+            try delete(ReceivedAccountVersion.key(of: account), in: &txn)
         }
     }
 }

@@ -110,7 +110,7 @@ private enum AccountsCommandTag: UInt8 {
     case discardLocalRevocations = 14
 }
 
-extension ByteWriter {
+extension [UInt8] {
     mutating func write(_ command: AccountsCommand) {
         switch command {
         case .share(let region):
@@ -134,7 +134,7 @@ extension ByteWriter {
             write(session)
         case .mergeRevocations(let revocations, let region, let session):
             write(AccountsCommandTag.mergeRevocations.rawValue)
-            write(list: revocations) { $0.write($1) }
+            write(list: revocations)
             write(region)
             write(session)
         case .removeRootKey(let id, let region, let session):
@@ -153,14 +153,14 @@ extension ByteWriter {
             write(session)
         case .setReportedHome(let reportedHome, let home):
             write(AccountsCommandTag.setReportedHome.rawValue)
-            write(optional: reportedHome) { $0.write($1) }
+            write(reportedHome)
             write(home)
         case .takePart(let part, let region, let fetchID):
             write(AccountsCommandTag.takePart.rawValue)
-            write(optional: part.version) { $0.write($1) }
+            write(part.version)
             write(part)
             write(region)
-            write(optional: fetchID) { $0.write($1) }
+            write(fetchID)
         }
     }
 
@@ -182,18 +182,19 @@ extension ByteReader {
         case .replaceAccount: return .replaceAccount
         case .discardLocalRevocations: return .discardLocalRevocations
         case .leave: return .leave
-        case .announceHome: return .announceHome(try accountsHome(), session: try number())
+        case .announceHome: return .announceHome(try read(), session: try number())
         case .storePart, .storeVersionedPart:
-            let part = try accountPart(version: tag == .storePart ? nil : try accountVersion())
+            let part = try accountPart(version: tag == .storePart ? nil : try read(AccountVersion.self))
             return .storePart(part, from: try regionName(), session: try number())
         case .mergeRevocations:
-            return .mergeRevocations(try keyRevocations(), from: try regionName(), session: try number())
+            return .mergeRevocations(
+                try list(max: KeyRevocation.batchSizeMax), from: try regionName(), session: try number())
         case .removeRootKey: return .removeRootKey(try accessKeyID(), from: try regionName(), session: try number())
         case .finishRejoin: return .finishRejoin(from: try regionName(), session: try number())
         case .raiseEpoch: return .raiseEpoch(try number(), from: try regionName(), session: try number())
-        case .setReportedHome: return .setReportedHome(try flag() ? try accountsHome() : nil, by: try accountsHome())
+        case .setReportedHome: return .setReportedHome(try read(), by: try read())
         case .takePart:
-            let part = try accountPart(version: try flag() ? try accountVersion() : nil)
+            let part = try accountPart(version: try read())
             return .takePart(part, from: try regionName(), fetchID: try flag() ? try number() : nil)
         }
     }

@@ -1,11 +1,9 @@
 package import ByteCodec
-import State
+internal import State
 
 /// The one region in which shared accounts, with their users, roles, policies and keys, can be changed. A region that
 /// does not share accounts has no such row.
 package struct AccountsHome: Equatable, Sendable {
-    private static let format: UInt8 = 1
-
     package var region: String
     /// The epoch of the promotion that made `region` the home; 0 if the home never moved. The higher epoch wins if two
     /// regions compete (``PromotionRank``).
@@ -29,23 +27,41 @@ package struct AccountsHome: Equatable, Sendable {
         other.region == region
             || sharedWithRegions.contains(other.region) && other.promotionEpoch > 0 && other.outranks(self)
     }
+}
 
-    func encode() -> [UInt8] {
-        var writer = [Self.format]
-        writer.write(self)
-        writer.write(isSuperseded)
-        return writer
+extension AccountsHome: ByteCodable {
+    package init(from reader: inout ByteReader) throws(DecodingFailure) {
+        self.init(
+            region: try reader.regionName(), promotionEpoch: try reader.number(),
+            sharedWithRegions: try reader.regionNames())
+    }
+
+    package func write(to bytes: inout [UInt8]) {
+        bytes.write(region)
+        bytes.write(promotionEpoch)
+        bytes.write(list: sharedWithRegions)
     }
 }
 
-extension AccountsHome {
-    init(decoding bytes: RawSpan) throws(DecodingFailure) {
-        self = try ByteReader.decode(bytes) { reader throws(DecodingFailure) in
-            try reader.expect(Self.format)
-            var home = try reader.accountsHome()
-            home.isSuperseded = try reader.flag()
-            return home
-        }
+/// This region's ``AccountsHome``. Unlike commands and messages, it includes ``AccountsHome/isSuperseded``.
+struct StoredHome {
+    var home: AccountsHome
+}
+
+extension StoredHome: RegionRow, SingleRow {
+    static let prefix: [UInt8] = [3]
+    private static let format: UInt8 = 1
+
+    init(from reader: inout ByteReader) throws(DecodingFailure) {
+        try reader.expect(Self.format)
+        home = try reader.read()
+        home.isSuperseded = try reader.flag()
+    }
+
+    func write(to bytes: inout [UInt8]) {
+        bytes.write(Self.format)
+        bytes.write(home)
+        bytes.write(home.isSuperseded)
     }
 }
 
@@ -59,37 +75,8 @@ package enum AccountSyncState: UInt8, Sendable {
     case contested = 2
 }
 
-/// Keys in the table `regions`. They sort after the keys of regions and tokens.
-extension StateKeys {
-    static let accountsHome = ShortBytes { $0.write(UInt8(3)) }
-    static let accountSyncStates = ShortBytes { $0.write(UInt8(4)) }
-    /// Prefix of the account rows that are staged until the last part of their change arrives.
-    static let stagedRows = ShortBytes { $0.write(UInt8(5)) }
+extension AccountSyncState: RegionRow {
+    package static let prefix: [UInt8] = [4]
 
-    static func accountSyncState(of account: AccountID) -> ShortBytes {
-        var key = accountSyncStates
-        key.write(account)
-        return key
-    }
-
-    static func stagedRow(of account: AccountID, _ row: [UInt8]) -> ShortBytes {
-        var key = stagedRows
-        key.write(account)
-        key.write(raw: row)
-        return key
-    }
-}
-
-extension ByteWriter {
-    package mutating func write(_ home: AccountsHome) {
-        write(home.region)
-        write(home.promotionEpoch)
-        write(list: home.sharedWithRegions) { $0.write($1) }
-    }
-}
-
-extension ByteReader {
-    package mutating func accountsHome() throws(DecodingFailure) -> AccountsHome {
-        AccountsHome(region: try regionName(), promotionEpoch: try number(), sharedWithRegions: try regionNames())
-    }
+    static func key(of account: AccountID) -> RowKey<Self> { makeKey { $0.write(account) } }
 }

@@ -16,10 +16,8 @@ package struct KeyRevocation: Equatable, Sendable {
         case lifted = 3
     }
 
-    private static let format: UInt8 = 1
     /// Maximum number in one request or command.
     package static let batchSizeMax = 1_000
-    fileprivate static var keyPrefix: ShortBytes { ShortBytes { $0.write(UInt8(58)) } }
 
     package var account: AccountID
     package var keyID: String
@@ -27,52 +25,41 @@ package struct KeyRevocation: Equatable, Sendable {
     package var id: UInt64
     package var status: Status
 
-    fileprivate static func keyPrefix(of keyID: String, in account: AccountID) -> ShortBytes {
-        var key = keyPrefix
-        key.write(account)
-        key.write(keyID)
-        return key
+    var key: RowKey<StoredRevocation> {
+        RowKey(stored: StoredRevocation.all(of: keyID, in: account).bytes + id.encoded)
+    }
+}
+
+extension KeyRevocation: ByteCodable {
+    package init(from reader: inout ByteReader) throws(DecodingFailure) {
+        self.init(
+            account: try reader.account(), keyID: try reader.accessKeyID(), id: try reader.number(),
+            status: try reader.enumCase())
     }
 
-    var key: ShortBytes {
-        var key = Self.keyPrefix(of: keyID, in: account)
-        key.write(id)
-        return key
+    package func write(to bytes: inout [UInt8]) {
+        bytes.write(account)
+        bytes.write(keyID)
+        bytes.write(id)
+        bytes.write(status.rawValue)
     }
+}
 
-    func encode(to writer: inout some ByteWriter) {
-        writer.write(Self.format)
-        writer.write(self)
-    }
+/// A ``KeyRevocation`` that this region has made or merged.
+struct StoredRevocation: WrapperRow {
+    static let prefix: [UInt8] = [58]
 
-    fileprivate static func decode(_ row: [UInt8]) throws(DecodingFailure) -> KeyRevocation {
-        try ByteReader.decode(row.span.bytes) { reader throws(DecodingFailure) in
-            try reader.expect(format)
-            return try reader.keyRevocation()
+    var value: KeyRevocation
+
+    static func all(of keyID: String, in account: AccountID) -> RowKey<Self> {
+        makeKey {
+            $0.write(account)
+            $0.write(keyID)
         }
     }
 }
 
-extension ByteWriter {
-    package mutating func write(_ revocation: KeyRevocation) {
-        write(revocation.account)
-        write(revocation.keyID)
-        write(revocation.id)
-        write(revocation.status.rawValue)
-    }
-}
-
 extension ByteReader {
-    package mutating func keyRevocations() throws(DecodingFailure) -> [KeyRevocation] {
-        try list(max: KeyRevocation.batchSizeMax) { reader throws(DecodingFailure) in try reader.keyRevocation() }
-    }
-
-    fileprivate mutating func keyRevocation() throws(DecodingFailure) -> KeyRevocation {
-        let (account, keyID, id): (AccountID, String, UInt64) = (try account(), try accessKeyID(), try number())
-        guard let status = KeyRevocation.Status(rawValue: try number()) else { throw .unknownValue }
-        return KeyRevocation(account: account, keyID: keyID, id: id, status: status)
-    }
-
     package mutating func accessKeyID() throws(DecodingFailure) -> String {
         let id = try text(max: 128)
         guard !id.isEmpty else { throw .malformedText }
@@ -91,17 +78,13 @@ extension SharedAccountQueries {
     func activeRevocations(of keyID: String, in account: AccountID, _ txn: borrowing some Transaction & ~Copyable)
         throws -> [KeyRevocation]
     {
-        try store.replicas.regionRows(prefix: KeyRevocation.keyPrefix(of: keyID, in: account), in: txn).map { _, row in
-            try store.decode(store.tables.regions) { try KeyRevocation.decode(row) }
-        }.filter { $0.status != .lifted }
+        try store.rows(StoredRevocation.all(of: keyID, in: account), in: txn)
+            .map(\.value).filter { $0.status != .lifted }
     }
 
     /// Whether merging the revocation would change the set.
     package func lacks(_ revocation: KeyRevocation, in txn: borrowing some Transaction & ~Copyable) throws -> Bool {
-        guard let row = try store.open(store.tables.regions, key: revocation.key.span.bytes, in: txn) else {
-            return true
-        }
-        let stored = try store.decode(store.tables.regions) { try KeyRevocation.decode(row) }
+        guard let stored = try store.get(revocation.key, in: txn)?.value else { return true }
         return revocation.status == .lifted && stored.status != .lifted
     }
 
@@ -109,18 +92,18 @@ extension SharedAccountQueries {
     /// Reads one row if there are none.
     package func keyRevocations(after revision: UInt64?) throws -> (revocations: [KeyRevocation], revision: UInt64) {
         try store.environment.read { txn in
+            let (markerKey, prefix) = (LastRevocation.key.bytes, StoredRevocation.prefix)
             var latestRevision: UInt64 = 0
-            if let row = try store.tables.regions.raw.get(RecoveryRow.lastRevocation.key().span.bytes, in: txn) {
+            if let row = try store.tables.regions.raw.get(markerKey.span.bytes, in: txn) {
                 latestRevision = store.keyring.recordRevision(row) ?? 0
             }
             guard latestRevision != revision else { return ([], latestRevision) }
             var revocations: [KeyRevocation] = []
-            try store.tables.regions.raw.forEach(prefix: KeyRevocation.keyPrefix.span.bytes, in: txn) { key, sealed in
+            try store.tables.regions.raw.forEach(prefix: prefix.span.bytes, in: txn) { key, sealed in
                 if let revision, let written = store.keyring.recordRevision(sealed), written <= revision {
                     return .continue
                 }
-                let row = try store.keyring.openRecord(sealed, table: store.tables.regions.name, key: key)
-                revocations.append(try store.decode(store.tables.regions) { try KeyRevocation.decode(row) })
+                revocations.append(try store.decode(StoredRevocation.self, stored: sealed, at: key).value)
                 return .continue
             }
             return (revocations, latestRevision)

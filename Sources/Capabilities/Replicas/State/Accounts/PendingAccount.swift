@@ -1,69 +1,54 @@
 package import ByteCodec
-import LMDB
+package import LMDB
 package import State
 
 /// A shared account with changes that a region has not confirmed. Since ``FeatureLevel/v0_9``.
 ///
-/// Used only to report the region's lag; digests determine what is sent. The row is in the table `regions`, keyed by
-/// region and account.
+/// Used only to report the region's lag; digests determine what is sent.
 package struct PendingAccount: Equatable, Sendable {
-    private static let format: UInt8 = 1
-    static var keyPrefix: ShortBytes { ShortBytes { $0.write(UInt8(17)) } }
-
     package var account: AccountID
     /// The log index of the latest change.
     var logIndex: UInt64
     /// The time of the oldest pending change.
     package var pendingSince: Timestamp
+}
 
-    package static func keyPrefix(of region: String) -> ShortBytes {
-        var key = keyPrefix
-        key.write(region)
-        return key
+extension PendingAccount: ByteCodable {
+    package init(from reader: inout ByteReader) throws(DecodingFailure) {
+        self.init(account: try reader.account(), logIndex: try reader.number(), pendingSince: try reader.timestamp())
     }
 
-    static func key(of region: String, _ account: AccountID) -> ShortBytes {
-        var key = keyPrefix(of: region)
-        key.write(account)
-        return key
-    }
-
-    func encode(to writer: inout some ByteWriter) {
-        writer.write(Self.format)
-        writer.write(self)
+    package func write(to bytes: inout [UInt8]) {
+        bytes.write(account)
+        bytes.write(logIndex)
+        bytes.write(pendingSince)
     }
 }
 
-extension PendingAccount {
-    init(decoding bytes: RawSpan) throws(DecodingFailure) {
-        self = try ByteReader.decode(bytes) { reader throws(DecodingFailure) in
-            try reader.expect(Self.format)
-            return try reader.pendingAccount()
+/// A region's ``PendingAccount``.
+struct StoredPendingAccount: WrapperRow {
+    static let prefix: [UInt8] = [17]
+
+    var value: PendingAccount
+
+    static func all(of region: String) -> RowKey<Self> { makeKey { $0.write(region) } }
+
+    static func key(of region: String, _ account: AccountID) -> RowKey<Self> {
+        makeKey {
+            $0.write(region)
+            $0.write(account)
         }
-    }
-}
-
-extension ByteWriter {
-    mutating func write(_ pending: PendingAccount) {
-        write(pending.account)
-        write(pending.logIndex)
-        write(pending.pendingSince)
-    }
-}
-
-extension ByteReader {
-    mutating func pendingAccount() throws(DecodingFailure) -> PendingAccount {
-        PendingAccount(account: try account(), logIndex: try number(), pendingSince: try timestamp())
     }
 }
 
 extension SharedAccountQueries {
     package func pending(for region: String) throws -> [PendingAccount] {
-        try store.environment.read { txn in
-            try store.replicas.regionRows(prefix: PendingAccount.keyPrefix(of: region), in: txn).map { _, row in
-                try store.decode(store.tables.regions) { try PendingAccount(decoding: row.span.bytes) }
-            }
-        }
+        try store.environment.read { try pending(for: region, in: $0) }
+    }
+
+    package func pending(for region: String, in txn: borrowing some Transaction & ~Copyable) throws -> [PendingAccount]
+    {
+        try store.rows(StoredPendingAccount.all(of: region), in: txn).map(\.value)
     }
 }
 
@@ -99,14 +84,14 @@ extension Transition {
     mutating func settle(_ accounts: [PendingAccount], region: String, in txn: inout WriteTransaction) throws -> Outcome
     {
         for confirmedChange in accounts {
-            guard var storedChange = try pendingAccount(confirmedChange.account, for: region, in: txn) else { continue }
+            let key = StoredPendingAccount.key(of: region, confirmedChange.account)
+            guard var storedChange = try store.get(key, in: txn)?.value else { continue }
             if storedChange.logIndex == confirmedChange.logIndex {
-                try delete(
-                    tables.regions, key: PendingAccount.key(of: region, confirmedChange.account).span.bytes, in: &txn)
+                try delete(key, in: &txn)
             } else {
                 // The account changed again after it was sent, so measure its lag from now.
                 storedChange.pendingSince = mutation.at
-                try save(storedChange, for: region, in: &txn)
+                try put(StoredPendingAccount(value: storedChange), at: key, in: &txn)
             }
         }
         return .done
@@ -115,21 +100,9 @@ extension Transition {
     private mutating func markAccountPending(_ account: AccountID, for region: String, in txn: inout WriteTransaction)
         throws
     {
-        let since = try pendingAccount(account, for: region, in: txn)?.pendingSince ?? mutation.at
-        try save(PendingAccount(account: account, logIndex: index, pendingSince: since), for: region, in: &txn)
-    }
-
-    private func pendingAccount(_ account: AccountID, for region: String, in txn: borrowing WriteTransaction) throws
-        -> PendingAccount?
-    {
-        guard let row = try store.open(tables.regions, key: PendingAccount.key(of: region, account).span.bytes, in: txn)
-        else { return nil }
-        return try store.decode(tables.regions) { try PendingAccount(decoding: row.span.bytes) }
-    }
-
-    private mutating func save(_ pending: PendingAccount, for region: String, in txn: inout WriteTransaction) throws {
-        try seal(tables.regions, key: PendingAccount.key(of: region, pending.account).span.bytes, in: &txn) {
-            pending.encode(to: &$0)
-        }
+        let key = StoredPendingAccount.key(of: region, account)
+        let since = try store.get(key, in: txn)?.value.pendingSince ?? mutation.at
+        let pending = PendingAccount(account: account, logIndex: index, pendingSince: since)
+        try put(StoredPendingAccount(value: pending), at: key, in: &txn)
     }
 }

@@ -7,7 +7,7 @@ extension SharedAccountQueries {
     package func isRootKeyShared(_ id: String, of account: AccountID, in txn: borrowing some Transaction & ~Copyable)
         throws -> Bool
     {
-        try hasRecoveryRow(RecoveryRow.sharedRootKey.key(account, name: id), in: txn)
+        try store.get(SharedRootKey.key(of: id, in: account), in: txn) != nil
     }
 
     /// Whether the root key works here only because a home once had it.
@@ -31,7 +31,7 @@ extension Transition {
             if try store.sharedAccounts.isAccessKeyRevoked(key.id, of: mutation.account, in: txn) {
                 key.isActive = false
             }
-            try saveRecoveryRow(RecoveryRow.sharedRootKey.key(mutation.account, name: key.id), in: &txn)
+            try put(SharedRootKey(), at: SharedRootKey.key(of: key.id, in: mutation.account), in: &txn)
         }
         _ = try putAccessKey(key, in: &txn)
     }
@@ -52,7 +52,7 @@ extension Transition {
             try store.sharedAccounts.followsHome(key, in: txn)
         else { return }
         try deleteAccessKey(key, in: &txn)
-        try deleteRegionRows(RecoveryRow.sharedRootKey.key(key.account, name: id), in: &txn)
+        try delete(SharedRootKey.key(of: id, in: key.account), in: &txn)
         auditRevocation(of: id, by: home)
     }
 }

@@ -2,6 +2,26 @@ import ByteCodec
 import LMDB
 import State
 
+/// A row of identities that is staged until the last part of its change arrives.
+struct StagedIdentity {
+    var row: ChangeIdentities.Row
+}
+
+extension StagedIdentity: RegionRow {
+    static let prefix: [UInt8] = [5]
+
+    /// Without `row`, selects all rows of the account.
+    static func key(of account: AccountID, row: [UInt8] = []) -> RowKey<Self> {
+        makeKey {
+            $0.write(account)
+            $0.write(raw: row)
+        }
+    }
+
+    init(from reader: inout ByteReader) throws(DecodingFailure) { row = try reader.identityRow() }
+    func write(to bytes: inout [UInt8]) { bytes.write(row) }
+}
+
 /// Applies the identities that another region sends for the mutation's account.
 extension Transition {
     /// Applies a part from the home region.
@@ -9,7 +29,7 @@ extension Transition {
         let account = mutation.account
         guard try makeRoom(for: part, in: &txn) else {
             if mutation.level >= .v0_11 {
-                try saveRecoveryRow(RecoveryRow.oversizedAccount.key(account), in: &txn) { $0.write(account) }
+                try put(OversizedAccount(value: account), at: OversizedAccount.key(of: account), in: &txn)
             }
             return .incomplete
         }
@@ -27,7 +47,7 @@ extension Transition {
                 try recordKeyChanges(in: rows, isShared: true, in: &txn)
             }
             try saveReceivedVersion(part.version, in: &txn)
-            try deleteRegionRows(RecoveryRow.oversizedAccount.key(account), in: &txn)
+            try delete(OversizedAccount.key(of: account), in: &txn)
         }
         try write(rows, in: &txn)
         return .done
@@ -45,13 +65,10 @@ extension Transition {
             throw StoreFailure.accessChanged
         }
         if part.isFirst {
-            try saveRecoveryRow(RecoveryRow.lastFetch.key(), in: &txn) { $0.write(fetchID) }
+            try put(LastFetch(value: fetchID), in: &txn)
         } else {
             // A fetch from another region may have dropped the staged rows, and with them a policy that denies.
-            let lastIDs = try store.sharedAccounts.recoveryRows(RecoveryRow.lastFetch.key(), in: txn) {
-                reader throws(DecodingFailure) -> UInt64 in try reader.number()
-            }
-            guard lastIDs == [fetchID] else { throw StoreFailure.accessChanged }
+            guard try store.get(LastFetch.key, in: txn)?.value == fetchID else { throw StoreFailure.accessChanged }
         }
         guard try makeRoom(for: part, in: &txn) else { return .incomplete }
         guard let rows = try stage(part, in: &txn)?.map({ try applyingRevocations(to: $0, in: txn) }) else {
@@ -68,7 +85,7 @@ extension Transition {
     private func isContested(by part: AccountPart, in txn: borrowing WriteTransaction) throws -> Bool {
         if mutation.level >= .v0_11 {
             if try store.sharedAccounts.isRejoining(in: txn) { return false }
-            if try !store.sharedAccounts.localRevocations(of: mutation.account, in: txn).isEmpty { return true }
+            if try !store.rows(LocalRevocation.all(of: mutation.account), in: txn).isEmpty { return true }
             // A former home may have deleted all identities of the account on purpose.
             if !part.rows.isEmpty, try store.sharedAccounts.home(in: txn)?.isSuperseded == true,
                 try store.accountRevision(of: mutation.account, in: txn) != nil
@@ -85,19 +102,12 @@ extension Transition {
         try receiveRootKeys(of: part, in: &txn)
         guard part.isLast else {
             for row in part.rows {
-                try seal(tables.regions, key: StateKeys.stagedRow(of: account, row.key).span.bytes, in: &txn) {
-                    $0.write(row)
-                }
+                try put(StagedIdentity(row: row), at: StagedIdentity.key(of: account, row: row.key), in: &txn)
             }
             return nil
         }
-        let stagedRows = try store.replicas.regionRows(prefix: StateKeys.stagedRow(of: account, []), in: txn).map {
-            _, row in
-            try store.decode(tables.regions) {
-                try ByteReader.decode(row.span.bytes) { reader throws(DecodingFailure) in try reader.identityRow() }
-            }
-        }
-        try deleteRegionRows(StateKeys.stagedRows, in: &txn)
+        let stagedRows = try store.rows(StagedIdentity.key(of: account), in: txn).map(\.row)
+        try deleteAll(StagedIdentity.all, in: &txn)
         return stagedRows + part.rows
     }
 
@@ -110,9 +120,9 @@ extension Transition {
     ///
     /// - Returns: Whether the part fits.
     private mutating func makeRoom(for part: AccountPart, in txn: inout WriteTransaction) throws -> Bool {
-        if part.isFirst { try deleteRegionRows(StateKeys.stagedRows, in: &txn) }
+        if part.isFirst { try deleteAll(StagedIdentity.all, in: &txn) }
         guard mutation.level >= .v0_6, try !hasRoom(for: part, in: txn) else { return true }
-        try deleteRegionRows(StateKeys.stagedRows, in: &txn)
+        try deleteAll(StagedIdentity.all, in: &txn)
         return false
     }
 
@@ -120,7 +130,8 @@ extension Transition {
     private func hasRoom(for part: AccountPart, in txn: borrowing WriteTransaction) throws -> Bool {
         var count = part.rows.count
         var byteCount = part.rows.reduce(0) { $0 + $1.key.count + ($1.content?.count ?? 0) }
-        try tables.regions.raw.forEach(prefix: StateKeys.stagedRows.span.bytes, in: txn) { _, row in
+        let prefix = StagedIdentity.prefix
+        try tables.regions.raw.forEach(prefix: prefix.span.bytes, in: txn) { _, row in
             count += 1
             byteCount += row.byteCount
             return .continue

@@ -31,8 +31,8 @@ extension Transition {
             try endSession(of: storedHome.region, in: &txn)
             try save(.follows, of: mutation.account, in: &txn)
             try shareLocalRevocations(of: mutation.account, in: &txn)
-            try deleteRegionRows(RecoveryRow.oversizedAccount.key(mutation.account), in: &txn)
-        case .discardLocalRevocations: try deleteRegionRows(RecoveryRow.localRevocation.key(mutation.account), in: &txn)
+            try delete(OversizedAccount.key(of: mutation.account), in: &txn)
+        case .discardLocalRevocations: try deleteAll(LocalRevocation.all(of: mutation.account), in: &txn)
         case .leave: try leaveAccounts(in: &txn)
         case .announceHome(var home, let session):
             try requireCurrentSession(session: session, of: home.region, in: txn)
@@ -41,7 +41,7 @@ extension Transition {
             home.isSuperseded = storedHome.isSuperseded || storedHome.region == store.scope.region
             if home != storedHome { try save(home, in: &txn) }
             // A former home no longer sends its accounts, so drop its pending changes.
-            try deleteRegionRows(PendingAccount.keyPrefix, in: &txn)
+            try deleteAll(StoredPendingAccount.all, in: &txn)
         case .storePart(let part, let name, let session):
             try requireSession(session, ofHome: name, in: txn)
             return .deliveries([try receive(part, in: &txn)])
@@ -54,7 +54,7 @@ extension Transition {
             try removeRootKey(id, lackedBy: name, in: &txn)
         case .finishRejoin(let name, let session):
             try requireSession(session, ofHome: name, in: txn)
-            try deleteRegionRows(RecoveryRow.rejoining.key(), in: &txn)
+            try delete(UnfinishedRejoin.key, in: &txn)
         case .raiseEpoch(let epoch, let name, let session):
             try requireCurrentSession(session: session, of: name, in: txn)
             guard var home = storedHome, home.region == store.scope.region, home.includes(name) else { break }
@@ -62,9 +62,8 @@ extension Transition {
             try save(home, in: &txn)
         case .setReportedHome(let reportedHome, let home):
             guard home == storedHome else { break }
-            try deleteRegionRows(RecoveryRow.reportedHome.key(), in: &txn)
-            guard let reportedHome else { break }
-            try saveRecoveryRow(RecoveryRow.reportedHome.key(), in: &txn) { $0.write(reportedHome) }
+            try delete(ReportedHome.key, in: &txn)
+            if let reportedHome { try put(ReportedHome(value: reportedHome), in: &txn) }
         case .takePart(let part, let name, let fetchID):
             guard let storedHome, storedHome.region == store.scope.region, storedHome.includes(name) else {
                 throw RegionFailure.sessionEnded.asFailure
@@ -128,7 +127,7 @@ extension Transition {
     mutating func rejoinAccounts(_ name: String, in txn: inout WriteTransaction) throws {
         guard var home = try supersededHome(by: name, in: txn) else { return }
         if mutation.level >= .v0_11, try store.replicas.level(ofRegion: name, in: txn) ?? .v0_1 >= .v0_11 {
-            try saveRecoveryRow(RecoveryRow.rejoining.key(), in: &txn)
+            try put(UnfinishedRejoin(), in: &txn)
         }
         try recordInactiveRootKeys(in: &txn)
         home.isSuperseded = false
@@ -140,51 +139,44 @@ extension Transition {
     /// Called when a pairing is removed. A cluster that is later paired under the same name neither receives nor
     /// replaces accounts.
     mutating func stopSharingAccounts(with name: String, in txn: inout WriteTransaction) throws {
-        try deleteRegionRows(RecoveryRow.heldResource.key(name: name), in: &txn)
+        try deleteAll(HeldResource.all(of: name), in: &txn)
         guard var home = try store.sharedAccounts.home(in: txn) else { return }
         guard home.region != name else { return try leaveAccounts(in: &txn) }
         home.sharedWithRegions.removeAll { $0 == name }
         try save(home, in: &txn)
-        try deleteRegionRows(PendingAccount.keyPrefix(of: name), in: &txn)
+        try deleteAll(StoredPendingAccount.all(of: name), in: &txn)
     }
 
     /// Makes the accounts and their root keys this region's own.
     private mutating func leaveAccounts(in txn: inout WriteTransaction) throws {
         if mutation.level >= .v0_11, try store.sharedAccounts.home(in: txn) != nil {
-            try saveRecoveryRow(RecoveryRow.leftAccounts.key(), in: &txn)
+            try put(SharingStopped(), in: &txn)
         }
         try stopSharingAllAccounts(in: &txn)
-        for row in [RecoveryRow.sharedRootKey, .accountVersion, .receivedAccountVersion] {
-            try deleteRegionRows(row.key(), in: &txn)
-        }
+        try deleteAll(SharedRootKey.all, in: &txn)
+        try deleteAll(CurrentAccountVersion.all, in: &txn)
+        try deleteAll(ReceivedAccountVersion.all, in: &txn)
     }
 
     private mutating func stopSharingAllAccounts(in txn: inout WriteTransaction) throws {
-        for prefix in [
-            StateKeys.accountsHome, StateKeys.accountSyncStates, StateKeys.stagedRows, PendingAccount.keyPrefix,
-            RecoveryRow.rejoining.key(), RecoveryRow.reportedHome.key(), RecoveryRow.oversizedAccount.key(),
-            RecoveryRow.lastFetch.key(),
-        ] {
-            try deleteRegionRows(prefix, in: &txn)
-        }
+        try delete(StoredHome.key, in: &txn)
+        try deleteAll(AccountSyncState.all, in: &txn)
+        try deleteAll(StagedIdentity.all, in: &txn)
+        try deleteAll(StoredPendingAccount.all, in: &txn)
+        try delete(UnfinishedRejoin.key, in: &txn)
+        try delete(ReportedHome.key, in: &txn)
+        try deleteAll(OversizedAccount.all, in: &txn)
+        try delete(LastFetch.key, in: &txn)
     }
 
     // MARK: Rows
 
     private mutating func save(_ home: AccountsHome, in txn: inout WriteTransaction) throws {
-        try seal(tables.regions, key: StateKeys.accountsHome.span.bytes, plaintext: home.encode().span.bytes, in: &txn)
-        try deleteRegionRows(RecoveryRow.reportedHome.key(), in: &txn)
+        try put(StoredHome(home: home), in: &txn)
+        try delete(ReportedHome.key, in: &txn)
     }
 
     mutating func save(_ syncState: AccountSyncState, of account: AccountID, in txn: inout WriteTransaction) throws {
-        try seal(tables.regions, key: StateKeys.accountSyncState(of: account).span.bytes, in: &txn) {
-            $0.write(syncState.rawValue)
-        }
-    }
-
-    mutating func deleteRegionRows(_ prefix: ShortBytes, in txn: inout WriteTransaction) throws {
-        for (key, _) in try store.replicas.regionRows(prefix: prefix, in: txn) {
-            try delete(tables.regions, key: key.span.bytes, in: &txn)
-        }
+        try put(syncState, at: AccountSyncState.key(of: account), in: &txn)
     }
 }

@@ -24,7 +24,7 @@ extension Transition {
         else { return }
         let isHome = home.region == store.scope.region
         if key.isActive {
-            if isHome { try saveRecoveryRow(RecoveryRow.sharedRootKey.key(mutation.account, name: key.id), in: &txn) }
+            if isHome { try put(SharedRootKey(), at: SharedRootKey.key(of: key.id, in: mutation.account), in: &txn) }
         } else if isHome || home.isSuperseded, !RegionFaultInjector.isPlanted(.revokedRootKeyNotSent) {
             try recordRevocation(.deactivated, of: key.id, in: &txn)
         }
@@ -64,7 +64,7 @@ extension Transition {
             }
             let localRevocation = LocalRevocation(account: mutation.account, keyID: id)
             if isActive[id] == true {
-                try deleteRegionRows(localRevocation.key, in: &txn)
+                try delete(localRevocation.key, in: &txn)
                 if isShared, wasActive[id] == nil { try recordKeyCreation(id, in: &txn) }
             } else if isShared {
                 try recordRevocation(isActive[id] == nil ? .deleted : .deactivated, of: id, in: &txn)
@@ -81,8 +81,8 @@ extension Transition {
     }
 
     mutating func save(_ revocation: KeyRevocation, in txn: inout WriteTransaction) throws {
-        try seal(tables.regions, key: revocation.key.span.bytes, in: &txn) { revocation.encode(to: &$0) }
-        try saveRecoveryRow(RecoveryRow.lastRevocation.key(), in: &txn)
+        try put(StoredRevocation(value: revocation), at: revocation.key, in: &txn)
+        try put(LastRevocation(), in: &txn)
     }
 
     // MARK: Changes from other regions
