@@ -154,7 +154,7 @@ extension StateStore {
             }
             for parameter in parameters {
                 for number in parameter.retainedVersions {
-                    guard let version = try parameters.olderVersion(number, of: parameter.number, in: txn) else {
+                    guard let version = try self.parameters.olderVersion(number, of: parameter.number, in: txn) else {
                         continue
                     }
                     found.insert(try value(of: version, in: parameter.id))
