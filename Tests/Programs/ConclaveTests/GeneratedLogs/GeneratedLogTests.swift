@@ -66,7 +66,12 @@ struct GeneratedLogTests {
                     type.table.isSealed
                     ? try checkpoint.keyring.openRecord(stored.span.bytes, table: row.table, key: key.span.bytes)
                     : stored
-                if (try? type.init(decoding: content.span.bytes))?.encoded != content {
+                // A type without prefixes of its own differs from the owner only later in the key.
+                let sharingTypes = types.filter {
+                    $0.ownPrefixes.isEmpty && $0.table === type.table && $0.prefix == type.prefix
+                }
+                let encodings = ([type] + sharingTypes).map { (try? $0.init(decoding: content.span.bytes))?.encoded }
+                if !encodings.contains(content) {
                     problems.insert("\(type) does not keep its bytes")
                 }
             }

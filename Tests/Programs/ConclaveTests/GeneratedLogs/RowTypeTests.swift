@@ -38,7 +38,9 @@ struct RowTypeTests {
     @Test func everyTypeInTheSourceIsListedInAStateDescription() throws {
         let sources = #filePath.split(separator: "/").dropLast(5).map { "/\($0)" }.joined() + "/Sources/"
         let conformance = try NSRegularExpression(
-            pattern: #"(?:struct|enum|class|extension) (?:\w+\.)*(\w+):[\w\s,]*\b(?:StateRow|SingleRow)\b"#)
+            pattern:
+                #"(?:struct|enum|class|extension) (?:\w+\.)*(\w+):[\w\s,]*\b(?:State|Single|Region|Marker|Wrapper)Row\b"#
+        )
         var declared: [String] = []
         for path in try FileManager.default.subpathsOfDirectory(atPath: sources) where path.hasSuffix(".swift") {
             let source = try String(contentsOfFile: sources + path, encoding: .utf8)
