@@ -48,7 +48,7 @@ package enum JSONEscape {
 
     /// `text` for the inside of a string, with control characters by their numbers (`\u000a`) and not by letters. Not for secrets.
     ///
-    /// - Parameter isControlCharacter: Which characters count as such; at least those that JSON requires.
+    /// - Parameter isControl: Which characters count as such; at least those that JSON requires.
     package static func escaped(_ text: String, isControl: (Unicode.Scalar) -> Bool = { $0.value < 0x20 }) -> String {
         var result = ""
         for scalar in text.unicodeScalars {

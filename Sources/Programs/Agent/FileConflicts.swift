@@ -16,7 +16,7 @@ struct FileConflicts {
     /// Captures the current state of the file system; links and directories can change later.
     ///
     /// - Parameters:
-    ///   - written: The files that the agent writes, each with a description of its purpose.
+    ///   - writtenFiles: The files that the agent writes, each with a description of its purpose.
     ///   - read: The files that the agent only reads, each with a description of its purpose.
     init(writtenFiles: [(file: OutputFile, use: String)], read: [(path: String, use: String)]) {
         for (file, use) in writtenFiles {

@@ -42,7 +42,7 @@ package struct BackupQueries: Sendable {
     /// - Parameter path: The backup file, which appears only once it is complete.
     /// - Parameter directory: The directory for the temporary local file.
     /// - Parameter seal: The seal key with which to open the backup when verifying it; nil to use the cluster's keys.
-    /// - Parameter reserveFreeByteCount: The disk space that must stay free in `directory`, since a node refuses writes when
+    /// - Parameter spareByteCount: The disk space that must stay free in `directory`, since a node refuses writes when
     ///   its disk is nearly full.
     /// - Parameter didBegin: Called once the state that is saved is fixed.
     /// - Throws: ``InsufficientScratchSpace``, or any error of writing the snapshot or the backup.

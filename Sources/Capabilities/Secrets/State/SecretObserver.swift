@@ -51,7 +51,7 @@ package protocol SecretObserver: Sendable {
 
     /// Attaches the observer's client-visible state to the record.
     ///
-    /// - Parameter isAllowedByToken: True if the record is part of a list, and needs only what a list shows.
+    /// - Parameter isListed: True if the record is part of a list, and needs only what a list shows.
     func attachVisibleState(
         _ record: inout SecretRecord, isListed: Bool, in store: StateStore, _ txn: borrowing ReadTransaction) throws
 

@@ -134,7 +134,7 @@ package final class APIResponder: Responder {
         }
     }
 
-    /// Parses the body of a JSON or Query request, and continues with ``parseInput(_:_:input:)``.
+    /// Parses the body of a JSON or Query request, and continues with ``parseAndRun(_:_:input:)``.
     private func parseBody(_ body: RawSpan, _ call: inout Call, _ exchange: Exchange) -> PendingResponse {
         parseAndRun(&call, exchange) { service throws(APIError) in
             try service.format.read(body, secretMembers: service.secretMembers)

@@ -70,7 +70,7 @@ package struct RenewalService: Sendable {
 
     /// - Parameters:
     ///   - node: The node that its certificate on this link names.
-    ///   - keyIncludingSSMDefault: The public key of that certificate.
+    ///   - shownKey: The public key of that certificate.
     package func renew(_ request: RenewalRequest, node: NodeID, shownKey: Digest) async -> RenewalAnswer {
         let verified: CertificateRequest
         do throws(CertificateError) {

@@ -21,7 +21,7 @@ final class SnapshotDepot: Sendable {
 
     /// - Parameters:
     ///   - directory: It exists. Images of earlier lives in it are removed.
-    ///   - membership: In force before the first entry that changes it.
+    ///   - founding: In force before the first entry that changes it.
     ///   - report: Called on the thread; must not block.
     init(
         directory: String, store: StateStore, id: NodeID, founding: Membership, hashes: StateHashes, logger: Logger,

@@ -9,7 +9,7 @@ extension StateStore {
     ///
     /// - Parameter directory: A directory with enough space for the state. The files are encrypted like those of a
     ///   node.
-    /// - Parameter reserveFreeByteCount: The space that must remain free, since a node refuses writes when its disk is nearly
+    /// - Parameter spareByteCount: The space that must remain free, since a node refuses writes when its disk is nearly
     ///   full.
     /// - Throws: ``InsufficientScratchSpace``; ``SnapshotError``, `LMDBError`, ``StoreError``.
     package static func scratch(_ backup: Backup, in directory: String, keepingFree spareByteCount: Int, schema: Schema)

@@ -8,7 +8,7 @@ package enum StateKeys {
 
     package static func account(_ account: AccountID) -> ShortBytes { ShortBytes { $0.write(account) } }
 
-    /// - Precondition: At most ``Limits/identityKeyBytesMax`` bytes.
+    /// - Precondition: At most ``StateLimits/identityKeyBytesMax`` bytes.
     package static func identity(account: AccountID, _ key: [UInt8]) -> ShortBytes {
         ShortBytes {
             $0.write(account)
@@ -16,7 +16,7 @@ package enum StateKeys {
         }
     }
 
-    /// - Precondition: At most ``Limits/accessKeyIDBytesMax`` bytes.
+    /// - Precondition: At most ``StateLimits/accessKeyIDBytesMax`` bytes.
     static func accessKey(_ id: String) -> ShortBytes { ShortBytes { $0.write(raw: id.utf8.span.bytes) } }
 
     /// The key of the ``ClusterRecord``.

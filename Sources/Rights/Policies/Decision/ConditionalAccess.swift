@@ -28,7 +28,7 @@ package struct ConditionalAccess: Sendable {
 }
 
 extension CallerPolicies {
-    /// - Parameter isUnknownPlugin: Whether a key's value is unknown or varies between requests.
+    /// - Parameter isUnknown: Whether a key's value is unknown or varies between requests.
     /// - Parameter context: Queried for all other keys.
     package func conditionalAccess(
         of request: AccessRequest, resourcePolicy: Policy?, isUnknown: (ConditionKey) -> Bool, context: RequestContext

@@ -18,7 +18,7 @@ package final class TrailCopies: Sendable {
 
     /// Performs no I/O.
     ///
-    /// - Parameter key: Returns the HMAC key of a node's chain.
+    /// - Parameter keyForNode: Returns the HMAC key of a node's chain.
     package init(path: String, keyForNode: @escaping @Sendable (UInt64) -> HMACKey) {
         self.path = path
         self.keyForNode = keyForNode

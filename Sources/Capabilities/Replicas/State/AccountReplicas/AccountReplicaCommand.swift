@@ -12,10 +12,10 @@ package enum AccountReplicaCommand: Equatable, Sendable {
     // Proposed in the primary's account.
     case associate(SecretReference, replica: SecretARN, role: String?)
     case disassociate(SecretReference, replica: SecretARN)
-    /// Updates the replica. The leader read the primary after its change at the log index `position`, and encrypted the
+    /// Updates the replica. The leader read the primary after its change at `logIndex`, and encrypted the
     /// values for the replica.
     case copy(SecretReference, logIndex: UInt64, SecretCopy<ReplicaValue>)
-    /// Records that the leader could not copy the primary's change at the log index `position`.
+    /// Records that the leader could not copy the primary's change at `logIndex`.
     case recordFailure(SecretReference, logIndex: UInt64, DeliveryResult)
 
     /// The secret in the mutation's account that the command targets.

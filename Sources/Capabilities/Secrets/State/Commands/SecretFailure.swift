@@ -43,11 +43,11 @@ package enum SecretFailure: Hashable, Sendable {
 
     // MARK: Limits
 
-    /// The secret has ``Limits/versionsPerSecretMax`` versions, and none may be dropped yet.
+    /// The secret has ``StateLimits/versionsPerSecretMax`` versions, and none may be dropped yet.
     case tooManyVersions
-    /// More than ``Limits/labelsPerSecretMax`` custom labels.
+    /// More than ``StateLimits/labelsPerSecretMax`` custom labels.
     case tooManyLabels
-    /// More than ``Limits/tagsPerSecretMax`` tags.
+    /// More than ``StateLimits/tagsPerSecretMax`` tags.
     case tooManyTags
 }
 
