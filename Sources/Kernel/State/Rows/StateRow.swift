@@ -10,7 +10,7 @@ package protocol StateRow: ByteCodable, Sendable {
     static var prefix: [UInt8] { get }
 
     /// The prefixes that no other type may use. Defaults to ``prefix``; a type that shares that lists longer ones, and
-    /// must not scan ``all``.
+    /// must not scan ``all``. Empty for a type whose keys extend those of another, so that both are deleted together.
     static var ownPrefixes: [[UInt8]] { get }
 }
 

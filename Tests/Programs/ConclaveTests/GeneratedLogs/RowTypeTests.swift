@@ -35,6 +35,12 @@ struct RowTypeTests {
         #expect(overlaps(among: types + [Intruder.self]) == ["Intruder includes Rekeying"])
     }
 
+    /// Their keys differ from the owner's only after a region's name, which a comparison of prefixes cannot check.
+    @Test func noFurtherTypeExtendsTheKeysOfAnother() {
+        let names = GeneratedLog.schema.rows.filter { $0.ownPrefixes.isEmpty }.map { "\($0)" }
+        #expect(names.sorted() == ["DeliveryCheckpoint", "FunctionUpload", "StoredComparisonPage"])
+    }
+
     @Test func everyTypeInTheSourceIsListedInAStateDescription() throws {
         let sources = #filePath.split(separator: "/").dropLast(5).map { "/\($0)" }.joined() + "/Sources/"
         let conformance = try NSRegularExpression(
