@@ -28,7 +28,7 @@ final class S3Store: SnapshotStore {
     private let corruptObjects = Mutex<Set<String>>([])
 
     /// - Parameter scratchDirectory: Where uploads and downloads are staged.
-    /// - Parameter spareByteCount: The disk space that a download must leave free there.
+    /// - Parameter reserveFreeByteCount: The disk space that a download must leave free there.
     init(folder: S3Folder, scratchDirectory: String, reserveFreeByteCount: Int) {
         self.folder = folder
         self.scratchDirectory = scratchDirectory
