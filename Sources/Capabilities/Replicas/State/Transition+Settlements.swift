@@ -68,7 +68,8 @@ extension Transition {
         // If the secret changed again after it was sent, measure its lag from now.
         if isFinal { row.pendingSince = mutation.at }
         if isFinal, settlement.logIndex == row.logIndex || RegionFaultInjector.isPlanted(.newerChangeSettled) {
-            try delete(DeliveryRow.key(to: region, resource: settlement.resourceNumber), in: &txn)
+            let key = StateKeys.delivery(to: region, resource: settlement.resourceNumber)
+            try delete(tables.deliveries, key: key.span.bytes, in: &txn)
         } else if isFinal || row != originalRow {
             try save(row, to: region, of: settlement.resourceNumber, in: &txn)
         }
