@@ -32,7 +32,7 @@ extension SavedSecret {
 
     init(from reader: inout ByteReader, keysIn store: StateStore) throws {
         secret = try WholeSecret(from: &reader, keysIn: store)
-        rotation = try reader.flag() ? try reader.replicatedRotation() : nil
+        rotation = try reader.read()
         isRotating = try reader.flag()
         replicaRole = try reader.enumCase()
     }

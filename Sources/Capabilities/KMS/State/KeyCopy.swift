@@ -31,8 +31,6 @@ package struct KeyCopy: ByteCodable, Equatable, Sendable {
         bytes.write(list: grants)
     }
 
-    package func encode(to bytes: inout [UInt8]) { write(to: &bytes) }
-
     /// Splits the copy into parts of about `byteCountMax`. Those after the first have only further grants.
     package func parts(byteCountMax: Int) -> [KeyCopy] {
         var parts = [KeyCopy(record: record, aliases: aliases, grants: [])]

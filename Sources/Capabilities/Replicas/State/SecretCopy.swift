@@ -304,7 +304,7 @@ extension ByteReader {
             content.tags = attributes.tags
             content.policy = attributes.policy
             content.versions = try copiedVersions(readValue)
-            if try flag() { content.rotation = try replicatedRotation() }
+            if try flag() { content.rotation = try read(ReplicatedRotation.self) }
             if flags & deletionBit != 0 { content.deletion = try scheduledDeletion() }
             if tag == .storedOverwriting { content.expectedDigest = try digest() }
             // A version without a label would be unreachable.

@@ -138,17 +138,10 @@ extension FunctionExport: ByteCodable {
     }
 }
 
+/// Messages between regions use any ``ByteWriter``, while ``ByteCodable`` writes only to arrays.
 extension ByteWriter {
     package mutating func write(_ value: FunctionKey) { value.write(to: &self) }
     package mutating func write(_ value: CodeID) { value.write(to: &self) }
     package mutating func write(_ value: FunctionExport) { value.write(to: &self) }
     package mutating func write(_ value: ReplicatedRotation) { value.write(to: &self) }
-}
-
-extension ByteReader {
-    package mutating func functionKey() throws(DecodingFailure) -> FunctionKey { try read() }
-    package mutating func codeID() throws(DecodingFailure) -> CodeID { try read() }
-    package mutating func functionExport() throws(DecodingFailure) -> FunctionExport { try read() }
-    package mutating func replicatedRotation() throws(DecodingFailure) -> ReplicatedRotation { try read() }
-    package mutating func function() throws(DecodingFailure) -> StoredFunction { try read() }
 }

@@ -17,7 +17,7 @@ enum KeyCopyUpdate: Equatable, Sendable {
         switch self {
         case .put(let copy, let part, let count):
             bytes.write(UInt8(1))
-            copy.encode(to: &bytes)
+            bytes.write(copy)
             bytes.write(part)
             bytes.write(count)
         case .complete(let account, let keys):

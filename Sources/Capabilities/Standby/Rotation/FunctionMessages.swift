@@ -47,14 +47,13 @@ enum FunctionRequest: Equatable, Sendable, PlaintextMessage {
             case 1:
                 let entries = try reader.list(max: StateLimits.deliveriesPerBatchMax) {
                     reader throws(DecodingFailure) in
-                    Entry(key: try reader.functionKey(), version: try reader.versionID())
+                    Entry(key: try reader.read(), version: try reader.versionID())
                 }
-                return .list(
-                    entries, after: try reader.flag() ? try reader.functionKey() : nil, isLast: try reader.flag())
-            case 2: return .put(try reader.functionExport(), upload: try reader.flag() ? try reader.codeID() : nil)
+                return .list(entries, after: try reader.read(), isLast: try reader.flag())
+            case 2: return .put(try reader.read(), upload: try reader.read())
             case 3:
                 return .putCode(
-                    try reader.account(), upload: try reader.codeID(), part: try reader.number(),
+                    try reader.account(), upload: try reader.read(), part: try reader.number(),
                     try reader.field(max: StateLimits.functionPayloadBytesMax))
             default: throw .unknownValue
             }
@@ -92,12 +91,8 @@ enum FunctionResponse: Equatable, Sendable {
             switch try reader.number(UInt8.self) {
             case 1: return .done
             case 2: return .failed
-            case 3:
-                return .needsFunctions(
-                    try reader.list(max: StateLimits.deliveriesPerBatchMax) { reader throws(DecodingFailure) in
-                        try reader.functionKey()
-                    })
-            case 4: return .needsCode(try reader.codeID())
+            case 3: return .needsFunctions(try reader.list(max: StateLimits.deliveriesPerBatchMax))
+            case 4: return .needsCode(try reader.read())
             default: throw .unknownValue
             }
         }

@@ -25,7 +25,7 @@ extension FunctionUpload: RegionRow {
 
     init(from reader: inout ByteReader) throws(DecodingFailure) {
         try reader.expect(Self.format)
-        self.init(account: try reader.account(), id: try reader.codeID())
+        self.init(account: try reader.account(), id: try reader.read())
     }
 
     func write(to bytes: inout [UInt8]) {

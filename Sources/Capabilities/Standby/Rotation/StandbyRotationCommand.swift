@@ -41,15 +41,15 @@ extension StandbyRotationCommand: StandbyStateCommand {
             case .confirmNoTakeover: .confirmNoTakeover(region: try reader.regionName(), upToIndex: try reader.number())
             case .putCode:
                 .putCode(
-                    region: try reader.regionName(), session: try reader.number(), try reader.codeID(),
+                    region: try reader.regionName(), session: try reader.number(), try reader.read(),
                     part: try reader.number(), try reader.field())
             case .putFunctionCopy:
                 .putFunctionCopy(
-                    region: try reader.regionName(), session: try reader.number(), try reader.functionKey(),
-                    try reader.flag() ? try reader.function() : nil)
+                    region: try reader.regionName(), session: try reader.number(), try reader.read(),
+                    try reader.read())
             case .recordTakeover: .recordTakeover(region: try reader.regionName())
             case .beginUpload:
-                .beginUpload(region: try reader.regionName(), session: try reader.number(), try reader.codeID())
+                .beginUpload(region: try reader.regionName(), session: try reader.number(), try reader.read())
             }
     }
 

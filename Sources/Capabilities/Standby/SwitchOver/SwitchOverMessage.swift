@@ -43,7 +43,7 @@ enum SwitchOverMessage: Equatable, Sendable {
             case 2:
                 .prepare(
                     try reader.list(max: StateLimits.deliveriesPerBatchMax) { reader throws(DecodingFailure) in
-                        FunctionRequest.Entry(key: try reader.functionKey(), version: try reader.versionID())
+                        FunctionRequest.Entry(key: try reader.read(), version: try reader.versionID())
                     }, needsAccounts: try reader.flag(), checksFunctions: try reader.flag())
             case 3: .handOver(try reader.handover())
             default: throw .unknownValue

@@ -1,7 +1,7 @@
 package import ByteCodec
 package import State
 
-/// The JSON of ``RegionFacts``, and when this cluster stored it. Sealed, in the table `regions`.
+/// The JSON of a region's `RegionFacts`, which the module `Standby` decodes, and when this cluster stored it.
 package struct StoredFacts: Equatable, Sendable {
     /// Which region wrote the facts. Raw values are stored in keys.
     package enum Author: UInt8, CaseIterable {

@@ -81,10 +81,10 @@ extension SwitchOver.TargetReport: ByteCodable {
         case 4: refusalReason = .contestedAccount(try reader.account())
         case 5: refusalReason = .accountBehind(try reader.account())
         case 6: refusalReason = .notPaired(with: try reader.regionName())
-        case 7: refusalReason = .functionBehind(try reader.functionKey())
+        case 7: refusalReason = .functionBehind(try reader.read())
         case 8:
             refusalReason = .functionUnusable(
-                try reader.functionKey(), problem: try reader.text(max: TargetRefusalReason.problemBytesMax))
+                try reader.read(), problem: try reader.text(max: TargetRefusalReason.problemBytesMax))
         default: throw .unknownValue
         }
     }
