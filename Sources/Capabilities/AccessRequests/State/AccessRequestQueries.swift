@@ -52,9 +52,9 @@ package struct AccessRequestQueries: Sendable {
     func openRequestLimitFailure(idPrefix: String, in account: AccountID, _ txn: borrowing some Transaction & ~Copyable)
         throws -> AccessRequestFailure?
     {
-        let ownCount = try store.keys(AccessRequestRecord.key(isOpen: true, account, idPrefix), in: txn).count
+        let ownCount = try store.count(AccessRequestRecord.key(isOpen: true, account, idPrefix), in: txn)
         if ownCount >= Transition.openRequestsPerPersonMax { return .tooManyOfPerson }
-        let count = try store.keys(AccessRequestRecord.key(isOpen: true, account), in: txn).count
+        let count = try store.count(AccessRequestRecord.key(isOpen: true, account), in: txn)
         return count >= Transition.openRequestsPerAccountMax ? .tooManyOfAccount : nil
     }
 

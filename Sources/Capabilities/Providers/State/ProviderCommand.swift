@@ -138,7 +138,7 @@ extension Transition {
         _ name: String, _ rule: ProviderRule, _ published: PublishedDocuments?, in txn: inout WriteTransaction
     ) throws {
         let existingRecord = try store.get(ProviderRecord.key(name), in: txn)
-        guard try existingRecord != nil || store.keys(ProviderRecord.all, in: txn).count < ProviderRule.countMax else {
+        guard try existingRecord != nil || store.count(ProviderRecord.all, in: txn) < ProviderRule.countMax else {
             throw StoreFailure.expired
         }
         try put(rule, at: ProviderRule.key(name), in: &txn)

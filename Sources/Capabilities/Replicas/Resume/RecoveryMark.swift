@@ -75,6 +75,6 @@ extension RecoveryQueries {
 
     /// The number of items that the unfinished resume has recovered, which shows its progress.
     package func recoveredItemCount() throws -> Int {
-        try store.environment.read { try store.keys(RecoveryMark.all, in: $0).count }
+        try store.environment.read { try store.count(RecoveryMark.all, in: $0) }
     }
 }

@@ -75,7 +75,7 @@ package struct SignInQueries: Sendable {
     }
 
     func revokedConsoleSessionCount(forAccessKeyOf caller: Principal) throws -> Int {
-        try store.environment.read { try store.keys(SessionEnd.keyPrefix(accessKeyOf: caller), in: $0).count }
+        try store.environment.read { try store.count(SessionEnd.keyPrefix(accessKeyOf: caller), in: $0) }
     }
 
     /// Returns the time after which a row can be removed; nil for the settings row and for a missing row.

@@ -62,6 +62,19 @@ extension StateStore {
         return keys
     }
 
+    /// Counts the keys that begin with `prefix`, up to `limit`.
+    package func count<Row>(_ prefix: RowKey<Row>, limit: Int = .max, in txn: borrowing some Transaction & ~Copyable)
+        throws -> Int
+    {
+        let prefix = prefix.bytes
+        var count = 0
+        try tables[Row.table].raw.forEach(prefix: prefix.span.bytes, in: txn) { _, _ in
+            count += 1
+            return count < limit ? .continue : .stop
+        }
+        return min(count, limit)
+    }
+
     /// Decodes a row as its table stores it.
     package func decode<Row: StateRow>(_: Row.Type, stored: RawSpan, at key: RawSpan) throws -> Row {
         let table = tables[Row.table]

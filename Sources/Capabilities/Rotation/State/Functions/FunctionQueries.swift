@@ -118,7 +118,7 @@ package struct FunctionQueries: Sendable {
 
     func hasRoomForInvocation(in account: AccountID, _ txn: borrowing WriteTransaction) throws -> Bool {
         let countMax = StateLimits.invocationsPerAccountMax
-        return try store.keys(Invocation.all(of: account), limit: countMax, in: txn).count < countMax
+        return try store.count(Invocation.all(of: account), limit: countMax, in: txn) < countMax
     }
 
     func invocation(_ key: InvocationKey, in txn: borrowing some Transaction & ~Copyable) throws -> Invocation? {
