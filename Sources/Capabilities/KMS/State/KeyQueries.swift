@@ -130,9 +130,11 @@ package struct KeyQueries: Sendable {
         }
     }
 
-    /// Returns the grants with this retiring principal, on the keys of all accounts.
-    package func grants(retirableBy principal: String) throws -> [KeyGrant] {
-        try store.environment.read { txn in try rows(KeyGrant.all, in: txn) { $0.retiringPrincipal == principal } }
+    /// Returns the grants with one of these retiring principals, on the keys of all accounts.
+    package func grants(retirableBy principals: [String]) throws -> [KeyGrant] {
+        try store.environment.read { txn in
+            try rows(KeyGrant.all, in: txn) { $0.retiringPrincipal.map(principals.contains) == true }
+        }
     }
 
     // MARK: Material

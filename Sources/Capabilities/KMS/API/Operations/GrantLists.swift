@@ -28,7 +28,10 @@ extension KMS {
 
         static func answer(_ input: Input, on key: LoadedKey, _ call: Call) throws(APIError) -> ClosureOutput {
             let grantee = try input.grantee.map { name throws(APIError) in try call.grantPrincipal(name) }
-            func matchesGrantee(_ grant: KeyGrant) -> Bool { grantee == nil || grant.grantee == grantee }
+            // Releases up to 0.10.0 stored a principal with a colon in its path by ARN instead of by unique ID.
+            func matchesGrantee(_ grant: KeyGrant) -> Bool {
+                grantee == nil || grant.grantee == grantee || grant.grantee == input.grantee
+            }
             let window = try input.list.paging.window(of: key.arn, defaultLimit: KMSPaging.defaultGrantLimit, call)
             let grants = try call.store.runQuery { store -> [KeyGrant] in
                 if input.isForService { return [] }
@@ -64,7 +67,9 @@ extension KMS {
                     .kms(.invalidARN), "The retiring principal must be one of your account: \(input.retiringPrincipal)")
             }
             let principal = try call.grantPrincipal(input.retiringPrincipal)
-            let grants = try call.store.runQuery { try $0.kms.grants(retirableBy: principal) }
+            // As in ListGrants, an older grant may hold the ARN.
+            let names = [principal, input.retiringPrincipal]
+            let grants = try call.store.runQuery { try $0.kms.grants(retirableBy: names) }
             return try input.paging.page(of: grants.sorted { $0.id < $1.id }, about: principal, call)
         }
     }
