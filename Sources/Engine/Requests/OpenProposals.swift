@@ -56,7 +56,12 @@ package struct OpenProposals<Client> {
 
     /// Marks the proposal, so that its client is never told that it was not applied.
     @inlinable
-    package mutating func markMayBeInLog(_ id: ProposalID) { proposals[id]?.mayBeInLog = true }
+    package mutating func markMayBeInLog(_ id: ProposalID) {
+        // Changing the element in place would allocate a dozen times, since this code is not specialized.
+        guard var proposal = proposals[id] else { return }
+        proposal.mayBeInLog = true
+        proposals[id] = proposal
+    }
 
     /// Removes a proposal that was applied.
     ///
