@@ -47,28 +47,28 @@ extension RaftCore {
         if clock.elapsed(since: since) >= settings.electionTimeout { becomeFollower(term: term, leader: nil) }
     }
 
-    private var hasOtherVoters: Bool { membership.allVoters.contains { $0 != id } }
+    private var hasOtherVoters: Bool { membership.voters.contains { $0 != id } || membership.outgoing.contains { $0 != id } }
 
-    var deadlines: [Instant] {
-        var moments: [Instant] = []
+    var earliestDeadline: Instant? {
+        var earliest = proposals.nextDeadline
+        func include(_ deadline: Instant) { earliest = min(earliest ?? deadline, deadline) }
         if isLeader {
             let leadership = leadership
-            moments.append(leadership.nextHeartbeat)
-            if let commitNewsAt = leadership.commitNewsAt { moments.append(commitNewsAt) }
-            if let quorumDeadline { moments.append(quorumDeadline) }
-            if let transfer = leadership.transfer { moments.append(transfer.deadline) }
+            include(leadership.nextHeartbeat)
+            if let commitNewsAt = leadership.commitNewsAt { include(commitNewsAt) }
+            if let quorumDeadline { include(quorumDeadline) }
+            if let transfer = leadership.transfer { include(transfer.deadline) }
             if let since = leadership.stalledSince {
-                moments.append(since + settings.electionTimeout)
+                include(since + settings.electionTimeout)
             } else if let mark = writeMarks.first, hasOtherVoters {
-                moments.append(mark.issuedAt + settings.diskStallTimeout)
+                include(mark.issuedAt + settings.diskStallTimeout)
             }
         } else {
-            moments.append(electionDeadline)
-            if let failover { moments.append(failover.nextPreVote) }
-            if let asked = followerReads.asked { moments.append(min(asked.retryAt, asked.deadline)) }
-            if let fetch, !fetch.isStoring { moments.append(fetch.retryAt) }
+            include(electionDeadline)
+            if let failover { include(failover.nextPreVote) }
+            if let asked = followerReads.asked { include(min(asked.retryAt, asked.deadline)) }
+            if let fetch, !fetch.isStoring { include(fetch.retryAt) }
         }
-        if let deadline = proposals.nextDeadline { moments.append(deadline) }
-        return moments
+        return earliest
     }
 }

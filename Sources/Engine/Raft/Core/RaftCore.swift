@@ -195,7 +195,7 @@ package struct RaftCore: Sendable {
     /// The next moment at which a ``Input/tick`` has something to do. Ask again after every step.
     package var nextDeadline: Instant? {
         guard halted == nil else { return nil }
-        return deadlines.min()
+        return earliestDeadline
     }
 
     // MARK: Asking
