@@ -75,9 +75,10 @@ extension Keyring {
     package func encrypt(_ value: SecretBytes, for context: ValueContext, under material: KeyMaterial? = nil) -> EncryptedValue {
         let dataKey = SecretBytes.random(count: AESGCM.keyByteCount)
         let padded = Padding.pad(value)
-        var ciphertext = SecureRandom.bytes(AESGCM.nonceByteCount)
-        ciphertext.reserveCapacity(AESGCM.nonceByteCount + padded.count + AESGCM.tagByteCount)
-        let nonce = ciphertext
+        let nonce = SecureRandom.bytes(AESGCM.nonceByteCount)
+        var ciphertext: [UInt8] = []
+        ciphertext.reserveCapacity(nonce.count + padded.count + AESGCM.tagByteCount)
+        ciphertext += nonce
         valueAssociatedData(context).withBytes {
             AESGCM.seal(padded.bytes, key: dataKey.bytes, nonce: nonce.span.bytes, aad: $0, appendingTo: &ciphertext)
         }
