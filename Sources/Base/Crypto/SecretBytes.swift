@@ -80,8 +80,12 @@ package final class SecretBytes: @unchecked Sendable, CustomStringConvertible, C
 
 /// OpenSSL's locked memory for keys, made at the first use of a key.
 enum LockedArena {
-    /// Size of the arena, in bytes: room for 16,384 keys, and inside the 8 MiB that Linux lets an unprivileged process lock.
-    static let byteCount = 1 << 20
+    /// Size of the arena, in bytes: room for 65,536 keys, or for 16,384 if the process may not lock that much.
+    static var byteCount: Int {
+        var limit = rlimit()
+        getrlimit(__rlimit_resource_t(__RLIMIT_MEMLOCK.rawValue), &limit)
+        return limit.rlim_cur >= 4 << 20 ? 4 << 20 : 1 << 20
+    }
     /// Smallest piece handed out, in bytes: one 256-bit key.
     static let pieceByteCountMin = 32
 

@@ -4,7 +4,7 @@ public import Synchronization
 /// the shared lock.
 ///
 /// A thread may therefore see a value that another thread has replaced, so lookups take a validity check. When the
-/// cache is full, all entries are dropped. Thread-safe.
+/// cache is full, a random eighth of its entries is evicted. Thread-safe.
 public final class SharedCache<Key: Hashable & Sendable, Value: Sendable>: Sendable {
     @usableFromInline let countMax: Int
     @usableFromInline let shared = Mutex<[Key: Value]>([:])
@@ -28,7 +28,7 @@ public final class SharedCache<Key: Hashable & Sendable, Value: Sendable>: Senda
         }
     }
 
-    /// Returns the cached value, creating it if needed. All threads get the same value until the cache fills up.
+    /// Returns the cached value, creating it if needed. All threads get the same value until it is evicted.
     ///
     /// - Parameter make: Runs under the shared lock.
     @inlinable
@@ -64,8 +64,14 @@ public final class SharedCache<Key: Hashable & Sendable, Value: Sendable>: Senda
     @inlinable
     func store(_ value: Value, for key: Key, in shared: inout [Key: Value]) {
         if shared.count >= countMax, shared[key] == nil {
-            shared.removeAll()
-            threadCaches.forEach { $0.removeAll() }
+            // Evicting the oldest would miss on every lookup once more keys than fit are used in turn. Evicting
+            // neighbours would leave long probe sequences in the rest of the table.
+            let first = Int.random(in: 0..<min(8, shared.count))
+            let evicted = shared.keys.enumerated().compactMap { $0.offset % 8 == first ? $0.element : nil }
+            for key in evicted { shared[key] = nil }
+            threadCaches.forEach { cache in
+                for key in evicted where !cache.isEmpty { cache[key] = nil }
+            }
         }
         shared[key] = value
         threadCaches.withLocal { $0[key] = value }

@@ -28,6 +28,10 @@ package final class Principal: Equatable, Sendable {
         case anonymous
     }
 
+    /// The capacity of each cache that has an entry per access key or session. It exceeds the default of
+    /// `connections-max`, so that every client can have a session of its own.
+    package static let cachedCountMax = 16_384
+
     /// The 12-digit account ID.
     package let account: String
     package let kind: Kind
@@ -38,13 +42,14 @@ package final class Principal: Equatable, Sendable {
     /// The key that signed the request.
     package let accessKeyID: String
 
-    // The next three properties are stored rather than computed, because every request reads them and going through
+    // The next four properties are stored rather than computed, because every request reads them and going through
     // ``session`` would copy the whole token's contents.
 
     /// The unique ID of the user or role behind the caller. Calls with the same owner are counted together.
     package let ownerID: String
     /// Whether ``ownerID`` identifies a role.
     package let isRoleSession: Bool
+    package let hasSessionPolicies: Bool
     /// For a rotation function's session, the runner's lease on the invocation. The session ends with that lease.
     package let runnerClaim: Session.RunnerClaim?
 
@@ -84,6 +89,7 @@ package final class Principal: Equatable, Sendable {
         }
         let session: Session? = if case .session(let session) = kind { session } else { nil }
         runnerClaim = session?.runnerClaim
+        hasSessionPolicies = session.map { $0.policy != nil || !$0.managedPolicyARNs.isEmpty } ?? false
         switch session?.source {
         case .role(let id, _):
             ownerID = id

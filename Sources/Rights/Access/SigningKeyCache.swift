@@ -7,10 +7,6 @@ internal import Threads
 /// An entry is tied to one state of an access key's record: it is dropped when the lookup returns a different
 /// generation or secret. Thread-safe.
 final class SigningKeyCache: Sendable {
-    /// Maximum number of cached access keys. When it is exceeded, the whole cache is cleared; rederiving a key costs
-    /// four HMACs.
-    static let accessKeyCountMax = 4_096
-
     /// A class, so that a lookup copies only one reference.
     private final class Entry: Sendable {
         let generation: UInt64
@@ -35,7 +31,7 @@ final class SigningKeyCache: Sendable {
         func signingKey(_ day: UInt64) -> HMACKey? { keysByDay.first { $0.day == day }?.key }
     }
 
-    private let entries = SharedCache<String, Entry>(countMax: accessKeyCountMax)
+    private let entries = SharedCache<String, Entry>(countMax: Principal.cachedCountMax)
     private let counts = PerThread((uses: UInt64(0), derivations: 0))
 
     /// Returns the signing key of `accessKey` for one day, deriving it on a cache miss.

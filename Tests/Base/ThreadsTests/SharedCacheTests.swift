@@ -31,8 +31,26 @@ struct SharedCacheTests {
             cache.removeAll { $0 == 1 }
         }
         #expect(["a", "b", "c"].map { cache.value(for: $0) } == [nil, nil, 2])
-        onAnotherThread { for key in ["d", "e", "f"] { cache.insert(9, for: key) } }
-        #expect(cache.value(for: "c") == nil && cache.values == [9])
+    }
+
+    @Test(arguments: [1, 3, 100]) func `a full cache evicts an eighth, for all threads`(countMax: Int) {
+        let cache = SharedCache<Int, Int>(countMax: countMax)
+        for key in 0..<200 {
+            onAnotherThread { cache.insert(key, for: key) }
+            let found = (0...key).compactMap { cache.value(for: $0) }
+            #expect(found.last == key && found == cache.values.sorted())
+            #expect(min(key + 1, countMax * 7 / 8)...countMax ~= found.count)
+        }
+    }
+
+    @Test func `most lookups hit when slightly more keys than fit are used in turn`() {
+        let cache = SharedCache<Int, Int>(countMax: 1_000)
+        var missCount = 0
+        for use in 0..<11_000 where cache.value(for: use % 1_100) == nil {
+            cache.insert(use, for: use % 1_100)
+            missCount += 1
+        }
+        #expect(missCount < 5_500)
     }
 
     @Test func `threads share one instance of a key`() {

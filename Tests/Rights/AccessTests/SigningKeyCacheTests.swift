@@ -156,13 +156,13 @@ struct SigningKeyCacheTests {
         func use(_ i: Int) {
             _ = cache.signingKey(of: Example.key(id: "K\(i)"), day: 1, evicting: nil) { Self.anyKey(1) }
         }
-        let limit = SigningKeyCache.accessKeyCountMax
+        let limit = Principal.cachedCountMax
         for i in 0..<limit { use(i) }
         #expect(cache.statistics.accessKeys == limit)
         use(0)
         #expect(cache.statistics.derivations == limit)
         use(limit)
-        #expect(cache.statistics.accessKeys == 1 && cache.contains("K\(limit)") && !cache.contains("K0"))
+        #expect(cache.statistics.accessKeys == limit * 7 / 8 + 1 && cache.contains("K\(limit)"))
     }
 
     private static func anyKey(_ day: UInt64) -> HMACKey {

@@ -50,9 +50,6 @@ package final class CallerPermissions: Sendable {
 ///
 /// Thread-safe.
 package final class CallerPermissionsCache: Sendable {
-    /// The maximum number of entries. Exceeding it clears the cache.
-    private static let countMax = 4_096
-
     private struct CachedPermissions {
         /// Retained so that no other principal can reuse its address, which is the cache key.
         let principal: Principal
@@ -61,16 +58,24 @@ package final class CallerPermissionsCache: Sendable {
         let appliedIndex: UInt64
     }
 
+    private typealias Entries = SharedCache<ObjectIdentifier, CachedPermissions>
+
     private let identityCache: IdentityCache
-    private let entries = SharedCache<ObjectIdentifier, CachedPermissions>(countMax: countMax)
+    private let plainEntries = Entries(countMax: Principal.cachedCountMax)
+    /// Has a lower limit, because each entry holds compiled policies of its own, whose size the caller chooses.
+    private let entriesWithSessionPolicies = Entries(countMax: 4_096)
 
     package init(_ identityCache: IdentityCache) { self.identityCache = identityCache }
+
+    private func entries(for principal: Principal) -> Entries {
+        principal.hasSessionPolicies ? entriesWithSessionPolicies : plainEntries
+    }
 
     /// Returns cached permissions that are current as of `index`, without reading the caller's account.
     ///
     /// - Parameter index: ``Applier/accountChangeIndex``.
     func permissions(of principal: Principal, asOf index: UInt64) -> CallerPermissions? {
-        entries.value(for: ObjectIdentifier(principal)) { $0.appliedIndex >= index }?.permissions
+        entries(for: principal).value(for: ObjectIdentifier(principal)) { $0.appliedIndex >= index }?.permissions
     }
 
     /// - Parameter sourceAccount: The account whose access key or sign-in opened the caller's session; nil unless the
@@ -81,6 +86,7 @@ package final class CallerPermissionsCache: Sendable {
         of principal: Principal, in account: IdentityCache.Account, sourceAccount: IdentityCache.Account?
     ) throws(APIError) -> CallerPermissions? {
         let id = ObjectIdentifier(principal)
+        let entries = entries(for: principal)
         let appliedIndex = min(account.appliedIndex, sourceAccount?.appliedIndex ?? .max)
         if let cached = entries.value(
             for: id,

@@ -189,7 +189,7 @@ package final class IdentityCache: Sendable {
 
     // MARK: Resource policies
 
-    /// The maximum number of cached compiled policies. Exceeding it clears the cache.
+    /// The maximum number of cached compiled policies.
     private static let policyCountMax = 1_024
 
     /// Compiles a stored resource policy, and caches the result.

@@ -10,8 +10,7 @@ internal import Threads
 /// Each write bumps the account's revision, which invalidates cached authorization decisions, so writes happen once a
 /// minute, or sooner only for requeued uses. A crash loses that minute's uses. Thread-safe.
 final class LastUseRecorder: Sendable {
-    /// The maximum number of tracked keys and roles. Exceeding it clears the cache, and each is recorded again at its
-    /// next use.
+    /// The maximum number of tracked keys and roles. An evicted one is recorded again at its next use.
     private static let trackedCountMax = 10_000
     /// The minimum time between writes, in seconds.
     private static let flushIntervalSeconds: Int64 = 60

@@ -25,7 +25,7 @@ package final class CallRecorder: Component {
     /// Caches the audit fields that describe each caller. The principal is retained so that no other principal can
     /// reuse its address, which is the cache key.
     private let callerFieldsCache = SharedCache<ObjectIdentifier, (principal: Principal, fields: AuditFields)>(
-        countMax: 4_096)
+        countMax: Principal.cachedCountMax)
     private let batchers = PerEventLoop<RecordBatcher>()
 
     package init(_ trail: Trail, retention: Retention, clusterTrails: any ClusterTrails) {

@@ -13,8 +13,8 @@ internal import Threads
 /// immediately. Misses are cached too, and a miss costs about as much as unwrapping a secret, so that response times do
 /// not reveal which keys exist (threat model N31). Thread-safe.
 package final class AccessKeyCache: Sendable {
-    /// The maximum number of entries per cache. Exceeding it clears that cache.
-    static let entriesMax = 1_024
+    /// The maximum number of cached unknown IDs.
+    private static let missCountMax = 1_024
 
     private struct Entry {
         /// Nil if no key has this ID.
@@ -24,9 +24,9 @@ package final class AccessKeyCache: Sendable {
 
     private let services: Services
     private let logger: Logger
-    private let keyCache = SharedCache<String, Entry>(countMax: entriesMax)
+    private let keyCache = SharedCache<String, Entry>(countMax: Principal.cachedCountMax)
     /// Misses have a separate cache, so that made-up IDs cannot evict real keys.
-    private let missCache = SharedCache<String, Entry>(countMax: entriesMax)
+    private let missCache = SharedCache<String, Entry>(countMax: missCountMax)
     /// A dummy secret that is unwrapped on a miss, to equalize timing. It has its own keyring, because the cluster's
     /// keys get rotated.
     private let decoy: [UInt8]

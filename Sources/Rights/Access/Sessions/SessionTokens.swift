@@ -36,8 +36,6 @@ package final class SessionTokens: Sendable {
 
     /// Maximum token length in characters, the same as AWS's (iam-api.md 10.2).
     package static let characterCountMax = 4_096
-    /// Maximum number of cached tokens. When it is exceeded, the whole cache is cleared.
-    static let cachedCountMax = 4_096
 
     private static let formatWithoutKey: UInt8 = 1
     private static let formatWithKey: UInt8 = 2
@@ -55,7 +53,7 @@ package final class SessionTokens: Sendable {
     private let associatedData: [UInt8]
     /// Opened tokens by access key ID. The cache makes a session nearly as cheap as a long-term key, and lets all its
     /// requests share one principal.
-    private let cache = SharedCache<String, (token: String, key: AccessKey)>(countMax: cachedCountMax)
+    private let cache = SharedCache<String, (token: String, key: AccessKey)>(countMax: Principal.cachedCountMax)
 
     /// - Parameter masterKey: The key for new tokens.
     /// - Parameter otherKeys: Further keys whose tokens are accepted. Omitting a key invalidates all its tokens.

@@ -72,17 +72,15 @@ struct SessionTokenTests {
         }
     }
 
-    @Test func `a cached token yields the same principal object`() throws {
-        let made = try (0...SessionTokens.cachedCountMax).map { number in
+    @Test func `each of 10,000 tokens keeps its principal object`() throws {
+        let made = try (0..<10_000).map { number in
             try tokens.issue(ExampleSessions.session(.root), in: Example.account, accessKeyID: "ASIA\(number)")
         }
         func open(_ number: Int) -> Principal? {
             tokens.open(made[number].sessionToken, of: made[number].accessKeyID)?.principal
         }
-        let first = open(0)
-        #expect(first != nil && open(0) === first)
-        for number in made.indices where open(number) == nil { Issue.record("\(number)") }
-        #expect(open(0) !== first && open(0) == first)
+        let principals = made.indices.map(open)
+        #expect(made.indices.allSatisfy { principals[$0] != nil && open($0) === principals[$0] })
     }
 
     /// Every node must open tokens issued by any other, even when they run different releases.

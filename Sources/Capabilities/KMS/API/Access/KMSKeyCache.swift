@@ -10,7 +10,7 @@ internal import Threads
 /// Every key change advances its account's revision, which invalidates the whole cache. After ``Call/whenCurrent()``, a
 /// lookup therefore reflects every acknowledged write. Thread-safe.
 package final class KMSKeyCache: Component {
-    /// Maximum number of cached entries; the cache is cleared when it is full.
+    /// Maximum number of entries in each cache.
     private static let countMax = 4_096
 
     /// Cache key for a caller that writes secrets of account `owner` with a given `KmsKeyId`.

@@ -15,7 +15,7 @@ internal import Threads
 final class KeyInventory: Sendable {
     /// Maximum number of keys per account whose grants are cached; all are evicted when the limit is reached.
     private static let grantIndexCountMax = 1_024
-    /// Maximum number of entries in each result cache; a cache is cleared when it is full.
+    /// Maximum number of entries in each result cache.
     private static let cachedResultCountMax = 4_096
 
     private struct Aliases {
