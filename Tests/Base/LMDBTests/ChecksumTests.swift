@@ -81,6 +81,51 @@ struct ChecksumTests {
         }
     }
 
+    @Test("lookups are skipped only until the first row is written, in any way", arguments: 0..<2, 0..<3)
+    func firstRow(tableIndex: Int, way: Int) throws {
+        try withEnvironment { environment in
+            let table = try environment.openChecksummedTables(Self.requests)[tableIndex]
+            let key: [UInt8] = [1]
+            #expect(table.isKnownEmpty)
+            try environment.write { txn in
+                switch way {
+                case 0: try table.put(key, key, in: &txn)
+                case 1: try table.append(key.span.bytes, key.span.bytes, in: &txn)
+                default: try table.put(key.span.bytes, byteCount: 1, in: &txn) { $0.copyBytes(from: key) }
+                }
+                let uncommitted = try table.get(key, in: txn)
+                #expect(uncommitted == key)
+            }
+            var txn = try environment.beginWrite()
+            try table.deleteAll(in: &txn)
+            #expect(try environment.read { try table.get(key, in: $0) } == key)
+            try txn.commit()
+            #expect(!table.isKnownEmpty)
+        }
+    }
+
+    @Test("a table that has lost its only row does not count as empty")
+    func lostOnlyRow() throws {
+        try withDirectory { path in
+            let key: [UInt8] = [1]
+            do {
+                let environment = try Environment(at: path)
+                let table = try environment.openChecksummedTables(Self.requests)[0]
+                let unchecked = RawTable(database: table.database, environmentID: table.environmentID)
+                try environment.write { txn in
+                    try table.put(key, key, in: &txn)
+                    try unchecked.deleteAll(in: &txn)
+                }
+            }
+            let environment = try Environment(at: path)
+            let tables = try environment.openChecksummedTables(Self.requests)
+            #expect(tables.map(\.isKnownEmpty) == [false, true])
+            #expect(throws: LMDBError(.corrupted, during: "")) {
+                try environment.read { txn in try tables[0].get(key, in: txn) }
+            }
+        }
+    }
+
     @Test("overwriting a damaged row does not hide the damage")
     func overwritten() throws {
         try withEnvironment { environment in
@@ -114,7 +159,7 @@ struct ChecksumTests {
             #expect(try FileReader(directory: path)?.verify() == .noChecksums)
             let environment = try Environment(at: path)
             let table = try environment.openChecksummedTables(Self.requests)[0]
-            #expect(!environment.hasChecksums)
+            #expect(!environment.hasChecksums && !environment.checksummedTables.contains { $0.table.isKnownEmpty })
             try environment.rebuildChecksums()
             #expect(try verdict(environment) == .intact && environment.contentChecksum == expected)
             #expect(try environment.read { txn in try table.get([2], in: txn) } == [2])

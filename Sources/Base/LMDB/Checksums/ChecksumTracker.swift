@@ -27,6 +27,9 @@ final class ChecksumTracker: @unchecked Sendable {
     let committedChecksum = Atomic<UInt64>(0)
     let onDamage = Mutex<(@Sendable () -> Void)?>(nil)
 
+    /// By table handle; see ``isKnownEmpty(_:)``.
+    private let emptyFlags = InlineArray<128, Atomic<Bool>> { _ in Atomic(false) }
+
     private(set) var tables: [Table] = []
     /// The changes since a ``Compaction`` last collected them. Nil if no compaction is running, or a table was emptied
     /// meanwhile.
@@ -45,14 +48,31 @@ final class ChecksumTracker: @unchecked Sendable {
         self.tables = tables.map(\.table)
         self.storageTable = storage
         currentChecksums = Array(repeating: TableChecksum(), count: Int(tables.map(\.table.database).max() ?? 0) + 1)
-        for (table, checksum) in tables { currentChecksums[Int(table.database)] = checksum }
+        for (table, checksum) in tables {
+            currentChecksums[Int(table.database)] = checksum
+            setKnownEmpty(isCurrent && checksum.count == 0, table.database)
+        }
         committedChecksums = currentChecksums
         self.isDirty = isChanged
         self.isCurrent.store(isCurrent, ordering: .relaxed)
         committedChecksum.store(contentChecksum, ordering: .relaxed)
     }
 
+    /// Whether the table is empty in every snapshot that exists, so that a lookup can be skipped.
+    ///
+    /// The answer comes from the stored checksums and not from LMDB's tree, so a table that has lost its rows is still
+    /// searched. It turns false before the first row is committed, and stays false, since an older snapshot may still
+    /// have a deleted row.
+    func isKnownEmpty(_ database: MDB_dbi) -> Bool {
+        database < emptyFlags.count && emptyFlags[Int(database)].load(ordering: .sequentiallyConsistent)
+    }
+
+    private func setKnownEmpty(_ isEmpty: Bool, _ database: MDB_dbi) {
+        if database < emptyFlags.count { emptyFlags[Int(database)].store(isEmpty, ordering: .sequentiallyConsistent) }
+    }
+
     func recordChange(_ key: UnsafeRawBufferPointer, in database: MDB_dbi, from old: UInt64?, to new: UInt64?) {
+        if isKnownEmpty(database) { setKnownEmpty(false, database) }
         currentChecksums[Int(database)].replace(old, with: new)
         isDirty = true
         changes?.insert(Change(database: database, key: [UInt8](key)))

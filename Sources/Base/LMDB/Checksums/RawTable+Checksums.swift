@@ -11,9 +11,12 @@ extension RawTable {
     /// Reports `status` if it indicates damage, and returns the status to propagate.
     func reportIfDamage(_ status: Int32) -> Int32 { ledger == nil ? status : withTracker { $0.reportIfDamage(status) } }
 
+    var isKnownEmpty: Bool { ledger != nil && withTracker { $0.isKnownEmpty(database) } }
+
     /// Looks a key up, and compares the result with the row's stored checksum.
     @usableFromInline
     func find(_ key: UnsafeRawBufferPointer, in transaction: OpaquePointer) -> Lookup {
+        if isKnownEmpty, Self.isKey(key) { return Lookup(status: MDB_NOTFOUND, bytes: .init(start: nil, count: 0)) }
         let row = Self.lookUp(key, in: transaction, database)
         guard row.status == MDB_SUCCESS || row.status == MDB_NOTFOUND else {
             return Lookup(status: reportIfDamage(row.status), bytes: row.bytes)
@@ -63,6 +66,7 @@ extension RawTable {
 
     func deleteChecksummed(_ key: UnsafeRawBufferPointer, in txn: inout WriteTransaction) throws(LMDBError) -> Bool {
         guard Self.isKey(key) else { throw txn.fail(MDB_BAD_VALSIZE, during: "delete") }
+        if isKnownEmpty { return false }
         var oldChecksum: UInt64?
         let status = withCursor(at: key, in: txn, oldChecksum: &oldChecksum) { cursor, exists in
             exists ? mdb_cursor_del(cursor, 0) : MDB_SUCCESS
