@@ -128,6 +128,7 @@ extension Environment {
             gate.leaveWrite()
             throw error(status: status, during: "begin write")
         }
+        writeCursors.removeAll(keepingCapacity: true)
         linux_enter_guarded_section()
         return WriteTransaction(
             handle: TransactionHandle(pointer: begun, environmentID: id), environment: Unmanaged.passRetained(self))
@@ -136,6 +137,16 @@ extension Environment {
     private func beginWrite(_ begun: inout OpaquePointer?) -> Int32 {
         guard !areWritesLost.load(ordering: .relaxed) else { return MDB_PANIC }
         return mdb_txn_begin(environment, nil, 0, &begun)
+    }
+
+    /// Returns the write transaction's cursor for a table, and opens it on first use. Reuse saves an allocation, and
+    /// the descent from the root if the next key is on the same page.
+    func writeCursor(for database: MDB_dbi, in transaction: OpaquePointer) -> (status: Int32, cursor: OpaquePointer?) {
+        let index = Int(database)
+        while writeCursors.count <= index { writeCursors.append(nil) }
+        if let cursor = writeCursors[index] { return (MDB_SUCCESS, cursor) }
+        let status = mdb_cursor_open(transaction, database, &writeCursors[index])
+        return (status, writeCursors[index])
     }
 
     /// Commits the writer's transaction; LMDB frees it in any case.

@@ -21,6 +21,9 @@ public final class Environment: @unchecked Sendable {
     let ledger = ChecksumTracker()
     /// Set once, before other threads use the environment.
     var checksummedTables: [(request: TableSpec, table: RawTable)] = []
+    /// The cursors of the open write transaction, by table handle. Only the writer uses them, and LMDB frees them when
+    /// the transaction ends.
+    var writeCursors: [OpaquePointer?] = []
     /// Tells environments of this process apart.
     let id: UInt32
     /// The directory.

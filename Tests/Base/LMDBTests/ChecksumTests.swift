@@ -59,6 +59,44 @@ struct ChecksumTests {
         }
     }
 
+    @Test("one transaction can grow and empty a tree repeatedly", arguments: sampled(1...12))
+    func longTransaction(seed: UInt64) throws {
+        try withEnvironment(mapSize: 256 << 20) { environment in
+            let table = try environment.openChecksummedTables(Self.requests)[0]
+            var random = SplitMix(seed: seed)
+            var model: [UInt64: [UInt8]] = [:]
+            // Long keys make the tree deep.
+            func key(_ number: UInt64) -> [UInt8] { number.key + [UInt8](repeating: 7, count: 400) }
+            var txn = try environment.beginWrite()
+            for step in UInt64(0)..<5_500 {
+                let isGrowing = step % 1_000 < 500
+                let isAppended = isGrowing && Bool.random(using: &random)
+                let nearby = step - .random(in: 0...min(step, 300), using: &random)
+                let number = isAppended ? step : isGrowing ? nearby : model.keys.min() ?? nearby
+                let (rowKey, value) = (key(number), step.key)
+                if step == 2_250 {
+                    try table.deleteAll(in: &txn)
+                    model = [:]
+                } else if isAppended {
+                    try table.append(rowKey.span.bytes, value.span.bytes, in: &txn)
+                    model[number] = value
+                } else if isGrowing, Bool.random(using: &random) {
+                    try table.put(rowKey, value, in: &txn)
+                    model[number] = value
+                } else {
+                    let wasPresent = try table.delete(rowKey.span.bytes, in: &txn)
+                    #expect(wasPresent == (model.removeValue(forKey: number) != nil))
+                }
+            }
+            try txn.commit()
+            #expect(try verdict(environment) == .intact)
+            #expect(try environment.read { try table.count(in: $0) } == model.count)
+            for (number, value) in model {
+                #expect(try environment.read { try table.get(key(number), in: $0) } == value)
+            }
+        }
+    }
+
     @Test("a bit flip in a key is reported as corruption, not as a missing or different row")
     func flippedKey() throws {
         try withEnvironment { environment in

@@ -103,10 +103,9 @@ extension RawTable {
         at key: UnsafeRawBufferPointer, in txn: borrowing WriteTransaction, oldChecksum: inout UInt64?,
         _ body: (OpaquePointer, _ exists: Bool) -> Int32
     ) -> Int32 {
-        var opened: OpaquePointer?
-        let openStatus = mdb_cursor_open(pointer(in: txn.handle), database, &opened)
+        let environment = txn.environment.takeUnretainedValue()
+        let (openStatus, opened) = environment.writeCursor(for: database, in: pointer(in: txn.handle))
         guard openStatus == MDB_SUCCESS, let cursor = opened else { return openStatus }
-        defer { mdb_cursor_close(cursor) }
         var searchKey = MDB_val(key)
         var value = MDB_val()
         let status = mdb_cursor_get(cursor, &searchKey, &value, MDB_SET)
