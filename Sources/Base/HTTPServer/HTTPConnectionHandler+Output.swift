@@ -1,3 +1,4 @@
+internal import BufferPool
 internal import Encodings
 internal import NIOCore
 internal import TLS
@@ -30,6 +31,7 @@ extension HTTPConnectionHandler {
         }
         outputOwner = response.owner
         response.wipe()
+        if response.holdsSecrets { response.body.recycle() }
         if closes { endAfterThisAnswer() }
         if unflushedByteCount >= Self.unflushedByteCountMax { flush() }
     }
@@ -60,10 +62,10 @@ extension HTTPConnectionHandler {
                 output = pending
             } else {
                 context.write(wrapOutboundOut(pending), promise: nil)
-                output = context.channel.allocator.buffer(capacity: max(byteCount, isMoreOutputLikely ? Self.coalescedByteCount : 0))
+                output = context.channel.allocator.pooledBuffer(capacity: max(byteCount, isMoreOutputLikely ? Self.coalescedByteCount : 0))
             }
         } else {
-            output = context.channel.allocator.buffer(capacity: max(byteCount, isMoreOutputLikely ? Self.coalescedByteCount : 0))
+            output = context.channel.allocator.pooledBuffer(capacity: max(byteCount, isMoreOutputLikely ? Self.coalescedByteCount : 0))
         }
         unflushedByteCount += output.writeWithUnsafeMutableBytes(minimumWritableBytes: byteCount, body)
         pendingOutput = output

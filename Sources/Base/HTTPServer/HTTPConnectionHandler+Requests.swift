@@ -1,3 +1,4 @@
+internal import BufferPool
 internal import Crypto
 internal import NIOCore
 internal import TLS
@@ -46,6 +47,10 @@ extension HTTPConnectionHandler {
             case .lastAnswers, .flushing, .closed: break
             }
         }
+        // Without TLS, the channel reuses the buffer itself.
+        guard isSecured else { return }
+        buffer.wipe()
+        buffer.recycle()
     }
 
     /// Copies bytes that wait for the rest of their request, or for room. A server without memory for them says so.

@@ -63,6 +63,7 @@ final class HTTPConnectionHandler: ChannelDuplexHandler {
     var isInputEnded = false
     /// Our goodbye has left.
     var isOutputEnded = false
+    let isSecured: Bool
     var isHandshaking: Bool
 
     var input: InputBuffer
@@ -139,6 +140,7 @@ final class HTTPConnectionHandler: ChannelDuplexHandler {
         self.handshakeCompleted = handshakeCompleted
         input = InputBuffer(budget: budget)
         self.uploadBudget = uploadBudget
+        self.isSecured = isSecured
         isHandshaking = isSecured
         encoder = HTTPResponseEncoder(secondsSince1970: configuration.secondsSince1970)
     }

@@ -1,8 +1,9 @@
+internal import BufferPool
 package import Crypto
 import Encodings
 package import NIOCore
 
-/// Writes one JSON value (RFC 8259) into a fresh buffer. Commas are set by the writer; brackets and names are the caller's to pair.
+/// Writes one JSON value (RFC 8259) into a buffer of its own. Commas are set by the writer; brackets and names are the caller's to pair.
 ///
 /// The buffer may hold a secret, so it never grows in place: growth copies to a new buffer and wipes the old one. Noncopyable, so that
 /// there is one buffer. A writer that is dropped unfinished wipes what it wrote.
@@ -13,7 +14,7 @@ public struct JSONWriter: ~Copyable {
     private var needsComma = false
 
     /// - Parameter capacity: Expected size of the result in bytes. A good guess saves copies.
-    package init(capacity: Int = 512) { buffer = ByteBufferAllocator().buffer(capacity: capacity) }
+    package init(capacity: Int = 512) { buffer = ByteBufferAllocator().pooledBuffer(capacity: capacity) }
 
     deinit { Self.wipe(buffer) }
 

@@ -1,9 +1,10 @@
+internal import BufferPool
 package import NIOCore
 internal import NIOTLS
 
 /// TLS for a channel: decrypts what comes in, encrypts what goes out. Belongs to the channel's event loop.
 ///
-/// **Secrets.** Every inbound buffer is fresh storage that the handler keeps no reference to: the receiver is its last user and wipes
+/// **Secrets.** Every inbound buffer is unshared storage that the handler keeps no reference to: the receiver is its last user and wipes
 /// it. Every *outbound* buffer is wiped in place, its whole storage, as soon as it is encrypted (or can no longer be): write only
 /// buffers whose storage nothing else uses. Not a slice of something else, not a constant, not the same buffer twice.
 ///
@@ -268,6 +269,7 @@ package final class TLSHandler: ChannelDuplexHandler {
                     _ = waiting.popFirst()
                     waitingBytes -= plaintext.readableBytes
                     plaintext.wipe()
+                    plaintext.recycle()
                     guard let promise else { continue }
                     if let carrier { carrier.futureResult.cascade(to: promise) } else { carrier = promise }
                 }
@@ -295,6 +297,7 @@ package final class TLSHandler: ChannelDuplexHandler {
             // Behind our close_notify nothing may follow.
             guard state != .outputClosed else { return }
             context.writeAndFlush(wrapOutboundOut(ciphertext), promise: promise)
+            ciphertext.recycle()
         } else if let promise {
             // Only empty buffers were written: they are done when what came before them is.
             context.writeAndFlush(wrapOutboundOut(ByteBuffer()), promise: promise)

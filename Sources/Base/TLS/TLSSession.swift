@@ -1,3 +1,4 @@
+internal import BufferPool
 internal import COpenSSL
 internal import Crypto
 package import NIOCore
@@ -19,7 +20,7 @@ package final class TLSSession {
             case failed(TLSError)
         }
 
-        /// Decrypted bytes in fresh storage that nobody else refers to; `nil` when there are none. The receiver wipes it.
+        /// Decrypted bytes in storage that nobody else refers to; `nil` when there are none. The receiver wipes it.
         package var plaintext: ByteBuffer?
         /// What to expect after ``plaintext``.
         package var end: End
@@ -124,7 +125,7 @@ package final class TLSSession {
     package func read(allocator: ByteBufferAllocator) -> Inbound {
         // A record is longer than its plaintext: this buffer never has to grow (and leave a copy behind).
         let fed = wire.pointee.inbound.readableBytes
-        var plaintext = allocator.buffer(capacity: min(heldBytesMax, Self.recordPlaintextBytesMax) + fed)
+        var plaintext = allocator.pooledBuffer(capacity: min(heldBytesMax, Self.recordPlaintextBytesMax) + fed)
         defer {
             // What it holds now came with these bytes, or with these and the ones before.
             heldBytesMax = SSL_has_pending(ssl) == 1 ? (plaintext.readableBytes > 0 ? fed : heldBytesMax + fed) : 0
@@ -171,7 +172,9 @@ package final class TLSSession {
     /// Makes room once for the records of `plaintextBytes` that are about to be written in `writes` pieces.
     package func reserveCapacity(plaintextBytes: Int, writes: Int) {
         let records = plaintextBytes / Self.recordPlaintextBytesMax + writes
-        wire.pointee.outbound.reserveCapacity(minimumWritableBytes: plaintextBytes + records * Self.recordOverheadBytesMax)
+        let byteCount = plaintextBytes + records * Self.recordOverheadBytesMax
+        if ciphertextBytes == 0 { wire.pointee.outbound = ByteBufferAllocator().pooledBuffer(capacity: byteCount) }
+        wire.pointee.outbound.reserveCapacity(minimumWritableBytes: byteCount)
     }
 
     /// Encrypts `plaintext`, all of it or nothing. The caller still owns (and wipes) the buffer.

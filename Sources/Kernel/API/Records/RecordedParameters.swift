@@ -1,4 +1,5 @@
 internal import AuditRecords
+internal import BufferPool
 internal import JSON
 internal import NIOCore
 
@@ -45,6 +46,8 @@ package struct RecordedParameters: Sendable {
         write(.object(members), to: &json)
         let text = json.finish()
         fields.add(.parameters, utf8: text.readableBytesSpan)
+        JSONWriter.wipe(text)
+        text.recycle()
     }
 
     private func write(_ value: JSONValue, isTag: Bool = false, to json: inout JSONWriter) {

@@ -1,3 +1,4 @@
+internal import BufferPool
 import NIOCore
 
 /// The frames that wait for one connection, and the way they leave: everything of one turn of the event loop in one flush, as far as
@@ -43,7 +44,7 @@ final class FrameSender {
         guard !isEnded, queuedFrames < framesMax, queuedBytes + byteCountMax <= bytesMax else { return false }
         if open.writableBytes < byteCountMax {
             closeChunk()
-            open = channel.allocator.buffer(capacity: max(byteCountMax, Self.chunkBytesMin))
+            open = channel.allocator.pooledBuffer(capacity: max(byteCountMax, Self.chunkBytesMin))
         }
         let before = open.readableBytes
         frame.encode(into: &open, version: version)
