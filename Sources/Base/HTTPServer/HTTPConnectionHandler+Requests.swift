@@ -184,19 +184,14 @@ extension HTTPConnectionHandler {
         }
     }
 
-    private func deliver(_ answer: PendingResponse, to number: UInt64) {
+    func deliver(_ answer: PendingResponse, to number: UInt64) {
         switch answer {
         case .now(let response): complete(number, with: .success(response))
         case .later(let future):
             guard let context else { return future.whenSuccess { $0.wipe() } }
             future.hop(to: context.eventLoop).assumeIsolated().whenComplete { self.complete(number, with: $0) }
-        case .after(let event, let make):
-            event.assumeIsolated().whenComplete { self.complete(number, with: .success(make((try? $0.get()) ?? false))) }
-        case .resumeAfter(let event, let next):
-            event.assumeIsolated().whenComplete {
-                self.arrivals?.heartbeat()
-                self.deliver(next($0.failure), to: number)
-            }
+        case .after(let event, _): waitingResponses.add(answer, of: self, slotNumber: number, until: event)
+        case .resumeAfter(let event, _): waitingResponses.add(answer, of: self, slotNumber: number, until: event)
         }
     }
 

@@ -91,6 +91,7 @@ final class HTTPConnectionHandler: ChannelDuplexHandler {
 
     var slots = CircularBuffer<Slot>()
     var firstSlotNumber: UInt64 = 0
+    let waitingResponses: WaitingResponses
 
     var encoder: HTTPResponseEncoder
     var pendingOutput: ByteBuffer?
@@ -120,17 +121,20 @@ final class HTTPConnectionHandler: ChannelDuplexHandler {
     ///   - timers: Shared by the server's connections on this event loop.
     ///   - pacer: Shared by the server's connections on this event loop.
     ///   - arrivals: Likewise; nil if requests need no arrival time.
+    ///   - waitingResponses: Shared by the server's connections on this event loop.
     ///   - handshakeCompleted: Called once at the end of that handshake or, without TLS, at the first request.
     init(
         configuration: HTTPConnectionConfiguration, responder: any Responder, budget: InputBudget,
         uploadBudget: InputBudget = InputBudget(byteCountMax: 0), isSecured: Bool, client: DisconnectNotifier = DisconnectNotifier(),
         timers: ConnectionTimers = ConnectionTimers(), pacer: LargeRequestPacer = LargeRequestPacer(), arrivals: ArrivalMonitor? = nil,
+        waitingResponses: WaitingResponses = WaitingResponses(),
         connection: ClientConnection = ClientConnection(), memory: MemoryBudget = MemoryBudget(),
         anonymousOutputBudget: InputBudget = InputBudget(byteCountMax: .max), handshakeCompleted: @escaping () -> Void = {}
     ) {
         self.timers = timers
         self.pacer = pacer
         self.arrivals = arrivals
+        self.waitingResponses = waitingResponses
         self.connection = connection
         self.memory = memory
         anonymousOutput = InputBudget.Share(of: anonymousOutputBudget)

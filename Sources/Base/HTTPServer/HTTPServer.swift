@@ -82,7 +82,8 @@ package final class HTTPServer: Sendable {
         let loops = group ?? ownGroup ?? MultiThreadedEventLoopGroup.singleton
         let sharedByLoop = loops.makeIterator().map {
             NIOLoopBoundBox.makeBoxSendingValue(
-                (ConnectionTimers(stallCheckInterval: .seconds(1)), LargeRequestPacer(), ArrivalMonitor(logger: logger)), eventLoop: $0)
+                (ConnectionTimers(stallCheckInterval: .seconds(1)), LargeRequestPacer(), ArrivalMonitor(logger: logger), WaitingResponses()),
+                eventLoop: $0)
         }
         let bootstrap = ServerBootstrap(group: loops)
             .serverChannelOption(.backlog, value: configuration.backlog)
@@ -101,7 +102,7 @@ package final class HTTPServer: Sendable {
             .childChannelOption(.allowRemoteHalfClosure, value: true)
             .childChannelInitializer { channel in
                 channel.eventLoop.makeCompletedFuture {
-                    guard let (timers, pacer, arrivals) = sharedByLoop.first(where: { $0.eventLoop === channel.eventLoop })?.value else {
+                    guard let (timers, pacer, arrivals, waiting) = sharedByLoop.first(where: { $0.eventLoop === channel.eventLoop })?.value else {
                         preconditionFailure("a connection runs on one of the server's event loops")
                     }
                     try connect(
@@ -109,7 +110,8 @@ package final class HTTPServer: Sendable {
                     ) { client, connection, handshakeCompleted in
                         HTTPConnectionHandler(
                             configuration: configuration.connection, responder: responder, budget: budget, uploadBudget: uploadBudget,
-                            isSecured: tls != nil, client: client, timers: timers, pacer: pacer, arrivals: arrivals, connection: connection,
+                            isSecured: tls != nil, client: client, timers: timers, pacer: pacer, arrivals: arrivals,
+                            waitingResponses: waiting, connection: connection,
                             memory: .shared, anonymousOutputBudget: anonymousOutputBudget, handshakeCompleted: handshakeCompleted)
                     }
                 }
@@ -120,7 +122,7 @@ package final class HTTPServer: Sendable {
             logger.info("listening", metadata: ["address": .stringConvertible(address), "tls": "\(tls != nil)"])
             let tickers = sharedByLoop.map { shared in
                 shared.eventLoop.scheduleRepeatedTask(initialDelay: .zero, delay: .nanoseconds(StallDetector.heartbeatIntervalNanoseconds)) { _ in
-                    let (_, _, arrivals) = shared.value
+                    let (_, _, arrivals, _) = shared.value
                     arrivals.tick()
                 }
             }
