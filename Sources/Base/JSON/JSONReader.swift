@@ -156,6 +156,8 @@ struct JSONParser {
             _ = try takeEnd(UInt8(ascii: "}"))
             return .object(members)
         }
+        // Fits most requests. Nested objects reserve nothing, since a text may have thousands.
+        if depth == 1 { members.reserveCapacity(4) }
         repeat {
             guard try peek() == UInt8(ascii: "\"") else { throw misplacedByte() }
             let start = position
