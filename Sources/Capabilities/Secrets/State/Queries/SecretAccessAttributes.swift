@@ -32,14 +32,20 @@ package struct SecretAccessAttributes: Equatable, Sendable {
     /// A hash of the mutable attributes: an authorization decision stays valid for as long as it is unchanged. `apply`
     /// compares it, so its encoding must never change.
     package var fingerprint: Digest {
-        var writer: [UInt8] = []
+        var writer = HashingWriter()
         writer.write(primaryRegion)
         writer.write(optional: type) { $0.write($1) }
         writer.write(list: tags) { $0.write($1) }
         writer.write(optional: policy) { $0.write($1) }
         if let rotationFunction { writer.write(rotationFunction) }
-        return SHA256.hash(writer.span.bytes)
+        return writer.hasher.finalize()
     }
+}
+
+private struct HashingWriter: ByteWriter {
+    var hasher = SHA256Hasher()
+
+    mutating func write(raw bytes: RawSpan) { hasher.update(bytes) }
 }
 
 extension SecretQueries {
