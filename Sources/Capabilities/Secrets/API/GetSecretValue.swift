@@ -58,6 +58,12 @@ extension VersionSelector {
         default: nil
         }
     }
+
+    /// ``condition(_:)`` as a closure. For the usual, empty selector it captures nothing, and so is not allocated.
+    var conditions: ConditionValues {
+        if id == nil, label == nil { return { _ in nil } }
+        return { condition($0) }
+    }
 }
 
 extension Action {

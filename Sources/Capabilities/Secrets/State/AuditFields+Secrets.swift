@@ -14,7 +14,7 @@ extension AuditFields {
 
     package mutating func add(reading version: StoredVersion) {
         add(secret: version.arn)
-        add(.versionRead, version.versionID.rawValue)
+        version.versionID.withUTF8 { add(.versionRead, utf8: $0) }
         add(key: version.keyReference, of: version.arn)
     }
 

@@ -45,7 +45,7 @@ extension Call {
         with decrypt: (StoredVersion, LentValue, KeyMaterial?) throws -> Output
     ) throws(APIError) -> Output {
         func require(_ resource: Resource) throws(APIError) {
-            try AccessCheck(self, permissions, on: resource) { selector.condition($0) }.require(.getSecretValue)
+            try AccessCheck(self, permissions, on: resource, selector.conditions).require(.getSecretValue)
         }
         let isRoot = principal.isSignedWithRootKey
         guard let address = target.address else {

@@ -45,7 +45,8 @@ package struct ValueCipher: Sendable {
         return NewVersion(
             id: id, kind: value.kind, value: keyring.encrypt(value.bytes, for: context, under: material),
             fingerprint: keyring.fingerprint(
-                value.bytes, account: secret.account.description, name: secret.name.rawValue, versionID: id.rawValue,
+                value.bytes, account: secret.account.description, name: secret.name.rawValue,
+                versionID: context.versionID,
                 kind: value.kind),
             expiry: storesExpiryAndAuthor ? expiry : nil, author: storesExpiryAndAuthor ? author : nil)
     }

@@ -71,7 +71,7 @@ extension Transition {
         if let originalVersion = try record.version(madeBy: command.version, in: store.scope) {
             return .version(arn(record), originalVersion.id, stages: originalVersion.labels)
         }
-        return try write(command.version, stages: command.stages, to: record, in: &txn)
+        return try write(command.version, stages: command.stages, to: consume record, in: &txn)
     }
 
     mutating func updateSecret(_ command: UpdateSecret, in txn: inout WriteTransaction) throws -> Outcome {
@@ -118,7 +118,7 @@ extension Transition {
         _ version: NewVersion, stages: [StagingLabel]?, to changedRecord: consuming SecretRecord,
         in txn: inout WriteTransaction
     ) throws -> Outcome {
-        var record = changedRecord
+        var record = consume changedRecord
         let sortKeys = SecretSortKeys(record)
         try checkKey(version.value.keyReference, isOf: record, in: txn)
         let evictedVersions = try evictOldVersions(in: &record, in: txn)
