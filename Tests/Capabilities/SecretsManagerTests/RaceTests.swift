@@ -12,7 +12,8 @@ import Testing
 
 @Suite("Writes that meet other writes, and logs that refuse", .timeLimit(.minutes(5)))
 struct RaceTests {
-    @Test func `a secret that is made anew under a write's feet is written to in its new form`() async throws {
+    @Test(arguments: [true, false])
+    func `a secret that is made anew under a write's feet is written to in its new form`(isRoot: Bool) async throws {
         let races = Counter()
         let service = try TestService { log in
             InterposedLog(log) { mutation, log, goOn in
@@ -36,8 +37,10 @@ struct RaceTests {
         }
         try await service.create("s")
         let before = try await service.ok("DescribeSecret", ["SecretId": "s"]).string("ARN")
-        let put = try await service.ok("PutSecretValue", ["SecretId": "s", "SecretString": "late", "ClientRequestToken": newToken()])
-        #expect(put.string("ARN") != before)
+        let user = try await service.makeUser("w", policy: Document.everything)
+        let members = ["SecretId": "s", "SecretString": "late", "ClientRequestToken": newToken()]
+        let put = try await isRoot ? service.call("PutSecretValue", members) : service.call("PutSecretValue", members, as: user)
+        #expect(put.status == 200 && put.string("ARN") != before)
         #expect(try await service.ok("GetSecretValue", ["SecretId": "s"]).string("SecretString") == "late")
     }
 

@@ -41,13 +41,16 @@ extension Call {
     /// - Returns: The resource, as the lookup found it.
     @discardableResult
     func authorizeSecret(
-        about storedAttributes: SecretAccessAttributes?, at address: SecretAddress, id: String,
+        about storedAttributes: SecretAccessAttributes?, record: SecretRecord? = nil, at address: SecretAddress,
+        id: String,
         by requireAccess: (Resource) throws(APIError) -> Void
     ) throws(APIError) -> Resource {
         let target: SecretTarget =
             storedAttributes.map { .local(SecretAddress(key: address.key, suffix: $0.arn.suffix)) } ?? .missing(address)
-        let resource = Resource.secret(
-            target, id: id, attributes: storedAttributes.map { services.identities.attributes(of: $0) })
+        let resource = Resource.capability(
+            SecretResource(
+                target, id: id, attributes: storedAttributes.map { services.identities.attributes(of: $0) },
+                record: record))
         do throws(APIError) { try requireAccess(resource) } catch {
             // A caller who would also be denied if the secret did not exist gets that denial, which hides the secret's
             // existence.
@@ -62,9 +65,12 @@ extension Call {
 final class SecretResource: CapabilityResource {
     let target: SecretTarget
     let attributes: ParsedSecretAttributes?
+    /// The record that authorization has read, so that a write need not decrypt it again.
+    let record: SecretRecord?
     private let id: String
 
-    init(_ target: SecretTarget, id: String, attributes: ParsedSecretAttributes?) {
+    init(_ target: SecretTarget, id: String, attributes: ParsedSecretAttributes?, record: SecretRecord? = nil) {
+        self.record = record
         self.target = target
         self.id = id
         self.attributes = attributes
@@ -92,13 +98,15 @@ final class SecretResource: CapabilityResource {
                 call.state.permit?.accountRevisions.append(owner.basis)
             }
         }
-        return try call.withAPIErrors { [call] () throws(StateFailure) -> Reply<SecretAccessAttributes?> in
+        return try call.withAPIErrors { [call] () throws(StateFailure) -> Reply<SecretQueries.RecordAndAttributes?> in
             if requirement.isOptimistic {
                 return .now(
-                    try call.state.replicatedState.query { store in try store.secrets.accessAttributes(of: address) })
+                    try call.state.replicatedState.query { store in try store.secrets.recordAndAttributes(at: address) }
+                )
             }
-            return try call.state.read(address.key) { store in try store.secrets.accessAttributes(of: address) }
-        }.map { [call, id] storedAttributes throws(APIError) in
+            return try call.state.read(address.key) { store in try store.secrets.recordAndAttributes(at: address) }
+        }.map { [call, id] found throws(APIError) in
+            let storedAttributes = found?.attributes
             var call = call
             if !requirement.isReadOnly { call.state.permit?.resourceFingerprint = storedAttributes?.fingerprint }
             // Only the secret's resource policy can restrict its account's root, so without one no permit is needed.
@@ -107,7 +115,8 @@ final class SecretResource: CapabilityResource {
             {
                 call.state.permit = nil
             }
-            let resource = try call.authorizeSecret(about: storedAttributes, at: address, id: id) {
+            let resource = try call.authorizeSecret(about: storedAttributes, record: found?.record, at: address, id: id)
+            {
                 resource throws(APIError) in
                 try requirement.require(of: permissions, on: resource, call)
             }

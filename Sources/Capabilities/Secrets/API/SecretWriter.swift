@@ -50,7 +50,10 @@ extension Call {
     /// Only if that fails does it wait for the latest state and try again.
     package func writer(of target: SecretTarget, version: VersionID) throws(APIError) -> Reply<SecretWriter> {
         let address = try address(target)
-        if address.key.account == account, let head = try? store.secrets.head(at: address),
+        let authorizedRecord = resource.as(SecretResource.self).flatMap {
+            $0.target.address == address ? $0.record : nil
+        }
+        if address.key.account == account, let head = try? authorizedRecord ?? store.secrets.head(at: address),
             let writer = try? SecretWriter(of: head, at: address, version: version, self)
         {
             return .now(writer)

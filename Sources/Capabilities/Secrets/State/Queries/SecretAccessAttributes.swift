@@ -54,6 +54,13 @@ extension SecretQueries {
     /// If the secret does not exist, another one is read instead, so that a denied caller cannot tell from the timing
     /// whether it exists.
     package func accessAttributes(of address: SecretAddress) throws -> SecretAccessAttributes? {
+        try recordAndAttributes(at: address)?.attributes
+    }
+
+    typealias RecordAndAttributes = (record: SecretRecord, attributes: SecretAccessAttributes)
+
+    /// Like ``accessAttributes(of:)``, but also returns the record that they were read from.
+    func recordAndAttributes(at address: SecretAddress) throws -> RecordAndAttributes? {
         try store.environment.read { txn in
             let requestedRecord = try record(address.key, in: txn)
             guard
@@ -64,7 +71,7 @@ extension SecretQueries {
             }
             let attributes = try accessAttributes(of: loadedRecord, in: txn)
             return requestedRecord != nil && (address.suffix == nil || address.suffix == loadedRecord.suffix)
-                ? attributes : nil
+                ? (loadedRecord, attributes) : nil
         }
     }
 
