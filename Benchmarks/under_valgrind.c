@@ -4,6 +4,18 @@
 #include <signal.h>
 #include <stddef.h>
 #include <sys/mman.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+/*
+ * Logs the instruction count so far. Cachegrind prints it only when a process exits, and a child inherits it. The raw
+ * system call skips fork(3)'s handlers, which are not safe in a signal handler.
+ */
+static void report_count(int number) {
+    if (syscall(SYS_clone, SIGCHLD, 0L, 0L, 0L, 0L) == 0) _exit(0);
+}
+
+__attribute__((constructor)) static void install_handler(void) { signal(SIGPWR, report_count); }
 
 /*
  * Caps huge mappings at 4 GiB, since the database reserves more address space than valgrind offers. The benchmark

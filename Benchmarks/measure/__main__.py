@@ -35,7 +35,7 @@ def run_rows(table: Table) -> None:
     # /tmp may be in memory, and syncs must reach a disk.
     state = REPOSITORY / ".conclave"
     state.mkdir(mode=0o700, exist_ok=True)
-    for function, group in itertools.groupby(chosen, key=lambda pair: pair[0].function):
+    for _, group in itertools.groupby(chosen, key=lambda pair: isinstance(pair[0], Workload) or pair[0].name):
         rows, (arguments, *_) = zip(*group)
         if isinstance(rows[0], Workload):
             arguments["workloads"] = rows
@@ -43,7 +43,7 @@ def run_rows(table: Table) -> None:
             for name in ("beside", "instructions"):
                 if arguments.get(name):
                     arguments[name] = unpacked(Path(arguments[name]), Path(folder))
-            pkgutil.resolve_name(f"measure.{function}")(table, Path(folder), **arguments)
+            pkgutil.resolve_name(f"measure.{rows[0].function}")(table, Path(folder), **arguments)
 
 
 def main() -> None:

@@ -14,9 +14,9 @@ from support.node import executable, plain_environment
 from support.snapshots import schedule, wait_until_shipped
 from support.waiting import wait_for
 
-from .compare import add_ratio
+from .compare import OURS, add_ratio
 from .fleet import Fleet
-from .fleet_rows import OURS, Comparison, build_requests
+from .fleet_rows import Comparison, build_requests
 from .fleet_turn import LoadRunner
 from .load import wait_until_quiet, wrk_command, wrk_environment, wrk_result
 from .rows import Workload

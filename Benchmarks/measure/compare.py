@@ -13,6 +13,9 @@ from support.node import Node
 from .load import cpu_seconds, wait_until_quiet, without_trail, wrk
 from .table import Table
 
+OURS = "Conclave"
+OTHER = "the other executable"
+
 K = TypeVar("K")
 T = TypeVar("T")
 
@@ -40,13 +43,40 @@ def ratio(ours: Sequence[float], theirs: Sequence[float], digits: int = 2) -> tu
 
 
 def add_ratio(
-    table: Table, what: str, ours: Sequence[float], theirs: Sequence[float], limit: float | None = None
+    table: Table,
+    what: str,
+    ours: Sequence[float],
+    theirs: Sequence[float],
+    limit: float | None = None,
+    floor: float | None = None,
+    digits: int = 2,
 ) -> None:
-    """Adds both medians and the ratio. `limit` is the highest ratio that meets the goal."""
-    median, text = ratio(ours, theirs)
-    figures = (f"{statistics.median(it):,.{0 if min(it) >= 100 else 1}f}" for it in (ours, theirs))
+    """Adds both medians and the ratio. `limit` is the highest ratio that meets the goal, and `floor` the highest
+    that is acceptable.
+    """
+    median, text = ratio(ours, theirs, digits)
     goal, is_met = ("", None) if limit is None else (f"<= {limit}", median <= limit)
-    table.add(what, next(figures), next(figures), text, goal, is_met)
+    if floor is not None:
+        goal = f"floor {floor} {'met' if median <= floor else '**missed**'}; {goal}".removesuffix("; ")
+    table.add(what, figure(ours), figure(theirs), text, goal, is_met)
+
+
+def add_beside(
+    table: Table, what: str, results: Sequence[Sequence[float]], goal: float | None = None, floor: float | None = None
+) -> None:
+    """`results` has the rounds of the executable under test, and then those of --beside, if it is given."""
+    if len(results) == 1 or not all(results[1]):
+        table.add(what, figure(results[0]), figure(results[1]) if results[1:] else "")
+        return
+    add_ratio(table, f"{what}; peer {OTHER}", results[0], results[1], goal, floor)
+    if floor is not None:
+        table.note(f"The floors and their goals apply if {OTHER} is release 0.10.0.")
+
+
+def figure(rounds: Sequence[float]) -> str:
+    """Formats the median with at least three significant digits."""
+    median = statistics.median(rounds)
+    return f"{median:,.0f}" if median >= 100 else f"{median:.3g}"
 
 
 def request_cost(
@@ -61,9 +91,11 @@ def request_cost(
 
 
 @contextmanager
-def single_node(place: Path, loops: int, *options: str, binary: str | None = None) -> Iterator[Node]:
-    """Runs one node without an audit trail."""
-    settings = ["--event-loops", str(loops), *options, *without_trail(binary)]
+def single_node(
+    place: Path, loops: int, *options: str, binary: str | None = None, has_trail: bool = False
+) -> Iterator[Node]:
+    """Runs one node, by default without an audit trail."""
+    settings = ["--event-loops", str(loops), *options, *([] if has_trail else without_trail(binary))]
     node = Node(place, options=settings, log_level="info", binary=binary)
     try:
         node.init()

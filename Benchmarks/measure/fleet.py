@@ -9,6 +9,7 @@ import urllib.request
 import uuid
 from abc import ABC, abstractmethod
 from collections.abc import Sequence
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack
 from dataclasses import replace
 from pathlib import Path
@@ -144,9 +145,15 @@ class Fleet(ReplicatedStore):
         self._put_policy(team)
         return str(role["Arn"])
 
-    def renew_sessions(self) -> None:
-        """Gives each team a session, which lasts an hour."""
-        sessions = [self._sts.assume_role(RoleArn=it, RoleSessionName="application") for it in self._roles]
+    def renew_sessions(self, per_team: int = 1) -> None:
+        """Replaces the sessions, which last an hour. A team's secrets are assigned to its sessions round-robin."""
+
+        def assume_role(number: int) -> Any:
+            name = f"client-{number // TEAMS:04d}"
+            return self._sts.assume_role(RoleArn=self._roles[number % TEAMS], RoleSessionName=name)
+
+        with ThreadPoolExecutor(8) as pool:
+            sessions = list(pool.map(assume_role, range(per_team * TEAMS)))
         self._sessions = [(self._signer(it["Credentials"]), it["Credentials"]["SessionToken"]) for it in sessions]
 
     def _signer(self, key: dict[str, str]) -> Signer:
@@ -167,7 +174,7 @@ class Fleet(ReplicatedStore):
         members = {"SecretId": path(secret)}
         if kind == "root read":
             return bytes(self._root.sign(operation, members).render())
-        signer, session_token = self._sessions[secret % TEAMS]
+        signer, session_token = self._sessions[secret % len(self._sessions)]
         headers = [("X-Amz-Security-Token", session_token)]
         if kind == "stale read":
             headers.append(("X-Conclave-Consistency", "stale"))

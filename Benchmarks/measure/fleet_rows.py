@@ -20,7 +20,7 @@ from support.programs import install_packages
 from support.wire import Connection, tls_context
 
 from .clusters import NODES
-from .compare import add_ratio, alternate, ratio
+from .compare import OTHER, OURS, add_beside, add_ratio, alternate, ratio
 from .etcd import Etcd, build_load_generator, find_etcd
 from .fleet import TEAMS, Fleet, Store
 from .fleet_peers import Nginx, Peer, Vault
@@ -30,8 +30,6 @@ from .rows import ROWS, Workload
 from .sizing import Footprint, sizing
 from .table import Table, markdown, say
 
-OURS = "Conclave"
-OTHER = "the other executable"
 WORKLOADS = {row.name: row for row in ROWS if isinstance(row, Workload)}
 IDLE_CONNECTIONS = 3_000
 CHANGES_PER_SECOND = 5
@@ -245,6 +243,9 @@ def measure_fleet(
         bytes_per_record = ours.metric("conclave_audit_compressed_bytes") / ours.metric("conclave_audit_records_total")
     table.sections += [comparison_table(comparisons), resources_table(comparisons)]
     for it in comparisons:
+        if it.row.floor and beside:
+            what = f"{it.row.description}: processor time, µs"
+            add_beside(table, what, [it.costs(), it.costs(OTHER)], floor=it.row.floor)
         if it.row.etcd_goal and "etcd" in it.turns:
             what = f"{it.row.description}: processor time, µs; peer etcd"
             add_ratio(table, what, it.costs(), it.costs("etcd"), it.row.etcd_goal)

@@ -13,10 +13,11 @@ from dataclasses import astuple, dataclass
 from pathlib import Path
 from typing import Any
 
-from support.node import REPOSITORY, resident_bytes
+from support.node import resident_bytes
 
 from .fleet import Store
 from .load import LoadFailed, cpu_seconds, wait_until_quiet, wrk_environment, wrk_result
+from .preload import build_library
 
 SAMPLE_SECONDS = 0.05
 
@@ -49,12 +50,7 @@ class LoadRunner:
         self.seconds = seconds
         self._settle_seconds = settle_seconds
         self._place = place
-        library = place / "without_tickets.so"
-        subprocess.run(
-            ["cc", "-shared", "-fPIC", "-O1", "-o", library, REPOSITORY / "Benchmarks" / "without_tickets.c", "-ldl"],
-            check=True,
-        )
-        self._environment = {**wrk_environment(), "LD_PRELOAD": str(library)}
+        self._environment = {**wrk_environment(), "LD_PRELOAD": str(build_library("without_tickets", place))}
 
     def send(
         self, store: Store, requests: Sequence[Sequence[bytes]], *, again: bool, clients: int, pause_ms: int = 0

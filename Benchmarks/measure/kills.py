@@ -1,6 +1,8 @@
-"""Measures the time from SIGKILL of the leader to the next successful write, in the same way for every store.
+"""Measures the time from the loss of the leader to the next successful write, in the same way for every store.
 
-After the kill, new writes start at short intervals on the surviving nodes, whether or not earlier ones were answered.
+SIGKILL closes the leader's connections. SIGSTOP leaves them open and silent, as a loss of power or network does.
+
+After the signal, new writes start at short intervals on the surviving nodes, whether or not earlier ones were answered.
 The result therefore depends on no client's timeout or back-off, and not on whether a store holds, refuses or drops a
 write while it has no leader.
 """
@@ -23,9 +25,9 @@ from support.waiting import wait_for
 from support.wire import Closed
 
 from .clusters import NODES
-from .compare import alternate, ratio
+from .compare import OURS, alternate, ratio
 from .fleet import ReplicatedStore
-from .fleet_rows import OURS, start_fleets, start_peers
+from .fleet_rows import start_fleets, start_peers
 from .table import Table, markdown, say
 
 SECRETS = 2_000
@@ -84,8 +86,14 @@ class Writer:
             connection.close()
 
 
-def kill_leader(store: ReplicatedStore) -> Failover | None:
-    """Kills the leader, measures the failover, and starts the node again. Does nothing if the cluster is unstable."""
+def kill_and_wait(pid: int) -> None:
+    """Waits until the child has released its ports and files. Its owner still has to reap it."""
+    os.kill(pid, signal.SIGKILL)
+    os.waitid(os.P_PID, pid, os.WEXITED | os.WNOWAIT)
+
+
+def kill_leader(store: ReplicatedStore, is_silent: bool) -> Failover | None:
+    """Kills or stops the leader, measures the failover, and restarts it. Does nothing if the cluster is unstable."""
     leader = store.leader()
     writers = [Writer(store, node) for node in range(NODES) if node != leader]
     recovered = threading.Event()
@@ -105,11 +113,16 @@ def kill_leader(store: ReplicatedStore) -> Failover | None:
         if not all(list(pool.map(Writer.write, writers * CONNECTIONS))) or store.leader() != leader:
             return None
         writes: list[Future[float | None]] = []
+        stack.callback(kill_and_wait, store.pids[leader])
         killed = time.monotonic()
-        os.kill(store.pids[leader], signal.SIGKILL)
+        os.kill(store.pids[leader], signal.SIGSTOP if is_silent else signal.SIGKILL)
+        if is_silent:
+            # Threads keep running until one of them handles SIGSTOP, and could still answer a write.
+            os.waitid(os.P_PID, store.pids[leader], os.WSTOPPED)
+            killed = time.monotonic()
         while not recovered.wait(max(INTERVAL_MIN_SECONDS, INTERVAL_SHARE * (time.monotonic() - killed))):
             if time.monotonic() > killed + TIMEOUT_SECONDS:
-                raise SystemExit(f"{store.name} accepts no write {TIMEOUT_SECONDS} s after its leader was killed")
+                raise SystemExit(f"{store.name} accepts no write {TIMEOUT_SECONDS} s after its leader was lost")
             writes.append(pool.submit(write, writers[len(writes) % len(writers)]))
         answers = [answered for it in wait(writes, GRACE_SECONDS).done if (answered := it.result())]
     failover = Failover((min(answers) - killed) * 1e3, len(writes), len(writes) - len(answers))
@@ -118,7 +131,10 @@ def kill_leader(store: ReplicatedStore) -> Failover | None:
     return failover
 
 
-def measure_kills(table: Table, place: Path, *, rounds: int, beside: Path | None, no_peers: bool) -> None:
+def measure_kills(
+    table: Table, place: Path, *, rounds: int, beside: Path | None, no_peers: bool, is_silent: bool = False
+) -> None:
+    fault = f"kill {'-STOP' if is_silent else '-9'} of the leader"
     with ExitStack() as stack:
         stores: list[ReplicatedStore] = [
             *start_fleets(place, stack, SECRETS, beside),
@@ -128,10 +144,12 @@ def measure_kills(table: Table, place: Path, *, rounds: int, beside: Path | None
 
         def take_turn(store: ReplicatedStore) -> None:
             if store.name != "Vault" or len(results[store.name]) < VAULT_ROUNDS_MAX:
-                failover = wait_for(lambda: kill_leader(store), TIMEOUT_SECONDS, f"{store.name} to be stable", every=1)
+                failover = wait_for(
+                    lambda: kill_leader(store, is_silent), TIMEOUT_SECONDS, f"{store.name} to be stable", every=1
+                )
                 results[store.name].append(failover)
 
-        say(f"kill -9 of the leader, {rounds} times")
+        say(f"{fault}, {rounds} times")
         alternate(stores, take_turn, rounds)
     times = {name: [it.milliseconds for it in failovers] for name, failovers in results.items()}
     lines = [
@@ -145,5 +163,5 @@ def measure_kills(table: Table, place: Path, *, rounds: int, beside: Path | None
         ]
         for name, failovers in results.items()
     ]
-    head = ["from kill -9 of the leader to the next write", "kills", "median, ms", "worst, ms"]
+    head = [f"from {fault} to the next write", "kills", "median, ms", "worst, ms"]
     table.sections.append(markdown([*head, "writes that failed meanwhile", "Conclave's time, times"], lines))

@@ -1,4 +1,4 @@
-"""Compares the cost of a read and a write on one node with that of another executable."""
+"""Compares the cost of a read and a write on one node with that of the first release."""
 
 from __future__ import annotations
 
@@ -11,16 +11,12 @@ from pathlib import Path
 from support.node import REPOSITORY, Node, executable
 
 from .compare import add_ratio, alternate, request_cost, single_node
-from .load import secrets_for_puts, send_all, signed_puts, value
+from .instructions import OPERATIONS, measure_instructions
+from .load import secrets_for_puts, signed_puts, value
 from .table import Table, say
-from .valgrind import Valgrind
 
-OPERATIONS = ("GetSecretValue", "PutSecretValue")
 # Higher than the write rate that a node with one event loop can sustain.
 WRITES_PER_SECOND = 12_000
-# Kept small, since valgrind slows a node down about fiftyfold.
-COUNTED_REQUESTS = 1_200
-INSTRUCTIONS_RATIO_MAX = 1.03
 
 
 def create_nodes(place: Path, stack: ExitStack, programs: list[str], loops: int) -> list[Node]:
@@ -57,33 +53,4 @@ def measure_first_release(table: Table, place: Path, *, rounds: int, seconds: in
             say(f"{operation}, {rounds} rounds")
             ours, theirs = alternate(nodes, partial(cost, operation), rounds)
             add_ratio(table, f"{operation}: processor time, µs; peer the first release", ours, theirs)
-    measure_instructions(table, place, instructions=Path(old))
-
-
-def measure_instructions(table: Table, place: Path, *, instructions: Path) -> None:
-    """`instructions` is the executable to compare with."""
-    tool = Valgrind(place)
-    report = place / "valgrind.log"
-
-    def total(node: Node, operation: str, connections: int, count: int) -> int:
-        # Store the data that the requests need first, outside valgrind.
-        requests = build_requests(node.start(), operation, count)
-        node.stop()
-        tool.start(node, report)
-        send_all(node.connect, requests, connections=connections, depth=1)
-        node.stop()
-        return tool.counted(report)
-
-    def per_request(node: Node, operation: str, connections: int) -> float:
-        """Subtracts a short run from a long one, which cancels out the cost of startup and shutdown."""
-        few, many = (total(node, operation, connections, times * COUNTED_REQUESTS) for times in (1, 3))
-        return (many - few) / (2 * COUNTED_REQUESTS)
-
-    with ExitStack() as stack:
-        nodes = create_nodes(place, stack, [tool.prepare(executable(), 0), tool.prepare(str(instructions), 1)], 1)
-        for operation in OPERATIONS:
-            for connections in (16, 64):
-                say(f"{operation}, {connections} connections, under valgrind")
-                ours, theirs = ([per_request(node, operation, connections)] for node in nodes)
-                what = f"{operation}, {connections} connections: instructions a request; peer {instructions.name}"
-                add_ratio(table, what, ours, theirs, INSTRUCTIONS_RATIO_MAX)
+    measure_instructions(table, place, instructions=Path(old), rounds=3, is_first_release=True)

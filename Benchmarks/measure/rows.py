@@ -54,11 +54,14 @@ class Workload(Row):
     reconnects: bool = False
     # The target processor time, as a ratio to etcd's.
     etcd_goal: float | None = None
+    # The highest acceptable processor time, as a ratio to that of --beside.
+    floor: float | None = None
 
 
 GROUPS = [
     Group("--fleet", "the main benchmark: 200 roles on three nodes with default settings, beside Vault and etcd"),
     Group("--cluster", "three nodes"),
+    Group("--costs", "what requests and idle nodes cost, with floors and goals if --beside is given; needs root"),
     Group("--single", "one node"),
     Group("--previous", "beside the first release"),
     Group("--regions", "replicas in another region"),
@@ -76,12 +79,12 @@ DEFAULT_GROUPS = ["--single", "--cluster"]
 ROWS = [
     Workload("first-reads", "the day's first read of each secret", peers=()),
     Workload("hot", "the root reads one secret", kind="root read"),
-    Workload("reads", "the fleet reads", etcd_goal=0.5),
+    Workload("reads", "the fleet reads", groups="--fleet --cluster --costs", etcd_goal=0.7, floor=0.9),
     Workload("stale", "the fleet reads, and accepts stale values", peers=("etcd",), kind="stale read"),
     Workload("connections", "a new connection for each read", peers=("Vault", "etcd", "nginx"), reconnects=True),
     Workload("changes", "reads while 5 tags and 5 policies change each second", peers=("Vault",)),
     Workload("mixed", "2 % writes among the reads", write_share=0.02),
-    Workload("writes", "the fleet writes", write_share=1, etcd_goal=1),
+    Workload("writes", "the fleet writes", groups="--fleet --cluster --costs", write_share=1, etcd_goal=1.3, floor=0.9),
     Workload("few-reads", "one client on each node reads", peers=(), clients=3),
     Workload("few-writes", "one client on each node writes", peers=("etcd",), write_share=1, clients=3),
     Workload("crowd", "a new connection for each read, beside 3,000 idle ones", peers=(), reconnects=True),
@@ -89,6 +92,19 @@ ROWS = [
         "--fleet --cluster", FLEET | OTHERS, QUICK_FLEET),
     Row("kill", "from kill -9 of the leader to the next write", "kills.measure_kills",
         "--fleet --cluster", {"rounds": 20, **OTHERS}, {"rounds": 3}),
+    Row("silent", "from a leader that falls silent to the next write", "kills.measure_kills",
+        "--fleet --cluster", {"rounds": 20, "is_silent": True, **OTHERS}, {"rounds": 3}),
+
+    Row("counts", "allocations, system calls, syncs, LMDB calls and bytes of a request", "costs.measure_counts",
+        "--costs", {"secrets": 20_000, "rounds": 3, "seconds": 4, "beside": None}, {"secrets": 2_000, "rounds": 1}),
+    Row("slow-sync", "the latency of a lone write if a sync takes 5 ms", "costs.measure_slow_sync",
+        "--costs", {"rounds": 10, "beside": None}, {"rounds": 2}),
+    Row("light-load", "bytes written and syncs at one read a second", "costs.measure_light_load",
+        "--costs", {"seconds": 60, "beside": None}, {"seconds": 20}),
+    Row("idle-time", "processor time of an idle node", "costs.measure_idle_time",
+        "--costs", {"rounds": 5, "seconds": 12, "beside": None}, {"rounds": 1}),
+    Row("sessions", "the fleet's reads with 10,000 sessions, beside 200", "costs.measure_sessions",
+        "--costs", {"rounds": 10, "seconds": 2, "beside": None}, {"rounds": 2}),
 
     Row("handover", "the longest request while the leader hands over", "membership.measure_handovers",
         "--cluster", {"rounds": 20}, {"rounds": 3}),
@@ -120,8 +136,8 @@ ROWS = [
 
     Row("previous", "processor time and instructions of a read and a write", "releases.measure_first_release",
         "--previous", {"rounds": 10, "seconds": 3, "loops": LOOPS}),
-    Row("instructions", "instructions of a read and a write under valgrind", "releases.measure_instructions",
-        "", {"instructions": None}),
+    Row("instructions", "instructions of a read and a write under valgrind", "instructions.measure_instructions",
+        "", {"instructions": None, "rounds": 3}),
     Row("regions", "the lag and the cost of replicas", "regions.measure_regions",
         "--regions", {"rounds": 10, "seconds": 15, "changes": 10_000}, {"changes": 1_000}),
     Row("standby", "a new rule, the lag and a write's cost, with a round trip of 80 ms", "standby.measure_standby",

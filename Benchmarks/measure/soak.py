@@ -17,9 +17,9 @@ from support.snapshots import wait_until_shipped
 
 from .backup import start_fleet
 from .clusters import LEADER, NODES, Conclave
-from .compare import add_ratio
+from .compare import OURS, add_ratio
 from .fleet import Fleet
-from .fleet_rows import MEMORY_MIB, OURS, SIGNATURE_RENEWAL_SECONDS, WORKLOADS, build_requests, mixed_requests, split
+from .fleet_rows import MEMORY_MIB, SIGNATURE_RENEWAL_SECONDS, WORKLOADS, build_requests, mixed_requests, split
 from .fleet_turn import LoadRunner
 from .load import LoadFailed, cpu_seconds, send_all
 from .regions import REGION, Regions

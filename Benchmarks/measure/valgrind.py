@@ -1,14 +1,19 @@
-"""Counts a node's instructions. Use an idle machine, since a slower run includes more of the node's periodic work."""
+"""Counts a node's instructions."""
 
 from __future__ import annotations
 
+import os
 import re
 import shutil
+import signal
 import subprocess
 from pathlib import Path
 
-from support.node import REPOSITORY, Node
+from support.node import Node
 from support.programs import install_packages
+from support.waiting import wait_for
+
+from .preload import build_library
 
 
 class Valgrind:
@@ -17,9 +22,7 @@ class Valgrind:
     def __init__(self, place: Path) -> None:
         self.place = place
         self.program = find_valgrind()
-        self.library = place / "under_valgrind.so"
-        source = REPOSITORY / "Benchmarks" / "under_valgrind.c"
-        subprocess.run(["cc", "-shared", "-fPIC", "-O1", "-o", self.library, source, "-ldl"], check=True)
+        self.library = build_library("under_valgrind", place)
 
     def prepare(self, executable: str, number: int) -> str:
         """Returns a copy of the executable without debug information, which valgrind would take minutes to load."""
@@ -41,12 +44,22 @@ class Valgrind:
         )
 
     @staticmethod
+    def counted_so_far(node: Node, report: Path) -> int:
+        """Returns the instruction count of a running node. See `report_count` in under_valgrind.c."""
+        known = len(logged_counts(report))
+        os.kill(node.pid, signal.SIGPWR)
+        return int(wait_for(lambda: logged_counts(report)[known:], 60, "valgrind's count", every=0.05)[0])
+
+    @staticmethod
     def counted(report: Path) -> int:
         """Returns the instruction count from valgrind's log. The node must have exited."""
-        found = re.search(r"I +refs: +([\d,]+)", report.read_text())
-        if found is None:
+        if not (counts := logged_counts(report)):
             raise SystemExit(f"valgrind counted nothing: {report.read_text()[-2000:]}")
-        return int(found[1].replace(",", ""))
+        return counts[-1]
+
+
+def logged_counts(report: Path) -> list[int]:
+    return [int(count.replace(",", "")) for count in re.findall(r"I +refs: +([\d,]+)\n", report.read_text())]
 
 
 def find_valgrind() -> str:
