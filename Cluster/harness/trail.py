@@ -37,7 +37,8 @@ def compare(
 ) -> tuple[list[str], str]:
     """Returns the findings and a summary of what was checked.
 
-    For `calls`, see `Client.call`. A record with an addendum may be a second record of the same call.
+    For `calls`, see `Client.call`. A record with an addendum may be a second record of the same call, or the only
+    record of a write.
     """
     answered = set()
     sent = set()
@@ -54,6 +55,7 @@ def compare(
     counts: Counter[str] = Counter()
     addenda: Counter[str] = Counter()
     written = set()
+    recovered = set()
     for record in records:
         request = record["requestID"]
         version = (record["requestParameters"] or {}).get("clientRequestToken")
@@ -61,8 +63,10 @@ def compare(
             (addenda if "addendum" in record else counts)[request] += 1
         if "errorCode" not in record:
             written.add(version)
+            if record.get("addendum") == {"reason": "SERVICE_OUTAGE"}:
+                recovered.add(request)
     wrong = {
-        "answers without a record": [request for request in answered if counts[request] == 0],
+        "answers without a record": [request for request in answered - recovered if counts[request] == 0],
         "calls with too many records": [request for request, count in (counts | addenda).items() if count > 1],
         "versions without a record of their write": list((sent & seen) - written),
     }

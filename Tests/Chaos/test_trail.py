@@ -35,6 +35,10 @@ def test_complete_trails_pass() -> None:
     )
 
 
+def test_answered_write_may_have_only_its_recovered_record() -> None:
+    assert compare(CALLS, [{**WRITE, "addendum": {"reason": "SERVICE_OUTAGE"}}, READ, LATE], MEMBERS, {})[0] == []
+
+
 @pytest.mark.parametrize(
     ("records", "finding"),
     [

@@ -7,6 +7,7 @@ internal import Glibc
 internal import Logging
 internal import Node
 package import Operator
+internal import Raft
 package import State
 
 /// The audit trail capability: anchoring, forwarding and search, including CloudTrail's API.
@@ -66,7 +67,7 @@ package struct AuditCapability: Capability, RemovalObserver {
     package static func startEarly(_ settings: Settings, on node: inout StartingNode) throws -> EarlyPart {
         let trail = try settings.recording.map { try Trail(of: node, $0) }
         node.member.node.trail = trail
-        node.member.auditQueryHandler = { await TrailRequest.answer($0, from: trail) }
+        node.member.auditQueryHandler = { [id = node.id] in await TrailRequest.answer($0, from: trail, of: id.raw) }
         guard let trail, trail.recording.isOn else {
             return EarlyPart(settings: settings, startupRecords: node.startupRecords)
         }

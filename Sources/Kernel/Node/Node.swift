@@ -193,6 +193,7 @@ package final class Node: ReplicatedLog {
         mutation.origin = settings.trail.flatMap { trail in
             let call = mutation.origin?.callRecord ?? AuditRecordBuilder.current?.record
             guard call != nil || trail.recording.isOn, !trail.hasExceededPendingLimit else { return nil }
+            if mutation.level >= .v0_5 { mutation.origin?.markLogged() }
             return MutationOrigin(node: id, trailLength: trail.head.count, callRecord: call)
         }
         let sealed = keyring.sealLogEntry(mutation.encode().span.bytes)

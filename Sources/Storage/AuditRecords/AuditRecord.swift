@@ -42,6 +42,9 @@ package final class AuditRecordBuilder: Sendable {
 
     private let state: Mutex<AuditRecord>
     private let hasChangedState = Atomic(false)
+    /// The size of the fields when they last equalled the pending record's; 0 if they never did. A running call only
+    /// appends fields, so equal sizes mean equal fields.
+    private let pendingByteCount = Atomic(0)
 
     package init(_ record: consuming AuditRecord) { state = Mutex(copy record) }
 
@@ -55,9 +58,25 @@ package final class AuditRecordBuilder: Sendable {
 
     /// Whether the call has changed the state, which then keeps this record pending until the trail has it. See
     /// ``Receipts``.
-    package var isPendingInState: Bool {
-        get { hasChangedState.load(ordering: .relaxed) }
-        set { hasChangedState.store(newValue, ordering: .relaxed) }
+    package var isPendingInState: Bool { hasChangedState.load(ordering: .relaxed) }
+
+    /// Records that a mutation of the call has changed the state.
+    ///
+    /// - Parameter loggedRecord: The record in the mutation's log entry, if it has one.
+    /// - Parameter addResult: Adds the same fields that `apply` has added to that record.
+    package func addChange(loggedRecord: AuditRecord?, addResult: (inout AuditFields) -> Void) {
+        state.withLock { record in
+            // A call with several changes may be recovered from the pending record of its first one.
+            let isFirstChange = !hasChangedState.exchange(true, ordering: .relaxed)
+            let isLoggedInFull = isFirstChange && loggedRecord?.fields.bytes.count == record.fields.bytes.count
+            addResult(&record.fields)
+            pendingByteCount.store(isLoggedInFull ? record.fields.bytes.count : 0, ordering: .relaxed)
+        }
+    }
+
+    /// Whether the pending record in the state has every field that this record has so far.
+    package var isPendingInFull: Bool {
+        isPendingInState && state.withLock { $0.fields.bytes.count == pendingByteCount.load(ordering: .relaxed) }
     }
 }
 

@@ -23,7 +23,8 @@ package final class Trail: Sendable {
     private struct State {
         var head: ChainHead
         var records = QueuedRecords()
-        /// At least one waiter for each event loop that has records in `records`.
+        var earlyAnswers = EarlyAnswers()
+        /// At least one waiter for each event loop that waits for records in `records`.
         var waiters: [Waiter] = []
         /// The waiters whose records are being written.
         var inFlightWaiters: [Waiter] = []
@@ -86,7 +87,8 @@ package final class Trail: Sendable {
         self.clock = clock
         atStartup = (head.count, clock())
         self.recording = recording
-        state = Mutex(State(head: head))
+        let hasRunBefore = head.count > 0 || recording.isOn && anchoredCount > 0
+        state = Mutex(State(head: head, earlyAnswers: EarlyAnswers(isAfterRestart: hasRunBefore)))
         if firstDamagedRecord != nil { reportDamage() }
         thread.withLock { $0 = WorkerThread("audit") { self.run() } }
     }
@@ -130,6 +132,29 @@ package final class Trail: Sendable {
         // Wake the writer at the end of this loop iteration, so that the loop's other requests share the sync.
         if isFirstWaiter { eventLoop.execute { self.wakeup.nudge() } }
         return written
+    }
+
+    /// Queues the record of a write that is answered without waiting for it. The trail adds the receipt itself.
+    ///
+    /// - Returns: False, without queuing the record, if the trail is failing or far behind.
+    package func appendWithoutWaiting(_ record: AuditRecord, on eventLoop: any EventLoop) -> Bool {
+        let queuedCount: Int? = state.withLock { state in
+            guard state.failure == nil, state.earlyAnswers.queued.count < EarlyAnswers.queuedCountMax,
+                record.fields.bytes.count <= Self.recordByteCountMax
+            else { return nil }
+            state.records.append(record)
+            state.earlyAnswers.queued.append(record.requestID)
+            return state.earlyAnswers.queued.count
+        }
+        if queuedCount == 1 { eventLoop.execute { self.wakeup.nudge() } }
+        return queuedCount != nil
+    }
+
+    package var earlyAnswers: EarlyAnswers { state.withLock { $0.earlyAnswers } }
+
+    /// - Parameter answers: The value of ``earlyAnswers`` when the recovery began.
+    package func endRecovery(of answers: EarlyAnswers, isComplete: Bool) {
+        state.withLock { $0.earlyAnswers.endRecovery(of: answers.dropped, isComplete: isComplete) }
     }
 
     /// Queues a batch from a ``RecordBatcher``.
@@ -198,6 +223,7 @@ package final class Trail: Sendable {
         let unreportedCount: Int? = state.withLock { state in
             swap(&records, &state.records)
             swap(&state.inFlightWaiters, &state.waiters)
+            state.earlyAnswers.inFlight = exchange(&state.earlyAnswers.queued, with: [])
             state.stallTicks = 0
             return state.failure != nil || state.missedCount > state.reportedCount
                 ? state.missedCount - state.reportedCount : nil
@@ -224,7 +250,7 @@ package final class Trail: Sendable {
             }
             return fail("\(error)")
         }
-        let (completed, wasFailing) = state.withLock { state in
+        let (completed, answered, wasFailing) = state.withLock { state in
             defer {
                 state.inFlightWaiters = []
                 state.failure = nil
@@ -233,9 +259,10 @@ package final class Trail: Sendable {
             state.head = writer.head
             state.stallTicks = nil
             state.reportedCount += unreportedCount ?? 0
-            return (state.inFlightWaiters, state.failure != nil)
+            return (state.inFlightWaiters, exchange(&state.earlyAnswers.inFlight, with: []), state.failure != nil)
         }
         for waiter in completed { waiter.promise.succeed(true) }
+        for request in answered { receipts.add(request) }
         if wasFailing { logger.notice("the audit trail is writable again") }
     }
 
@@ -257,6 +284,7 @@ package final class Trail: Sendable {
             }
             hasFailure.store(true, ordering: .relaxed)
             state.missedCount += state.records.count
+            state.earlyAnswers.dropUnwritten()
             return (state.inFlightWaiters + state.waiters, state.failure == nil)
         }
         for waiter in waiters { waiter.promise.succeed(false) }

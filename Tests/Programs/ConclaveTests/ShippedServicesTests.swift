@@ -28,6 +28,20 @@ struct ShippedServicesTests {
         #expect(operations { !$0.isSelfAuthorizing }.contains("kms:Decrypt"))
     }
 
+    @Test func `only writes that return no value or credential are answered before the trail's sync`() {
+        let writes = Conclave.services.filter(\.answersWritesEarly).flatMap(\.operations).filter { !$0.isReadOnly }
+        #expect(
+            writes.map { $0.name }.sorted() == [
+                "AddTagsToResource", "AssociateCrossAccountReplica",
+                "CancelRotateSecret", "CreateSecret", "DeleteParameter", "DeleteParameters",
+                "DeleteResourcePolicy", "DeleteSecret", "DisassociateCrossAccountReplica",
+                "LabelParameterVersion", "PutParameter", "PutResourcePolicy",
+                "PutSecretValue", "RemoveRegionsFromReplication", "RemoveTagsFromResource", "ReplicateSecretToRegions",
+                "RestoreSecret", "RotateSecret", "StopReplicationToReplica", "TagResource", "UnlabelParameterVersion",
+                "UntagResource", "UpdateSecret", "UpdateSecretVersionStage",
+            ])
+    }
+
     @Test func `only the listed reads authorize within their read snapshot`() {
         #expect(
             operations { $0 is any ReadOperation.Type } == [

@@ -26,7 +26,19 @@ struct Anchoring: Sendable {
         self.store = store
     }
 
-    /// - Returns: In `missingRecords`, the records that the previous anchor covers but the trail no longer has; in `hasMore`,
+    /// Writes the records of answered writes that a crash or a disk error has kept from the trail.
+    mutating func recoverEarlyAnswers() async throws {
+        let answers = trail.earlyAnswers
+        guard answers.needsRecovery else { return }
+        var isComplete = false
+        defer { trail.endRecovery(of: answers, isComplete: isComplete) }
+        // After a restart, only a majority knows which entries of the log were committed. Without one, searches report
+        // the gap.
+        guard (try? await clusterMember.stateHandle.catchUpUnlessStalled()) != nil else { return }
+        isComplete = try await writePendingRecords(for: clusterMember.node.id, dropped: answers.dropped)
+    }
+
+    /// - Returns: In `loss`, the records that the previous anchor covers but the trail no longer has; in `hasMore`,
     ///   whether more pending records are waiting.
     mutating func synchronize() async throws -> (loss: ClosedRange<UInt64>?, hasMore: Bool) {
         let localNodeID = clusterMember.node.id
@@ -64,24 +76,43 @@ struct Anchoring: Sendable {
         return (lostRecords, keysToClear.count > AnchorTrailCommand.clearedKeysMax / 2)
     }
 
-    private mutating func writePendingRecords(for node: NodeID) async throws {
-        let (keys, records) = try await runBlocking { [self] in try recordsToWrite(from: node) }
+    /// - Parameter dropped: Requests that will not write their own records.
+    /// - Returns: Whether the trail now has the records of all finished calls.
+    @discardableResult
+    private mutating func writePendingRecords(for node: NodeID, dropped: Set<AuditID> = []) async throws -> Bool {
+        // Read before the files are searched, since a hung write may still add its records.
+        let wasFailing = trail.isFailing
+        let ((keys, records), entries) = try await runBlocking { [self] in
+            let entries = try store.pendingAuditRecords(of: node, limit: AnchorTrailCommand.clearedKeysMax)
+            return (try recordsToWrite(among: entries, from: node, dropped: dropped), entries)
+        }
+        guard records.isEmpty || !wasFailing else { return false }
         let eventLoop = MultiThreadedEventLoopGroup.singleton.any()
         for appendResult in records.map({ trail.append($0, on: eventLoop) }) {
-            guard try await appendResult.get() else { return }
+            guard try await appendResult.get() else { return false }
         }
         clearableKeys.formUnion(keys)
+        // After the clock was set back, a call of the previous process may still be taken for a running one.
+        return entries.count < AnchorTrailCommand.clearedKeysMax
+            && entries.allSatisfy { $0.trailLength > trail.atStartup.count || clearableKeys.contains($0.key) }
     }
 
     /// Returns the records to write, and the keys of the pending entries that can be cleared afterwards. Most entries
     /// belong to calls that have already written their own record.
-    private func recordsToWrite(from node: NodeID) throws -> ([PendingAuditRecords.Key], [AuditRecord]) {
+    private func recordsToWrite(among entries: [PendingAuditRecords], from node: NodeID, dropped: Set<AuditID>) throws
+        -> ([PendingAuditRecords.Key], [AuditRecord])
+    {
         let isLocalNode = node == clusterMember.node.id
-        let pendingEntries = try store.pendingAuditRecords(of: node, limit: AnchorTrailCommand.clearedKeysMax)
-            .filter {
-                !clearableKeys.contains($0.key)
-                    && !($0.key.isCallKey && progress(of: $0, isLocalNode: isLocalNode) == .awaitingReceipt)
-            }
+        func progress(of entry: PendingAuditRecords) -> CallProgress {
+            // Another node's calls count as finished, since that node has been removed.
+            guard isLocalNode, let call = entry.callRecord, !dropped.contains(call.requestID) else { return .finished }
+            return CallProgress(
+                of: call, after: entry.trailLength, trailAtStartup: trail.atStartup,
+                hasMissedRecords: trail.missedCount > 0, now: clusterMember.node.clock.now.millisecondsSince1970)
+        }
+        let pendingEntries = entries.filter {
+            !clearableKeys.contains($0.key) && !($0.key.isCallKey && progress(of: $0) == .awaitingReceipt)
+        }
         guard let searchStart = pendingEntries.map(\.trailLength).min() else { return ([], []) }
         let requestIDs =
             pendingEntries.compactMap(\.callRecord?.requestID) + pendingEntries.flatMap(\.systemEvents).map(\.requestID)
@@ -91,9 +122,7 @@ struct Anchoring: Sendable {
         var records = [AuditRecord]()
         for entry in pendingEntries {
             if var call = entry.callRecord, hasKnownOutcome[call.requestID] != true {
-                if hasKnownOutcome[call.requestID] == nil, progress(of: entry, isLocalNode: isLocalNode) != .finished {
-                    continue
-                }
+                if hasKnownOutcome[call.requestID] == nil, progress(of: entry) != .finished { continue }
                 call.fields.add(.outcome, AuditOutcome.ok.rawValue)
                 call.fields.add(.addendum, hasKnownOutcome[call.requestID] == nil ? "SERVICE_OUTAGE" : "UPDATED_DATA")
                 records.append(call)
@@ -103,14 +132,5 @@ struct Anchoring: Sendable {
             keys.append(entry.key)
         }
         return (keys, records.sorted { $0.time < $1.time })
-    }
-
-    /// Another node's calls count as finished, since that node has been removed.
-    private func progress(of entry: PendingAuditRecords, isLocalNode: Bool) -> CallProgress {
-        guard isLocalNode, let call = entry.callRecord else { return .finished }
-        return CallProgress(
-            of: call, after: entry.trailLength, trailAtStartup: trail.atStartup,
-            hasMissedRecords: trail.missedCount > 0,
-            now: clusterMember.node.clock.now.millisecondsSince1970)
     }
 }

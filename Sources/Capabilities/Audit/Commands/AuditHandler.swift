@@ -63,7 +63,7 @@ struct AuditHandler: ClusterTrails {
     private func send(_ node: UInt64, _ request: TrailRequest) async throws -> Data {
         let request = ByteBuffer(bytes: try JSONEncoder().encode(request))
         if node == clusterMember.node.id.raw {
-            return Data(await TrailRequest.answer(request, from: copier.trail).readableBytesView)
+            return Data(await TrailRequest.answer(request, from: copier.trail, of: node).readableBytesView)
         }
         guard let answer = try? await clusterMember.queryAudit(of: NodeID(node), request) else {
             throw CommandFailure("it does not answer")

@@ -3,6 +3,7 @@ package import AuditTrail
 internal import CommandLine
 internal import FoundationEssentials
 package import NIOCore
+internal import NIOPosix
 internal import Operator
 internal import Processes
 internal import State
@@ -79,21 +80,27 @@ package enum TrailRequest: Codable, Sendable {
     }
 
     /// - Returns: An encoded ``TrailAnswer``.
-    package static func answer(_ request: ByteBuffer, from trail: Trail?) async -> ByteBuffer {
+    package static func answer(_ request: ByteBuffer, from trail: Trail?, of node: UInt64) async -> ByteBuffer {
         func encoded(_ answer: TrailAnswer<some Any>) -> ByteBuffer {
             ByteBuffer(bytes: (try? JSONEncoder().encode(answer)) ?? Data())
         }
         guard let trail, !trail.isUnused else { return encoded(TrailAnswer<Bool>(error: "\(noTrailError)")) }
+        func readStep<Step: ReadingStep>(_ read: @escaping @Sendable () throws -> Step) async throws -> ByteBuffer {
+            let isComplete = try await trail.waitForAnsweredWrites(on: MultiThreadedEventLoopGroup.singleton.any())
+            var step = try await runBlocking(read)
+            if step.hasDamage == true { trail.requestCheck() }
+            if !isComplete {
+                let text = "it needs a majority and a working disk to record its latest writes; see 'conclave status'"
+                step.gap = TrailGap(node: node, text: text, isFailure: true)
+            }
+            return encoded(TrailAnswer(value: step))
+        }
         do {
             switch try JSONDecoder().decode(Self.self, from: Data(request.readableBytesView)) {
             case .search(let query, let start, let limit):
-                let page = try await runBlocking { try trail.search(query, from: start, limit: limit) }
-                if page.hasDamage == true { trail.requestCheck() }
-                return encoded(TrailAnswer(value: page))
+                return try await readStep { try trail.search(query, from: start, limit: limit) }
             case .tally(let subject, let query, let start):
-                let tally = try await runBlocking { try trail.tally(subject, of: query, from: start) }
-                if tally.hasDamage == true { trail.requestCheck() }
-                return encoded(TrailAnswer(value: tally))
+                return try await readStep { try trail.tally(subject, of: query, from: start) }
             case .verify(let verification):
                 let result = try await runBlocking { try trail.verify(verification) }
                 if result.isDone, !result.findings.isEmpty { trail.reportDamage() }

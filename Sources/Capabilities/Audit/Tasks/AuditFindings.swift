@@ -11,15 +11,17 @@ struct AuditFindings {
     private var nodeName: String { "node \(node.member.node.id)" }
 
     func allFindings() throws -> [Finding] {
-        guard let trail = node.trail else { return [offOnNodeFinding] }
+        guard let trail = node.trail else { return [try offOnNodeFinding()] }
         return [failingFinding(trail), damagedFinding(trail), try offFinding(trail)].compactMap { $0 }
             + forwarders.compactMap(notForwardedFinding)
     }
 
-    private var offOnNodeFinding: Finding {
-        Finding(
+    private func offOnNodeFinding() throws -> Finding {
+        let hasPendingRecords = try !node.store.pendingAuditRecords(of: node.member.node.id, limit: 1).isEmpty
+        return Finding(
             AuditFindingCode.auditOffOnNode, subject: nodeName,
-            text: "The node has the setting 'audit: false', and answers calls without a record.",
+            text: "The node has the setting 'audit: false', and answers calls without a record."
+                + (hasPendingRecords ? " Its trail may also lack its last writes from before that setting." : ""),
             advice: "Remove the setting 'audit' and the variable CONCLAVE_AUDIT on \(nodeName), and restart the node.")
     }
 

@@ -135,8 +135,10 @@ final class NodeAudit: Sendable {
         var anchoring = Anchoring(trail, clusterMember, store)
         let task = PeriodicTask("anchor its audit trail", store, logger)
         // This also runs while the trail is off, to anchor the last records and clear the last pending ones.
-        for await _ in anchorWakeups.stream where clusterMember.node.board.featureLevel >= .v0_5 && trail.isInUse {
+        for await _ in anchorWakeups.stream where trail.isInUse {
             do {
+                try await anchoring.recoverEarlyAnswers()
+                guard clusterMember.node.board.featureLevel >= .v0_5 else { continue }
                 let (lostRecords, hasMore) = try await anchoring.synchronize()
                 task.recordSuccess()
                 anchoredCount.store(anchoring.lastAnchoredHead.count, ordering: .relaxed)

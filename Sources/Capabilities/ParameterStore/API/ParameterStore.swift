@@ -11,7 +11,7 @@ extension Service {
             DeleteParameter.self, DeleteParameters.self, LabelParameterVersion.self, UnlabelParameterVersion.self,
             AddTagsToResource.self,
             RemoveTagsFromResource.self, ListTagsForResource.self,
-        ], writeMode: .optimistic,
+        ], writeMode: .optimistic, answersWritesEarly: true,
         recordedParameters: RecordedParameters(
             """
             Name Names WithDecryption Path Recursive MaxResults Overwrite Type Tier DataType KeyId Policies Labels ParameterVersion ResourceType

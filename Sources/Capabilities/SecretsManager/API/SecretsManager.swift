@@ -28,7 +28,7 @@ extension Service {
             ValidateResourcePolicy.self,
             GetRandomPassword.self,
         ] + rotationOperations + replicaOperations,
-        writeMode: .optimistic,
+        writeMode: .optimistic, answersWritesEarly: true,
         recordedParameters: RecordedParameters(
             """
             AddReplicaRegions AutomaticallyAfterDays BlockPublicPolicy ClientRequestToken CrossAccountPrimaryARN CrossAccountReplicaARN Description

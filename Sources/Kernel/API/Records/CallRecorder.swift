@@ -82,7 +82,7 @@ package final class CallRecorder: Component {
     /// Adds the call's outcome to its record, and appends the record to the trail.
     ///
     /// - Returns: A future that reports whether the record reached the disk. Nil if the request is only counted,
-    ///   because it is unauthenticated or exceeds its ``RefusalAuditQuota``.
+    ///   because it is unauthenticated or exceeds its ``RefusalAuditQuota``, or if the log already has its record.
     func endRecord(_ exchange: Exchange, _ refusal: Refusal?, _ services: Services, on eventLoop: any EventLoop)
         -> EventLoopFuture<Bool>?
     {
@@ -93,6 +93,11 @@ package final class CallRecorder: Component {
         builder.add { fields in
             // A refused caller may be able to read the record, and must not learn from it whether the resource exists.
             fields.add(exchange.resource, in: services.scope, resolvingIn: refusal == nil ? services.state.store : nil)
+        }
+        let canAnswerEarly =
+            refusal == nil && builder.isPendingInFull && exchange.endpoint?.service.answersWritesEarly == true
+            && exchange.endpoint?.operation.isReadOnly == false && trail.recording.isOn
+        builder.add { fields in
             if case .refused(let error) = refusal {
                 fields.add(error, in: exchange.format)
             } else {
@@ -101,6 +106,8 @@ package final class CallRecorder: Component {
             exchange.endpoint?.operation.finalizeAuditRecord(&fields)
         }
         var record = builder.record
+        // Bypasses the batcher, so that the record is queued before the client can search for it.
+        if canAnswerEarly, trail.appendWithoutWaiting(record, on: eventLoop) { return nil }
         if !builder.isPendingInState, Self.isUnprivilegedCall(exchange, refusal, record.fields) {
             record.fields = record.fields.truncated(to: Self.byteCountMax)
             guard refusalQuota.withLock({ $0.tryCharge(record.fields) }) else { return nil }

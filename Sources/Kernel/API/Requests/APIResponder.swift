@@ -216,7 +216,8 @@ package final class APIResponder: Responder {
         }
     }
 
-    /// Completes a request; every path ends here. The audit record reaches the disk before the response is sent.
+    /// Completes a request; every path ends here. The audit record is on disk, in the trail or in the log, before the
+    /// response is sent.
     private func finish(_ result: Result<ByteBuffer, any Error>, _ exchange: Exchange, on eventLoop: any EventLoop)
         -> PendingResponse
     {

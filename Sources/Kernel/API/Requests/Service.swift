@@ -24,6 +24,9 @@ package struct Service: Sendable {
     let format: ServiceProtocol
     package let operations: [any Operation.Type]
     let writeMode: WriteMode
+    /// Whether a write may be answered before the audit trail's sync; see ``EarlyAnswers``. Only for services whose
+    /// writes never return a value or a credential.
+    let answersWritesEarly: Bool
     let recordedParameters: RecordedParameters
     /// The members that are parsed into memory that gets wiped, at any nesting depth.
     let secretMembers: [String]
@@ -36,13 +39,14 @@ package struct Service: Sendable {
 
     package init(
         name: String, format: ServiceProtocol, operations: [any Operation.Type], writeMode: WriteMode,
-        recordedParameters: RecordedParameters, secretMembers: [String],
+        answersWritesEarly: Bool = false, recordedParameters: RecordedParameters, secretMembers: [String],
         requiredComponents: [any Component.Type], alternateTargetPrefix: String? = nil, quotesWholeValues: Bool = false
     ) {
         self.name = name
         self.format = format
         self.operations = operations
         self.writeMode = writeMode
+        self.answersWritesEarly = answersWritesEarly
         self.recordedParameters = recordedParameters
         self.secretMembers = secretMembers
         self.requiredComponents = requiredComponents

@@ -16,9 +16,11 @@ struct ProposedWrite: Sendable {
     @Sendable func complete(_ result: Result<Outcome, ProposalFailure>) {
         switch result {
         case .success(let outcome):
-            audit?.add { $0.add(outcome, of: mutation.command) }
-            if case .failed = outcome { return promise.succeed(outcome) }
-            audit?.isPendingInState = true
+            if case .failed = outcome {
+                audit?.add { $0.add(outcome, of: mutation.command) }
+                return promise.succeed(outcome)
+            }
+            audit?.addChange(loggedRecord: mutation.origin?.loggedRecord) { $0.add(outcome, of: mutation.command) }
             arrival?.recordSuccessfulWrite()
             promise.succeed(outcome)
         case .failure(let failure): promise.fail(StateFailure.log(failure))

@@ -1,6 +1,7 @@
 package import AuditRecords
 internal import ByteCodec
 package import Raft
+internal import Synchronization
 
 /// The source of a mutation: a node that keeps an audit trail, and possibly an API call. A class, so that it adds only
 /// one reference to each mutation.
@@ -12,6 +13,8 @@ package final class MutationOrigin: Equatable, Sendable {
     /// The length of that node's trail at proposal time.
     let trailLength: UInt64
     package let callRecord: AuditRecord?
+    /// Set on a proposer's placeholder once the log has put its record into the entry. Not encoded.
+    private let isLogged = Atomic(false)
 
     package init(node: NodeID, trailLength: UInt64, callRecord: AuditRecord?) {
         self.node = node
@@ -25,6 +28,10 @@ package final class MutationOrigin: Equatable, Sendable {
         if record.fields.bytes.count > Self.callByteCountMax { record.fields = record.fields.without(.parameters) }
         self.init(node: NodeID(0), trailLength: 0, callRecord: record)
     }
+
+    /// The call's record, if the log entry carries it.
+    package var loggedRecord: AuditRecord? { isLogged.load(ordering: .relaxed) ? callRecord : nil }
+    package func markLogged() { isLogged.store(true, ordering: .relaxed) }
 
     package static func == (a: MutationOrigin, b: MutationOrigin) -> Bool {
         (a.node, a.trailLength, a.callRecord) == (b.node, b.trailLength, b.callRecord)
