@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import shutil
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
@@ -138,6 +139,31 @@ def test_writes_through_a_lost_node_are_recorded_once_after_its_removal(cluster,
     wait_for(lambda: run_admin(survivor, "cluster", "remove", "--node", number).returncode == 0, 60, "the removal")
     wait_for(lambda: writes.keys() <= {it.get("requestID") for it in records(survivor)}, 60, "the records", every=0.3)
     assert_recorded_once(writes, records(survivor))
+
+
+@LONG
+def test_removal_does_not_repeat_the_records_that_a_copy_has(cluster, trigger):
+    *survivors, node = cluster.start().nodes
+    number = cluster.number(node)
+    writes = write_secret_and_parameter(hang_trail_of_last_node(cluster, trigger))
+    # The records reach the trail while no anchor can clear their pending copies.
+    for member in survivors:
+        member.kill()
+    trigger.unlink()
+    wait_for(lambda: b"DeleteParameter" in max((node.data / "audit").glob("*.records")).read_bytes(), 60, "the records")
+    node.kill()
+    for member in survivors:
+        copy = member.data / "audit-copies" / f"node-{number}"
+        shutil.rmtree(copy, ignore_errors=True)
+        shutil.copytree(node.data / "audit", copy, ignore=shutil.ignore_patterns("spare-*"))
+        member.start(same_port=True, wait=False)
+    wait_for(lambda: run_admin(survivors[0], "cluster", "remove", "--node", number).returncode == 0, 60, "the removal")
+    # The round that anchors a later record has handled the pending ones.
+    for member in survivors * 2:
+        member.wait_until_serving()
+        member.client().list_secrets()
+        wait_until_anchored(member)
+    assert_recorded_once(writes, records(survivors[0]))
 
 
 def test_failed_sync_after_an_answer_stops_the_node_and_loses_no_record(next_sync_fails):

@@ -52,7 +52,7 @@ final class NodeAudit: Sendable {
         if trail.recording.isOn { await switchMonitor.startRecording(after: nil) }
         startTask { await self.switchMonitor.run() }
         startTask { await DamageMonitor(trail: trail, node: clusterMember.node.id, store: store, logger: logger).run() }
-        startTask { await self.runAnchoring() }
+        startTask { await self.runAnchoring(copies: copier.copies) }
         startTask { await self.runHousekeeping(retention: settings.retention) }
         for forwarder in forwarders {
             startTask {
@@ -131,8 +131,8 @@ final class NodeAudit: Sendable {
     /// Whether `audit-failing` or `audit-damaged` already reports why work on the trail's files fails.
     private var hasTrailFinding: Bool { (trail.recording.isOn && trail.isFailing) || trail.damage.isKnown }
 
-    private func runAnchoring() async {
-        var anchoring = Anchoring(trail, clusterMember, store)
+    private func runAnchoring(copies: TrailCopies) async {
+        var anchoring = Anchoring(trail, forwarders.isEmpty ? copies : nil, clusterMember, store)
         let task = PeriodicTask("anchor its audit trail", store, logger)
         // This also runs while the trail is off, to anchor the last records and clear the last pending ones.
         for await _ in anchorWakeups.stream where trail.isInUse {

@@ -92,7 +92,7 @@ extension ChainReader {
 
     /// Finds which of `requests` have a record after record `count`. Each value says whether the recorded outcome is
     /// known.
-    func findRequests(_ requests: Set<AuditID>, after count: UInt64) throws -> [AuditID: Bool] {
+    package func findRequests(_ requests: Set<AuditID>, after count: UInt64) throws -> [AuditID: Bool] {
         var isOutcomeKnownByRequest = [AuditID: Bool]()
         var remaining = requests
         var cursor = ScanCursor(nextRecord: count + 1)
