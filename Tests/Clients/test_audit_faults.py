@@ -136,6 +136,26 @@ def test_rollback_stays_detected_after_new_records_are_written(audited_node):
     assert first_bad_record(audited_node.start()) == [6]
 
 
+@LONG
+def test_anchor_that_only_the_log_has_reveals_a_rollback(audited_node):
+    audited_node.start()
+    [file] = (audited_node.data / "audit").glob("*.records")
+    [state] = audited_node.data.rglob("data.mdb")
+
+    def anchor_without_commit():
+        before = state.read_bytes()
+        list_secrets_status(audited_node)
+        wait_until_anchored(audited_node)
+        return state.read_bytes() == before
+
+    wait_for(anchor_without_commit, 30, "an anchor that leaves the state's file alone")
+    audited_node.kill()
+    kept = split_frames(file.read_bytes())[:-1]
+    file.write_bytes(b"".join(kept))
+    wait_for_records(audited_node.start(), "AuditRecordsLost")
+    assert first_bad_record(audited_node) == [len(kept)]
+
+
 def write_until_killed(node):
     """Runs load, kills the node and returns the IDs of the answered requests. The load is heavy enough that anchors are
     sent along with the writes.

@@ -56,7 +56,11 @@ struct Anchoring: Sendable {
         for node in [localNodeID] + removedNodes where !trail.isFailing { try await writePendingRecords(for: node) }
         var confirmedHead = try await trail.receipts.beginAnchor()
         defer { trail.receipts.endAnchor(at: confirmedHead) }
-        if let confirmedHead { lastAnchoredHead = confirmedHead }
+        if let confirmedHead {
+            lastAnchoredHead = confirmedHead
+        } else {
+            await clusterMember.stateHandle.waitUntilVisibleOrStalled()
+        }
         // If this node's copy of the state is stale, so is `previousAnchor`, and the anchor command below is rejected.
         let previousAnchor = try confirmedHead ?? store.auditAnchor(of: localNodeID).head
         let lostRecords =
@@ -66,13 +70,11 @@ struct Anchoring: Sendable {
         let keysToClear = Array(clearableKeys.prefix(AnchorTrailCommand.clearedKeysMax))
         guard head != lastAnchoredHead || !keysToClear.isEmpty else { return (nil, false) }
         confirmedHead = nil
-        guard
-            try await clusterMember.proposeAndWait(
-                .anchorTrail(
-                    AnchorTrailCommand(
-                        of: localNodeID, from: previousAnchor, to: head, missingRange: lostRecords,
-                        clearedKeys: keysToClear))) == .done
-        else { return (nil, false) }
+        let anchor = AnchorTrailCommand(
+            of: localNodeID, from: previousAnchor, to: head, missingRange: lostRecords, clearedKeys: keysToClear)
+        guard try await clusterMember.stateHandle.propose(.anchorTrail(anchor)) == .done else { return (nil, false) }
+        // The next round must not find the cleared records again.
+        if !anchor.onlyAdvancesHead { await clusterMember.stateHandle.waitUntilVisible() }
         lastAnchoredHead = head
         confirmedHead = head
         clearableKeys.subtract(keysToClear)

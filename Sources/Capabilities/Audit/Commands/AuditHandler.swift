@@ -75,6 +75,7 @@ struct AuditHandler: ClusterTrails {
     func overview(copyListMaxAge: Swift.Duration) async throws -> AuditOverview {
         // Trails must be readable even without a quorum.
         let isCurrent = (try? await clusterMember.catchUp()) != nil
+        if !isCurrent { await clusterMember.stateHandle.waitUntilVisibleOrStalled() }
         let members = try store.nodes().map {
             AuditOverview.Member(
                 id: $0.id.raw, isRemoved: $0.state != .active, anchor: try store.auditAnchor(of: $0.id))

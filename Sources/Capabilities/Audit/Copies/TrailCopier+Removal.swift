@@ -2,6 +2,8 @@ internal import AuditRecords
 internal import AuditTrail
 internal import CommandLine
 internal import Encodings
+internal import Node
+internal import State
 internal import Synchronization
 
 extension TrailCopier {
@@ -12,6 +14,8 @@ extension TrailCopier {
     func copyBeforeRemoval(from node: UInt64) async throws -> [String] {
         let remainingNodes = (peers + [localNodeID]).filter { $0 != node }
         guard remainingNodes.count == peers.count, !remainingNodes.isEmpty else { return [] }
+        // Commits the latest anchors, by which the warnings count records.
+        await clusterMember.stateHandle.waitUntilVisibleOrStalled()
         guard isCopyingSupported else {
             let count = try anchor(of: node).count
             let text =

@@ -233,7 +233,7 @@ final class NodeAudit: Sendable {
             "Size of the trail's compressed files, which audit-keep-bytes limits.", compressedByteCount)
         page.add(
             "conclave_audit_unanchored_records", .gauge, "Records after this node's last anchor.",
-            count - min(count, anchoredCountInState))
+            count - min(count, max(anchoredCountInState, anchoredCount.load(ordering: .relaxed))))
         page.add(
             "conclave_audit_unforwarded_records", .gauge,
             "Records that the syslog server, the sink or the archive has not confirmed.",

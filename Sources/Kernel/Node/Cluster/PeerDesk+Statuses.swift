@@ -24,7 +24,7 @@ extension PeerDesk {
         status.isDiskHanging = latest.isDiskHanging.load(ordering: .relaxed) ? true : nil
         status.conflictIndex = conflict?.index
         status.integrity = integrity
-        status.visible = node.applier.visibleIndex
+        status.visible = node.applier.clientVisibleIndex
         status.backup = node.board.backupProgress
         status.levelMax = configuration.node.raft.featureLevelMax
         status.upgradeHold = hold.latest

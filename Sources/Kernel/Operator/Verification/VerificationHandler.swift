@@ -88,6 +88,8 @@ struct VerificationHandler: Sendable {
             throw CommandFailure("the node is compacting its state already; wait until it has finished")
         }
         defer { node.isCompacting.store(false, ordering: .releasing) }
+        node.member.node.applier.setDefersCommits(false)
+        defer { node.member.node.applier.setDefersCommits(true) }
         let environment = node.store.environment
         let reserveByteCount = node.member.node.reserveFreeByteCount
         let initialStatistics = try environment.statistics()

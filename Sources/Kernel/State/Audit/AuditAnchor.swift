@@ -101,7 +101,12 @@ extension AnchorTrailCommand: StateCommand {
     }
 
     package var level: FeatureLevel { hasCallKeys ? .v0_8 : .v0_5 }
-    package func effects(in schema: Schema) -> CommandEffects { .none }
+    /// Whether the command only advances the anchor, which the log keeps durable until the next commit.
+    package var onlyAdvancesHead: Bool { clearedKeys.isEmpty && missingRange == nil }
+    package func effects(in schema: Schema) -> CommandEffects {
+        CommandEffects(
+            resource: nil, otherResources: [], permissions: .unchanged, commit: onlyAdvancesHead ? .deferred : .batched)
+    }
     package var lowDiskExemption: Revocation? { nil }
     package var requiresConfirmedTime: Bool { true }
     package func wrappedKeys(of account: AccountID) -> [WrappedKey] { [] }

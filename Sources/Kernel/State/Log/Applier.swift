@@ -98,6 +98,9 @@ package final class Applier: Sendable {
     private let policyChangeIndexStorage: Atomic<UInt64>
     /// The log index of the last mutation that stored access dates.
     private let accessDatesIndex = Atomic<UInt64>(0)
+    /// The log index of the last entry whose commit is not ``CommandEffects/CommitMode/deferred``.
+    private let undeferredIndex = Atomic<UInt64>(0)
+    private let defersCommits = Atomic(true)
     private let visibility: Visibility
     private let isClosing = Atomic<Bool>(false)
     private let isStalledStorage = Atomic<Bool>(false)
@@ -203,6 +206,12 @@ package final class Applier: Sendable {
         thread.withLock { $0.take() }?.join()
     }
 
+    /// A deferred commit holds LMDB's writer lock for seconds, so another thread that needs the lock turns this off.
+    package func setDefersCommits(_ isOn: Bool) {
+        defersCommits.store(isOn, ordering: .sequentiallyConsistent)
+        queue.nudge()
+    }
+
     // MARK: Readers
 
     /// Whether a read transaction that starts now shows every acknowledged change of `resource`.
@@ -215,8 +224,14 @@ package final class Applier: Sendable {
         queue.nudge()
     }
 
-    /// Whether a read transaction that starts now shows every acknowledged change.
-    package var isEverythingVisible: Bool { visibility.isVisible(nil) }
+    /// Whether a read transaction that starts now shows every acknowledged change that an API call can read.
+    package var isEverythingVisible: Bool { undeferredIndex.load(ordering: .sequentiallyConsistent) <= visibleIndex }
+
+    /// Like ``visibleIndex``, but includes the entries after it if no API call can read their changes.
+    package var clientVisibleIndex: UInt64 {
+        let index = appliedIndex
+        return isEverythingVisible ? index : visibleIndex
+    }
 
     /// Whether a read transaction that starts now shows every applied access date. Other reads do not wait for access
     /// dates.
@@ -286,6 +301,9 @@ package final class Applier: Sendable {
     }
     /// - Parameter change: The mutation applied at `index`, if readers cannot see it yet.
     func didApply(_ index: UInt64, _ change: (mutation: Mutation, effects: CommandEffects)? = nil) {
+        if change?.effects.commit != .deferred || !defersCommits.load(ordering: .sequentiallyConsistent) {
+            undeferredIndex.store(index, ordering: .sequentiallyConsistent)
+        }
         if let (mutation, effects) = change {
             // Order matters: a reader that sees the permission change must also wait for its commit, or it would cache
             // the old permissions as current.
@@ -310,6 +328,7 @@ package final class Applier: Sendable {
     /// read of the new state uses old permissions.
     func willCommitSnapshot(at index: UInt64) {
         // Update the visibility first: a reader that sees the permission change must also wait for its commit.
+        undeferredIndex.store(index, ordering: .sequentiallyConsistent)
         visibility.recordApplied(index, touching: nil)
         policyChangeIndexStorage.store(index, ordering: .releasing)
         accountChangeIndexStorage.store(index, ordering: .releasing)

@@ -10,6 +10,8 @@ struct ApplyLoop: ~Copyable {
     private static let bytesPerCommitMax = 8 << 20
     /// The maximum age of a transaction. Findings and metrics do not request a commit, so they lag by up to this much.
     private static let transactionAgeMax = Duration.seconds(1)
+    /// The same for a transaction that has only ``CommandEffects/CommitMode/deferred`` commands.
+    private static let deferredAgeMax = Duration.seconds(10)
     /// Entries applied between two progress notifications, unless someone waits for the end of the batch. Each
     /// notification wakes a thread.
     private static let entriesPerNotification = 32
@@ -61,7 +63,6 @@ struct ApplyLoop: ~Copyable {
     mutating func run() throws {
         applier.notifyChecksum(stateMachine.environment.contentChecksum, at: lastCommittedIndex)
         while !isAbandoned {
-            let idleTimeout = min(Self.idleMilliseconds.min + uncommittedEntries.count, Self.idleMilliseconds.max)
             let (workItems, isClosed) = applier.takeWork(waiting: uncommittedEntries.isEmpty ? nil : idleTimeout)
             backlog = workItems[...]
             while !isAbandoned, let work = backlog.popFirst() {
@@ -71,7 +72,9 @@ struct ApplyLoop: ~Copyable {
                 }
                 applier.recordProgress()
                 entriesSinceNotification += 1
-                if backlog.isEmpty && applier.hasWaiter || entriesSinceNotification >= Self.entriesPerNotification {
+                if backlog.isEmpty && (applier.hasWaiter || isCommitDeferred)
+                    || entriesSinceNotification >= Self.entriesPerNotification
+                {
                     entriesSinceNotification = 0
                     applier.notifyProgress()
                 }
@@ -81,13 +84,21 @@ struct ApplyLoop: ~Copyable {
                     try commit()
                 }
             }
-            if workItems.isEmpty || applier.isCommitRequested || .now - uncommittedSince >= Self.transactionAgeMax {
-                try commit()
-            }
+            let ageMax = isCommitDeferred ? Self.deferredAgeMax : Self.transactionAgeMax
+            if workItems.isEmpty || applier.isCommitRequested || .now - uncommittedSince >= ageMax { try commit() }
             if isClosed && workItems.isEmpty { return }
         }
         // If the remaining work includes a snapshot, it is installed at the next start.
         try deferUntilSpace(backlog + applier.takeWork(waiting: 0).elements)
+    }
+
+    /// Whether the open transaction has only deferred commands.
+    private var isCommitDeferred: Bool { applier.isEverythingVisible }
+
+    /// How long to wait for more entries before a commit, in milliseconds.
+    private var idleTimeout: Int {
+        if isCommitDeferred { return max(0, Int((uncommittedSince + Self.deferredAgeMax - .now) / .milliseconds(1))) }
+        return min(Self.idleMilliseconds.min + uncommittedEntries.count, Self.idleMilliseconds.max)
     }
 
     private mutating func apply(_ sealedEntry: Applier.Entry) throws {
@@ -110,7 +121,8 @@ struct ApplyLoop: ~Copyable {
             if entry.index % Applier.hashInterval == 0 {
                 applier.notifyHash(try stateMachine.stateHash(in: txn), at: entry.index)
             }
-            if beginsComparisonPeriod(entry) {
+            // Quiet nodes commit at different entries too, so they compare checksums at each deferred one.
+            if beginsComparisonPeriod(entry) || effects.commit == .deferred && isCommitDeferred {
                 try stateMachine.store(deferredAuditRecords, in: &txn)
                 applier.notifyChecksum(
                     stateMachine.environment.contentChecksum(in: txn), at: entry.index, isPeriodic: true)

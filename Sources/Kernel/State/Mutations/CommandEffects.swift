@@ -14,6 +14,8 @@ package struct CommandEffects: Equatable, Sendable {
     package enum CommitMode: Sendable {
         /// Committed on the applier's normal schedule, or when a reader waits.
         case batched
+        /// No API call reads the command's changes, so it may stay uncommitted for seconds, unless a task waits for it.
+        case deferred
         /// The command is answered only after its commit. Used for data that is read without waiting, such as access
         /// keys, so that a new key works immediately and a revoked one fails immediately.
         case beforeResponse

@@ -1,0 +1,49 @@
+import AuditRecords
+import MemoryLog
+import Raft
+import Testing
+
+@testable import State
+@testable import StateSupport
+
+@Suite("When the applier commits", .timeLimit(.minutes(5)))
+struct CommitModeTests {
+    let directory: StateDirectory
+
+    init() throws { directory = try StateDirectory() }
+
+    private func anchor(_ number: UInt64) -> Mutation {
+        var mutation = LogHarness.mutation(number)
+        mutation.command = .anchorTrail(
+            AnchorTrailCommand(of: NodeID(1), from: .empty, to: .empty, missingRange: nil, clearedKeys: []))
+        return mutation
+    }
+
+    @Test("a compaction can turn deferred commits off")
+    func compaction() async throws {
+        let harness = try LogHarness(directory)
+        harness.log.applier.setDefersCommits(false)
+        _ = await harness.propose(anchor(1))
+        #expect(!harness.log.applier.isEverythingVisible || harness.log.applier.visibleIndex == 1)
+        harness.log.close()
+    }
+
+    @Test("an anchor delays no client, and is committed for a task, with a change, and at the stop")
+    func anchors() async throws {
+        let harness = try LogHarness(directory)
+        let applier = harness.log.applier
+        _ = await harness.propose(anchor(1))
+        #expect(applier.isEverythingVisible && applier.clientVisibleIndex == 1 && applier.visibleIndex == 0)
+        await harness.everythingVisible()
+        #expect(try harness.machine.committedIndex() == 1)
+
+        _ = await harness.propose(LogHarness.mutation(2, name: "mine"))
+        _ = await harness.propose(anchor(3))
+        while !applier.isEverythingVisible, !Task.isCancelled { await Task.yield() }
+        #expect(try harness.machine.committedIndex() >= 2)
+
+        _ = await harness.propose(anchor(4))
+        harness.log.close()
+        #expect(try harness.machine.committedIndex() == 4)
+    }
+}
