@@ -47,7 +47,7 @@ extension SecretRotationCommand: StateCommand {
             case .test, .cancel, .retry, .abandon, .startIfDue, .beginCheck, .checkLogin: .unchanged
             }
         return CommandEffects(
-            resource: secret.name.rawValue, otherResources: [], permissions: permissionChange, commit: .batched)
+            resource: secret.name.rawValue, otherResources: [], permissions: permissionChange, commit: .polled)
     }
 
     package var lowDiskExemption: Revocation? { nil }

@@ -311,6 +311,7 @@ package final class Applier: Sendable {
                 index, touching: effects.resource.map { ResourceKey(account: mutation.account, name: $0) },
                 effects.otherResources)
             invalidatePermissions(at: index, by: effects, at: mutation.level)
+            if effects.commit == .polled { visibility.recordPolledChange() }
             if effects.commit == .accessDates { accessDatesIndex.store(index, ordering: .sequentiallyConsistent) }
         } else {
             visibility.recordApplied(index, touching: nil)

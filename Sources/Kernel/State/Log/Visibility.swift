@@ -7,7 +7,7 @@ internal import Synchronization
 final class Visibility: Sendable {
     typealias Waiter = @Sendable () -> Void
 
-    /// While there are watchers, changes are committed at least this often.
+    /// While there are watchers, ``CommandEffects/CommitMode/polled`` changes are committed at least this often.
     private static let watchInterval = Duration.milliseconds(50)
 
     /// Must be a power of two. It is several times the number of entries in the largest transaction.
@@ -22,6 +22,7 @@ final class Visibility: Sendable {
         /// Callbacks for the next commit, whatever it contains, by watch ID.
         var watchers: [UInt64: Waiter] = [:]
         var nextWatchID: UInt64 = 1
+        var hasPolledChange = false
         /// When a commit last woke watchers.
         var watchersWokenAt: ContinuousClock.Instant?
         /// Whether a full disk is blocking the next commit.
@@ -63,6 +64,8 @@ final class Visibility: Sendable {
         }
     }
 
+    func recordPolledChange() { state.withLock { $0.hasPolledChange = true } }
+
     private func markChanged(_ resource: ResourceKey, in state: inout State) {
         let hash = resource.hashValue
         state.changedResourceHashes.insert(hash)
@@ -76,6 +79,7 @@ final class Visibility: Sendable {
             state.changedResourceHashes.removeAll(keepingCapacity: state.changedResourceHashes.count < Self.slotCount)
             hasUncommittedChanges.store(false, ordering: .sequentiallyConsistent)
             state.isStalled = false
+            state.hasPolledChange = false
             if !state.watchers.isEmpty { state.watchersWokenAt = .now }
             return (waiters: exchange(&state.waiters, with: []), watchers: exchange(&state.watchers, with: [:]))
         }
@@ -97,11 +101,12 @@ final class Visibility: Sendable {
     /// The log index up to which readers see every change.
     var visibleIndex: UInt64 { visibleIndexStorage.load(ordering: .sequentiallyConsistent) }
 
-    /// Whether a reader waits for a commit, or a watcher has waited long enough.
+    /// Whether a reader waits for a commit, or a watcher has waited long enough for a polled change.
     var isCommitRequested: Bool {
         state.withLock { state in
             !state.waiters.isEmpty
-                || !state.watchers.isEmpty && state.watchersWokenAt.map { $0 + Self.watchInterval <= .now } ?? true
+                || state.hasPolledChange && !state.watchers.isEmpty
+                    && state.watchersWokenAt.map { $0 + Self.watchInterval <= .now } ?? true
         }
     }
 

@@ -16,6 +16,8 @@ package struct CommandEffects: Equatable, Sendable {
         case batched
         /// No API call reads the command's changes, so it may stay uncommitted for seconds, unless a task waits for it.
         case deferred
+        /// Like `batched`, but a long poll may wait for the change, so it is committed sooner while there is one.
+        case polled
         /// The command is answered only after its commit. Used for data that is read without waiting, such as access
         /// keys, so that a new key works immediately and a revoked one fails immediately.
         case beforeResponse

@@ -46,4 +46,14 @@ struct CommitModeTests {
         harness.log.close()
         #expect(try harness.machine.committedIndex() == 4)
     }
+
+    @Test("a long poll requests a commit only for a polled change")
+    func polls() {
+        let visibility = Visibility(visibleIndex: 0)
+        _ = visibility.watch(beyond: 0) {}
+        visibility.recordApplied(1, touching: nil)
+        #expect(!visibility.isCommitRequested)
+        visibility.recordPolledChange()
+        #expect(visibility.isCommitRequested)
+    }
 }

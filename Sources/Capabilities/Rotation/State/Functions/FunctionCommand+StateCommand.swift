@@ -31,8 +31,10 @@ extension FunctionCommand: StateCommand {
         case .expireInvocation:
             CommandEffects(resource: nil, otherResources: [], permissions: .unchanged, commit: .beforeResponse)
         case .completeInvocation(_, _, let secret, _):
-            CommandEffects(resource: secret?.rawValue, otherResources: [], permissions: .unchanged, commit: .batched)
-        case .putCode, .dropUpload, .invoke, .claimInvocation, .removeInvocation, .resumeAllRotations: .none
+            CommandEffects(resource: secret?.rawValue, otherResources: [], permissions: .unchanged, commit: .polled)
+        case .invoke, .claimInvocation, .resumeAllRotations:
+            CommandEffects(resource: nil, otherResources: [], permissions: .unchanged, commit: .polled)
+        case .putCode, .dropUpload, .removeInvocation: .none
         }
     }
 
