@@ -42,7 +42,9 @@ package struct SealsCapability: Capability {
         node.member.fileVerifier.add([task.sealKeyFile, closer.closeMarker.startupFile])
         backgroundTasks = [
             Task { await task.run() },
-            Task { await closer.pollForMissedClose(as: node.member.node.id, by: node.member.node.clock) },
+            Task { [node = node.member.node] in
+                await closer.pollForMissedClose(as: node.id, by: node.clock, applier: node.applier)
+            },
         ]
     }
 

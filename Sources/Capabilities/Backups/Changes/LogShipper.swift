@@ -70,6 +70,7 @@ struct LogShipper: LeaderTask {
             else {
                 (cursor, startIndex) = (nil, visibleIndex)
                 status.reset()
+                await member.node.applier.waitForCommit(beyond: visibleIndex)
                 await state.sleep(Self.pollInterval)
                 continue
             }

@@ -79,13 +79,15 @@ package struct NodeCloser: Sendable {
         return true
     }
 
-    /// Polls the replicated state for a close that this node has missed. Runs until cancelled.
-    func pollForMissedClose(as node: NodeID, by clock: ClusterClock) async {
+    /// Watches the replicated state for a close that this node has missed. Runs until cancelled.
+    func pollForMissedClose(as node: NodeID, by clock: ClusterClock, applier: Applier) async {
         var handledNumber = closeMarker.state.number
         let task = PeriodicTask("follow 'conclave operator close'", store, logger, retryDelayMax: .seconds(1))
         await task.run(every: .milliseconds(100)) {
+            let visibleIndex = applier.visibleIndex
             let record = try SealRecord.current(in: store)
-            if let now = clock.trustedNow {
+            let trustedNow = clock.trustedNow
+            if let now = trustedNow {
                 let latestPlausibleNumber = max(UInt64(now.millisecondsSince1970), record.closeNumber)
                 if handledNumber > latestPlausibleNumber + Self.clockSkewMillisecondsMax,
                     (try? closeMarker.lowerNumber(to: latestPlausibleNumber)) != nil
@@ -93,7 +95,10 @@ package struct NodeCloser: Sendable {
                     handledNumber = latestPlausibleNumber
                 }
             }
-            guard record.closeNumber > handledNumber, record.closedNodes.contains(node) else { return }
+            guard record.closeNumber > handledNumber, record.closedNodes.contains(node) else {
+                if trustedNow != nil { await applier.waitForCommit(beyond: visibleIndex) }
+                return
+            }
             // A very recent close is left to the initiating node, which is about to send its request and needs a
             // response.
             if CloseMarker.currentCloseNumber &- record.closeNumber < 2 * Self.commitTimeoutMilliseconds { return }

@@ -38,10 +38,12 @@ final class SealTask: Sendable {
     func run() async {
         async let testLoop: Void = testPeriodically()
         await PeriodicTask("update its seals", store, logger, retryDelayMax: .seconds(2)).run {
+            let visibleIndex = member.node.applier.visibleIndex
             let didReport = try await withExclusiveAccess {
                 try await syncSharedSeals()
                 return try await reportOwnSeals()
             }
+            await member.node.applier.waitForCommit(beyond: visibleIndex)
             return didReport ? .seconds(1) : .milliseconds(250)
         }
         await testLoop

@@ -22,7 +22,10 @@ package struct CARotator: LeaderTask {
     }
 
     private func advanceIfComplete(with handle: StateHandle) async throws {
-        guard try member.store.clusterRecord()?.rotation?.phase.endsAutomatically == true else { return }
+        let visibleIndex = member.node.applier.visibleIndex
+        guard try member.store.clusterRecord()?.rotation?.phase.endsAutomatically == true else {
+            return await member.node.applier.waitForCommit(beyond: visibleIndex)
+        }
         guard let progress = try member.caRotationProgress(by: try await member.refreshView()),
             progress.phase.endsAutomatically,
             progress.isComplete

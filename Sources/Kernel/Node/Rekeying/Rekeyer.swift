@@ -26,8 +26,12 @@ package struct Rekeyer: LeaderTask {
     /// - Returns: How long to sleep before the next step.
     private func runStep(with handle: StateHandle) async throws -> Duration {
         let store = member.store
+        let visibleIndex = member.node.applier.visibleIndex
         let rekeying = try store.rekeying()
-        guard rekeying.phase != .idle, let registry = try store.clusterRegistry() else { return Self.idleInterval }
+        guard rekeying.phase != .idle, let registry = try store.clusterRegistry() else {
+            await member.node.applier.waitForCommit(beyond: visibleIndex)
+            return Self.idleInterval
+        }
         // The sweep does not wait for other nodes, so it needs no statuses.
         let statuses = rekeying.sweepCursor == nil ? try await member.refreshView().allStatuses : []
         let pendingNodes = member.nodesPendingRekey(in: rekeying, of: registry, by: statuses)

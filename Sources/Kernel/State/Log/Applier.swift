@@ -286,6 +286,20 @@ package final class Applier: Sendable {
         if let watchID = watch.id { visibility.cancel(watch: watchID) }
     }
 
+    /// Returns when a read transaction shows entries after `index`, or when the task is cancelled. It also returns after
+    /// five seconds, for an idle task whose work depends on more than the state.
+    package func waitForCommit(beyond index: UInt64) async {
+        let (events, continuation) = AsyncStream.makeStream(of: Void.self)
+        let commitWatch = watch(beyond: index) { continuation.finish() }
+        let timer = Task {
+            try? await Task.sleep(for: .seconds(5))
+            continuation.finish()
+        }
+        for await _ in events {}
+        timer.cancel()
+        cancel(commitWatch)
+    }
+
     // MARK: For the apply thread
 
     /// Takes all queued work, waiting up to `milliseconds` for some to arrive; without a limit if nil.
