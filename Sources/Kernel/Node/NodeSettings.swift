@@ -28,7 +28,7 @@ package struct NodeSettings: Sendable {
     package var reserveFreeByteCount = 0
     /// How long a write or a read is tried, over changes of leaders, in milliseconds.
     package var requestMilliseconds: UInt64 = 15_000
-    /// The driver runs many times a second, so a gap this long means that the process or its machine was frozen.
+    /// The driver runs at least twice a second, so a gap this long means that the process or its machine was frozen.
     var stallThreshold = Interval.milliseconds(2_000)
     package var proposalsMax = 16_384
     package var proposalBytesMax = 64 << 20

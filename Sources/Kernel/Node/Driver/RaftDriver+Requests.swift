@@ -17,6 +17,7 @@ extension RaftDriver {
         attempts.add(batch.proposals)
         proposeQueued()
         submitReads(batch.reads)
+        scheduleSweep()
     }
 
     /// Proposes the queued writes, unless too many are already in flight.

@@ -46,6 +46,7 @@ final class RaftDriver {
     private var timer: Scheduled<Void>?
     private var timerAt = Instant.zero
     private var sweep: RepeatedTask?
+    private var isSweepScheduled = false
 
     var reads = PendingReads<RequestInbox.ReadCompletion>()
     var attempts = OpenAttempts()
@@ -63,6 +64,8 @@ final class RaftDriver {
     private static let applyBatchByteCount = 1 << 20
     /// How often waiting requests are looked through, in milliseconds.
     private static let sweepMilliseconds: Int64 = 50
+    /// The same while no request waits. It is well below the threshold of ``checkForStall()``.
+    private static let idleSweepMilliseconds: Int64 = 500
 
     init(
         core: RaftCore, log: LogThread<PosixLogDirectory>, applier: Applier, book: ProposalTracker, intake: RequestInbox, board: NodeBoard,
@@ -91,8 +94,20 @@ final class RaftDriver {
         step(.tick)
         let bound = NIOLoopBound(self, eventLoop: eventLoop)
         sweep = eventLoop.scheduleRepeatedTask(
-            initialDelay: .milliseconds(Self.sweepMilliseconds), delay: .milliseconds(Self.sweepMilliseconds)
+            initialDelay: .milliseconds(Self.idleSweepMilliseconds), delay: .milliseconds(Self.idleSweepMilliseconds)
         ) { _ in bound.value.retryAndExpireRequests() }
+    }
+
+    /// Sweeps at the short interval until no request waits.
+    func scheduleSweep() {
+        guard !isSweepScheduled else { return }
+        isSweepScheduled = true
+        eventLoop.assumeIsolated().scheduleTask(in: .milliseconds(Self.sweepMilliseconds)) { [self] in
+            isSweepScheduled = false
+            guard !isStopped else { return }
+            retryAndExpireRequests()
+            if book.count > 0 || reads.count > 0 { scheduleSweep() }
+        }
     }
 
     /// No input is taken from now on; what waits is told so.
