@@ -21,7 +21,7 @@ struct CallProgressTests {
     @Test("a client's call first awaits its receipt, is then searched for, and finally times out")
     func ages() {
         #expect(
-            [499, 500, 19_999, 20_000].map { progress(at: 1_000_001, age: $0) } == [
+            [1_999, 2_000, 19_999, 20_000].map { progress(at: 1_000_001, age: $0) } == [
                 .awaitingReceipt, .awaitingRecord, .awaitingRecord, .finished,
             ])
     }

@@ -10,8 +10,9 @@ enum CallProgress {
     /// The call has ended. If its record is not in the trail, the node writes it from the pending copy.
     case finished
 
-    /// Both in milliseconds: how long to wait for a receipt, and for the call's own record.
-    private static let receiptTimeout: Int64 = 500
+    /// Both in milliseconds: how long to wait for a receipt, and for the call's own record. A busy node still sees a
+    /// cleared record until its next commit, about a second later.
+    private static let receiptTimeout: Int64 = 2_000
     private static let recordTimeout: Int64 = 20_000
 
     /// - Parameter recordCount: The trail's length when the change was proposed.
