@@ -3,7 +3,7 @@ internal import COpenSSL
 /// A key for HMAC-SHA-256 (FIPS 198-1). Safe from any thread.
 package struct HMACKey: Sendable, CustomStringConvertible, CustomReflectable {
     /// The precomputed inner and outer hash states, as a `shim_hmac_halves`.
-    private let hashStates: SecretBytes
+    private var hashStates: SecretBytes
 
     package init(_ key: RawSpan) {
         // A key longer than one block is replaced by its hash.
@@ -24,6 +24,13 @@ package struct HMACKey: Sendable, CustomStringConvertible, CustomReflectable {
     }
 
     package init(_ key: SecretBytes) { self.init(key.bytes) }
+
+    /// See ``SecretBytes/forCaching()``.
+    package func forCaching() -> HMACKey {
+        var key = self
+        key.hashStates = hashStates.forCaching()
+        return key
+    }
 
     /// Returns the HMAC of `data` followed by `suffix`.
     package func authenticate(_ data: RawSpan, _ suffix: RawSpan = RawSpan()) -> Digest {

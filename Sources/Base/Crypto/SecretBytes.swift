@@ -14,14 +14,18 @@ package final class SecretBytes: @unchecked Sendable, CustomStringConvertible, C
     /// Number of bytes.
     package let count: Int
     private let storage: UnsafeMutableRawBufferPointer
-    private let isLocked: Bool
+    let isLocked: Bool
 
     /// Takes `count` bytes of memory and lets `body` fill all of them.
     ///
     /// - Parameter body: Writes the content; what it leaves unwritten is zero.
-    package init(count: Int, initializingWith body: (UnsafeMutableRawBufferPointer) throws -> Void) rethrows {
+    package convenience init(count: Int, initializingWith body: (UnsafeMutableRawBufferPointer) throws -> Void) rethrows {
+        try self.init(count: count, mayLock: true, initializingWith: body)
+    }
+
+    private init(count: Int, mayLock: Bool, initializingWith body: (UnsafeMutableRawBufferPointer) throws -> Void) rethrows {
         self.count = count
-        var isLocked = count > 0 && count <= Self.lockedCountMax && LockedArena.isReady
+        var isLocked = mayLock && count > 0 && count <= Self.lockedCountMax && LockedArena.isReady
         var memory = isLocked ? shim_secure_malloc(count) : nil
         if memory == nil {
             // A full arena costs the lock on this one value, not the request.
@@ -48,6 +52,13 @@ package final class SecretBytes: @unchecked Sendable, CustomStringConvertible, C
     /// `count` bytes from the system's random generator.
     package static func random(count: Int) -> SecretBytes {
         SecretBytes(count: count) { SecureRandom.fill($0) }
+    }
+
+    /// Returns the bytes for a cache that callers can fill. Once half of the locked arena is used, that is a copy in ordinary memory,
+    /// so that the cluster's long-lived keys always find room.
+    package func forCaching() -> SecretBytes {
+        guard isLocked, CRYPTO_secure_used() > LockedArena.byteCount / 2 else { return self }
+        return SecretBytes(count: count, mayLock: false) { copy in withUnsafeBytes { copy.copyMemory(from: $0) } }
     }
 
     deinit {
@@ -81,11 +92,11 @@ package final class SecretBytes: @unchecked Sendable, CustomStringConvertible, C
 /// OpenSSL's locked memory for keys, made at the first use of a key.
 enum LockedArena {
     /// Size of the arena, in bytes: room for 65,536 keys, or for 16,384 if the process may not lock that much.
-    static var byteCount: Int {
+    static let byteCount: Int = {
         var limit = rlimit()
         getrlimit(__rlimit_resource_t(__RLIMIT_MEMLOCK.rawValue), &limit)
         return limit.rlim_cur >= 4 << 20 ? 4 << 20 : 1 << 20
-    }
+    }()
     /// Smallest piece handed out, in bytes: one 256-bit key.
     static let pieceByteCountMin = 32
 

@@ -48,7 +48,7 @@ final class SigningKeyCache: Sendable {
         {
             return cached
         }
-        let key = derive()
+        let key = derive().forCaching()
         counts.withLocal { $0.derivations += 1 }
         let otherDayKey = entries.value(for: id) { $0.belongs(to: accessKey) }?.keysByDay.first { $0.day != day }
         entries.insert(Entry(accessKey, keysByDay: [(day, key)] + (otherDayKey.map { [$0] } ?? [])), for: id)

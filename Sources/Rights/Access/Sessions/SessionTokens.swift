@@ -136,7 +136,7 @@ package final class SessionTokens: Sendable {
         guard let contents, contents.accessKeyID == accessKeyID, key.isValid(for: contents.session) else { return nil }
         let principal = Principal(
             .session(contents.session), in: contents.account, accessKeyID: accessKeyID, partition: partition)
-        return AccessKey(secret: key.secretAccessKey(salt.span.bytes), of: principal, generation: 0)
+        return AccessKey(secret: key.secretAccessKey(salt.span.bytes).forCaching(), of: principal, generation: 0)
     }
 
     private func decryptPayload(_ token: RawSpan, _ salt: [UInt8], _ key: SessionKey) -> [UInt8]? {
