@@ -88,7 +88,10 @@ extension AccountView {
         _ secret: SecretReference, at address: SecretAddress, attemptsLeft: Int,
         _ command: @escaping @Sendable (SecretReference) -> Command
     ) throws(StateFailure) -> Reply<Outcome> {
-        try propose(command(secret), in: address.key.account).flatMap { outcome throws(StateFailure) in
+        let proposal = propose(command(secret), in: address.key.account)
+        // An address with a suffix, as every authorized one has, cannot name the replacement of its secret.
+        if address.suffix != nil { return proposal }
+        return try proposal.flatMap { outcome throws(StateFailure) in
             guard case .failed(.secretNotFound) = outcome, attemptsLeft > 1 else { return .now(outcome) }
             return try require(address).flatMap { record throws(StateFailure) in
                 guard record.reference != secret else { return .now(outcome) }
