@@ -53,6 +53,7 @@ extension RaftCore {
             return
         }
         var group: [Proposal] = []
+        group.reserveCapacity(batch.count)
         var groupBytes = 0
         for var proposal in batch {
             let byteCount = proposal.command.payload.count
@@ -107,6 +108,7 @@ extension RaftCore {
         guard leadership.takes(forward, from: node, max: settings.limits.forwardOriginsMax) || isPlanted(.forwardTakenTwice)
         else { return }
         var items: [ForwardReply.Item] = []
+        items.reserveCapacity(forward.proposals.count)
         for proposal in forward.proposals {
             do throws(Refusal) {
                 let id = try appendCommand(proposal.command, before: proposal.deadline)

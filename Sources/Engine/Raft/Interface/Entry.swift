@@ -1,5 +1,8 @@
 /// One entry of the replicated log.
 package struct Entry: Hashable, Sendable {
+    /// The most entries for which a batch reserves room in advance. A limit on its bytes may end it early.
+    package static let reservedCountMax = 64
+
     package enum Body: Hashable, Sendable {
         /// The first entry of a leader's term: committing it commits everything before it (thesis §3.6.2, §6.4).
         case noop

@@ -44,7 +44,7 @@ struct UnstableTail: Sendable {
         var found: [Entry] = []
         var byteCount = 0
         var position = Int(first.distance(from: start))
-        found.reserveCapacity(min(items.count, 64))
+        found.reserveCapacity(min(items.count, Entry.reservedCountMax))
         while position < items.count, byteCount < byteCountMax {
             let entry = items[position].entry
             found.append(entry)

@@ -75,7 +75,7 @@ struct TailCache {
 
     func entries(from first: LogIndex, through last: LogIndex, byteCountMax: Int) -> [Entry]? {
         var part: [Entry] = []
-        part.reserveCapacity(Int(min(last.distance(from: first), 63)) + 1)
+        part.reserveCapacity(min(Int(clamping: last.distance(from: first.previous)), Entry.reservedCountMax))
         var byteCount = 0
         /// Whether more is wanted.
         func add(_ entries: ArraySlice<Entry>) -> Bool {

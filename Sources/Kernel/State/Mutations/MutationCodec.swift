@@ -18,7 +18,7 @@ extension Mutation {
 
     /// Returns the plaintext that the log encrypts.
     package func encode() -> [UInt8] {
-        var writer = [UInt8](capacity: origin == nil ? 768 : 1_280)
+        var writer = [UInt8](capacity: origin == nil ? 768 : 2_560)
         if let origin, level >= .v0_5 {
             writer.write(Self.originPrefix)
             origin.write(to: &writer)
