@@ -65,7 +65,7 @@ extension Call {
 final class SecretResource: CapabilityResource {
     let target: SecretTarget
     let attributes: ParsedSecretAttributes?
-    /// The record that authorization has read, so that a write need not decrypt it again.
+    /// The head of the record that authorization has read, so that a write need not decrypt it again.
     let record: SecretRecord?
     private let id: String
 

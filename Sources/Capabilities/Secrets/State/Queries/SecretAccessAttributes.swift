@@ -59,18 +59,23 @@ extension SecretQueries {
 
     typealias RecordAndAttributes = (record: SecretRecord, attributes: SecretAccessAttributes)
 
-    /// Like ``accessAttributes(of:)``, but also returns the record that they were read from.
+    /// Like ``accessAttributes(of:)``, but also returns their record, without its description and versions.
     func recordAndAttributes(at address: SecretAddress) throws -> RecordAndAttributes? {
         try store.environment.read { txn in
-            let requestedRecord = try record(address.key, in: txn)
+            let requestedRecord = try selection(
+                row: StateKeys.secret(address.key).span.bytes, VersionSelector(), expecting: address.key.name, in: txn)?
+                .head
             guard
                 let loadedRecord = try requestedRecord
-                    ?? firstSecretRow(in: txn).flatMap({ try record(row: $0, in: txn) })
+                    ?? firstSecretRow(in: txn).flatMap({
+                        try selection(row: $0.span.bytes, VersionSelector(), expecting: nil, in: txn)?.head
+                    })
             else {
                 return nil
             }
             let attributes = try accessAttributes(of: loadedRecord, in: txn)
-            return requestedRecord != nil && (address.suffix == nil || address.suffix == loadedRecord.suffix)
+            return requestedRecord?.key == address.key
+                && (address.suffix == nil || address.suffix == loadedRecord.suffix)
                 ? (loadedRecord, attributes) : nil
         }
     }

@@ -112,7 +112,7 @@ extension SecretQueries {
         }
     }
 
-    private func selection(
+    func selection(
         row key: RawSpan, _ selector: VersionSelector, expecting name: SecretName?, in txn: borrowing ReadTransaction
     ) throws -> VersionSelection? {
         let table = store.tables.secrets
