@@ -50,10 +50,10 @@ package struct WhoamiCommand: AsyncParsableCommand {
                 format == .json
                     ? JSONText.line(report) : Self.text(report, at: client.currentEndpoint(for: "secretsmanager")))
         }
-        let arn = try await client.callerARN()
-        report.arn = arn.description
-        report.account = arn.account
-        guard arn.resource.hasPrefix("assumed-role/") else { return }
+        let arn = try await client.callerARN(as: String.self)
+        report.arn = arn
+        report.account = ARN(arn)?.account
+        guard ARN(arn)?.resourcePath[0] == "assumed-role" else { return }
         do { report.access = try await OwnAccessReport(asking: client) } catch {
             FileHandles.printToStandardError("Warning: cannot show your teams and grants: \(error)")
         }

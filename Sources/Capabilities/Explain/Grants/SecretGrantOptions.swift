@@ -148,7 +148,7 @@ struct SecretGrantOptions: ParsableArguments {
                 "sessions of a role have no ${aws:username}; for the person who signs in, use ${aws:SourceIdentity}")
         }
         let client = try options.client(retryPolicy: .conflicts)
-        let caller = try await client.callerARN()
+        let caller = try await client.callerARN(as: ARN.self)
         return (
             Grantee(kind: kind, name: trust?.roleName ?? (role + user + group)[0], client: client),
             SecretGrant(access: access, pattern: pattern, partition: caller.partition, account: caller.account),

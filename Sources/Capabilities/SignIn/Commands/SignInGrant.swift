@@ -164,7 +164,7 @@ struct GrantOptions: ParsableArguments {
     func makeGrant(_ settings: SignInSettings, requiresSecondFactor: Bool, by client: APIClient) async throws
         -> TrustGrant
     {
-        let caller = try await client.callerARN()
+        let caller = try await client.callerARN(as: ARN.self)
         let provider = settings.providerARN(account: caller.account, partition: caller.partition)
         return TrustGrant(grantee: grantee, providerARN: provider, requiresSecondFactor: requiresSecondFactor)
     }

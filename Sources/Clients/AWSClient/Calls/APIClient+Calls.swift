@@ -1,5 +1,5 @@
 package import Crypto
-package import Encodings
+internal import Encodings
 package import HTTPClient
 package import JSON
 internal import NIOCore
@@ -117,9 +117,9 @@ extension APIClient {
     }
 
     /// Returns the ARN of the identity that signs the calls. Requires no permissions.
-    package func callerARN() async throws -> ARN {
+    package func callerARN<Form: LosslessStringConvertible>(as _: Form.Type) async throws -> Form {
         let answer = try await query(Self.callerIdentityForm, of: "sts", isIdempotent: true)
-        guard let arn = answer.text("Arn").flatMap(ARN.init) else {
+        guard let arn = answer.text("Arn").flatMap(Form.init) else {
             throw ClientFailure("the answer of \(currentEndpoint(for: "sts").url) names no caller; check the endpoint")
         }
         return arn
