@@ -46,7 +46,4 @@ package struct IdentityFailure: Error, Equatable, Sendable {
     static let invalidMarker = IdentityFailure(.validationError, "Invalid Marker.")
     /// The double space matches AWS's message.
     static let unreadableARN = IdentityFailure(.validationError, "Invalid ARN:  Could not be parsed!")
-    static func invalidARN(_ text: String) -> Self {
-        Self(.invalidInput, "Invalid ARN provided in the request: \(text)")
-    }
 }

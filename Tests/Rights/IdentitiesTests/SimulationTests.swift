@@ -26,16 +26,23 @@ struct SimulationTests {
         try #require(try fixture.iam.simulate(simulation, .whole).elements.first)
     }
 
-    @Test(arguments: ["123456789012", "arn:aws:iam::123456789012", "urn:aws:iam::123456789012:root"])
-    func `a malformed owner or caller is refused`(text: String) {
-        var simulation = Self.makeSimulation(resources: [Example.arn("user/ann")])
-        simulation.resourceOwner = text
-        #expect(throws: IdentityFailure.invalid("'\(text)' is not a valid as a Resource Owner.")) {
-            try Self.firstResult(simulation)
+    @Test(arguments: [
+        ("123456789012", true), ("arn:aws:iam::123456789012", true), ("ann", true),
+        ("210987654321", false), ("arn:aws:iam::210987654321", false),
+    ])
+    func `an owner or caller without a complete ARN still has an account`(text: String, isOwn: Bool) throws {
+        let allow = #"{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Action":"*","Resource":"*"}]}"#
+        for member in [\Simulation.resourceOwner, \.callerARN] {
+            var simulation = Self.makeSimulation(documents: [allow], resources: [Example.arn("user/ann")])
+            simulation[keyPath: member] = text
+            #expect(try Self.firstResult(simulation).resourceResults[0].decision == (isOwn ? .allowed : .implicitDeny))
         }
-        simulation.resourceOwner = nil
-        simulation.callerARN = text
-        #expect(throws: IdentityFailure.invalid("Invalid ARN provided in the request: \(text)")) {
+    }
+
+    @Test func `a malformed owner is refused for a resource that names no account`() {
+        var simulation = Self.makeSimulation(resources: ["arn:aws:s3:::bucket"])
+        simulation.resourceOwner = "ann"
+        #expect(throws: IdentityFailure.invalid("'ann' is not a valid as a Resource Owner.")) {
             try Self.firstResult(simulation)
         }
     }

@@ -52,22 +52,22 @@ struct SimulationEvaluator: Sendable {
         callerPolicies = CallerPolicies(
             identity: PolicySet(identityPolicies.map(\.policy)), permissionsBoundary: boundarySet)
         self.boundaryPolicies = boundarySet.map { CallerPolicies(identity: $0) }
-        if let arn = simulation.callerARN, ARN(arn) == nil { throw .invalidARN(arn) }
-        caller = .identity(
-            arn: simulation.callerARN ?? principal.arn ?? "arn:\(account.partition):iam::\(account.account):user/",
-            id: principal.id)
+        // Unless its ARN is complete, the caller is an unnamed user, by default of the account that is simulated.
+        let callerARN = simulation.callerARN ?? principal.arn ?? ""
+        let unnamedUser = "arn:\(account.partition):iam::\(Self.account(in: callerARN) ?? account.account):user/"
+        caller = .identity(arn: ARN(callerARN) == nil ? unnamedUser : callerARN, id: principal.id)
         context = simulation.context.merging(principal.contextValues) { given, _ in given }
 
-        let owner = simulation.resourceOwner ?? "arn:\(account.partition):iam::\(account.account):root"
+        let owner = simulation.resourceOwner ?? account.account
         resources = try (simulation.resources.isEmpty ? ["*"] : simulation.resources).map {
             text throws(IdentityFailure) in
             if text == "*" { return (text, .any(in: account.account)) }
-            guard let ownerAccount = ARN(owner)?.account else {
+            guard let name = ResourceName(arn: text, owner: Self.account(in: owner)) else {
+                throw IdentityFailure(.invalidInput, "ResourceNames are not in a valid ARN format: \(text).")
+            }
+            guard !name.account.isEmpty else {
                 // The wording is AWS's.
                 throw IdentityFailure(.invalidInput, "'\(owner)' is not a valid as a Resource Owner.")
-            }
-            guard let name = ResourceName(arn: text, owner: ownerAccount) else {
-                throw IdentityFailure(.invalidInput, "ResourceNames are not in a valid ARN format: \(text).")
             }
             return (text, name)
         }
@@ -78,6 +78,12 @@ struct SimulationEvaluator: Sendable {
         } catch {
             throw IdentityFailure(.invalidInput, error.appendingExplanation("Invalid Resource Policy."))
         }
+    }
+
+    /// Accepts an account ID, or an ARN that may end after its account.
+    private static func account(in text: String) -> String? {
+        if text.utf8.count == 12, UInt64(text) != nil { return text }
+        return ARN.fields(ofPattern: text).dropFirst(4).first.flatMap { $0.isEmpty ? nil : $0 }
     }
 
     private static func parsePolicy(_ document: String, _ name: String) throws(IdentityFailure) -> Policy {
@@ -172,7 +178,9 @@ struct SimulatedPrincipal {
     init() {}
 
     init(_ arn: String, in account: AccountIdentities) throws(IdentityFailure) {
-        guard let parts = arn == "*" ? [] : ARN(arn)?.resource.split(separator: "/") else { throw .invalidARN(arn) }
+        guard let parts = arn == "*" ? [] : ARN(arn)?.resource.split(separator: "/") else {
+            throw IdentityFailure(.invalidInput, "Invalid ARN provided in the request: \(arn)")
+        }
         guard let name = parts.last, parts.count > 1 else {
             throw IdentityFailure(
                 .invalidInput, "Invalid Entity Arn: \(arn) does not clearly define entity type and name.")
