@@ -89,7 +89,7 @@ class CountedNode:
             # The node soon closes a connection that has sent no request.
             self._connections[-1].exchange(self._request("GetSecretValue"))
 
-    def send_burst(self, operation: str) -> None:
+    def send_burst(self, operation: str, is_warm_up: bool) -> None:
         requests = [self._request(operation) for _ in self._connections]
         self._node.pause()
         try:
@@ -98,7 +98,9 @@ class CountedNode:
         finally:
             self._node.resume()
         for connection in self._connections:
-            if (answer := connection.read_answer()).status != 200:
+            answer = connection.read_answer()
+            # The first requests may time out while valgrind translates their code.
+            if answer.status != 200 and not (is_warm_up and answer.status >= 500):
                 raise LoadFailed(f"{operation} failed under valgrind: {answer}")
 
     def count(self) -> tuple[int, float]:
@@ -115,8 +117,8 @@ def measure_instructions(
     tool = Valgrind(place)
     nodes: list[CountedNode] = []
 
-    def run(operation: str, bursts: int) -> list[tuple[int, float]]:
-        alternate(nodes, lambda node: node.send_burst(operation), bursts)
+    def run(operation: str, bursts: int, is_warm_up: bool = False) -> list[tuple[int, float]]:
+        alternate(nodes, lambda node: node.send_burst(operation, is_warm_up), bursts)
         time.sleep(SETTLE_SECONDS)
         return [node.count() for node in nodes]
 
@@ -128,7 +130,7 @@ def measure_instructions(
         for node in nodes:
             node.connect(stack)
         for operation in OPERATIONS:
-            run(operation, WARM_UP_BURSTS)
+            run(operation, WARM_UP_BURSTS, is_warm_up=True)
         time.sleep(IDLE_SECONDS)
         idle_rates = [count / seconds for count, seconds in map(CountedNode.count, nodes)]
         for operation in OPERATIONS:
