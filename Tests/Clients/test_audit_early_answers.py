@@ -13,7 +13,7 @@ from harness.syncs import failing_syncs
 from support.admin import run_admin
 from support.audit import AUDITED, records, verification_results, wait_until_anchored
 from support.cluster import Cluster
-from support.marks import LONG
+from support.marks import LONG, long_cases
 from support.metrics import metrics
 from support.node import Node
 from support.waiting import wait_for
@@ -191,7 +191,7 @@ WAITING_CALLS = {
 }
 
 
-@pytest.mark.parametrize("call", WAITING_CALLS)
+@pytest.mark.parametrize("call", ["shortened record", "access key", *long_cases("refusal", "read", "session")])
 def test_other_calls_wait_for_the_trail(next_sync_fails, call):
     node, _ = next_sync_fails
     assert not metrics(node)["conclave_audit_failing"]

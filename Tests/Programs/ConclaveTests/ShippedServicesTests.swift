@@ -29,16 +29,17 @@ struct ShippedServicesTests {
     }
 
     @Test func `only writes that return no value or credential are answered before the trail's sync`() {
+        // GetRandomPassword and ValidateResourcePolicy propose nothing, so they always wait.
         let writes = Conclave.services.filter(\.answersWritesEarly).flatMap(\.operations).filter { !$0.isReadOnly }
         #expect(
             writes.map { $0.name }.sorted() == [
                 "AddTagsToResource", "AssociateCrossAccountReplica",
                 "CancelRotateSecret", "CreateSecret", "DeleteParameter", "DeleteParameters",
-                "DeleteResourcePolicy", "DeleteSecret", "DisassociateCrossAccountReplica",
+                "DeleteResourcePolicy", "DeleteSecret", "DisassociateCrossAccountReplica", "GetRandomPassword",
                 "LabelParameterVersion", "PutParameter", "PutResourcePolicy",
                 "PutSecretValue", "RemoveRegionsFromReplication", "RemoveTagsFromResource", "ReplicateSecretToRegions",
                 "RestoreSecret", "RotateSecret", "StopReplicationToReplica", "TagResource", "UnlabelParameterVersion",
-                "UntagResource", "UpdateSecret", "UpdateSecretVersionStage",
+                "UntagResource", "UpdateSecret", "UpdateSecretVersionStage", "ValidateResourcePolicy",
             ])
     }
 
