@@ -58,6 +58,27 @@ struct KeyLifecycleTests {
         #expect(try await service.ok("GetSecretValue", ["SecretId": "s"]).string("SecretString") == "value")
     }
 
+    /// Release 0.10.0 stored a principal with a colon in its path that way.
+    @Test func `a grant that holds its principal's ARN is listed for that principal`() async throws {
+        let creation = try await service.query(
+            "Action=CreateUser&Version=2010-05-08&UserName=ann&Path=%2Fa%3Ab%2F", service: "iam")
+        let user = try #require(creation.element("Arn"))
+        var grant = KeyGrant(
+            key: key.id, issuer: key.id.account, createdAt: service.now, grantee: user,
+            scope: KeyGrant.Scope(operations: ["Decrypt"], constraint: nil))
+        grant.id = "older"
+        grant.retiringPrincipal = user
+        let stored = try service.store.kms.key(.key(key.id))
+        let change = ChangeKeys(basis: try #require(stored).basis, changes: [.grant(grant)])
+        _ = try await service.services.stateHandle.proposeAndWait(.changeKeys(change), in: key.id.account)
+        for answer in [
+            try await service.kms("ListGrants", ["KeyId": arn, "GranteePrincipal": user]),
+            try await service.kms("ListRetirableGrants", ["RetiringPrincipal": user]),
+        ] {
+            #expect(answer.list("Grants").map { $0["GrantId"] as? String } == ["older"])
+        }
+    }
+
     @Test func `a deleted key leaves no rows, and no other key decrypts its secret`() async throws {
         try await callKMS("RotateKeyOnDemand")
         try await callKMS("CreateGrant", ["GranteePrincipal": TestService.account, "Operations": ["Decrypt"]])
