@@ -27,3 +27,13 @@ def test_empty_search_gives_hints_only_for_the_filters_used(own_node):
         assert given in (hint := search(given, "anne")) and other not in hint
     assert "GetRandomPassword" in search("--since", "1w", "--action", "GetRandomPassword")
     assert search("--until", "1w") == "No record matches.\n"
+
+
+@LONG
+def test_malformed_secret_gets_a_warning(own_node):
+    arn = "arn:aws:secretsmanager:us-east-1:123456789012:secret:db-AbCdEf"
+    malformed = [arn + " ", arn + ":", arn.replace("us-east-1", ""), arn.replace("us-east-1:", ""), "arn:aws", "db "]
+    valid = [arn, "db", "ssm:/db", "arn:*:db", "arn:aws:ssm:us-east-1:123456789012:parameter/db"]
+    for text in malformed + valid:
+        done = conclave("audit", "search", "--data-dir", own_node.data, "--secret", text)
+        assert (done.returncode, done.stderr.count("not a valid name or ARN")) == (0, int(text in malformed)), text

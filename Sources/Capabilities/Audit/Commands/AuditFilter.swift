@@ -1,5 +1,7 @@
 internal import ArgumentParser
+internal import AuditTrail
 internal import CommandLine
+internal import Encodings
 
 /// The options that filter audit records. A repeated filter matches any of its values.
 struct AuditFilter: ParsableArguments {
@@ -55,9 +57,22 @@ struct AuditFilter: ParsableArguments {
         if !(secret + principal).isEmpty { FileHandles.printToStandardError(noMatchText) }
     }
 
+    private static func isMalformed(secret text: String) -> Bool {
+        if text.contains(where: \.isWhitespace) { return true }
+        guard text.hasPrefix("arn:"), !TextPattern.hasWildcard(text) else { return false }
+        guard let arn = ARN(text), !arn.partition.isEmpty, !arn.service.isEmpty else { return true }
+        guard let fieldCount = ["secretsmanager": 2, "ssm": 1][arn.service] else { return false }
+        return arn.region.isEmpty || arn.account.isEmpty || arn.resourceFields.count != fieldCount
+    }
+
     /// - Throws: If an option is invalid. This check runs before any node is contacted.
     func makeSearch(_ order: SearchAuditRecords.Order) throws -> SearchAuditRecords {
         let secret = secret.map { NameSelection($0).patternText }
+        for text in secret where Self.isMalformed(secret: text) {
+            FileHandles.printToStandardError(
+                "Warning: --secret \(text.debugDescription) is not a valid name or ARN; check its spaces, colons and region"
+            )
+        }
         var search = SearchAuditRecords(
             principal: principal.first, secret: secret.first, action: action.first, outcome: outcome.first,
             requestId: requestId.first)
