@@ -21,13 +21,13 @@ COLON_SPLIT = re.compile(
     rf"|(?:\barn|ARN)\??(?:\.utf8)?\.(?:\w*[iI]ndex\w*|\w*Range|prefix|drop)\b[^\n]{{0,20}}{COLON}"
 )
 MESSAGE = (
-    r'(?:(?i:message|description|reason|refusal|error|failure|stderr|warning)(?:Text|Line)?|\bdetail|"\\\(\w+\)")'
+    r'(?:(?i:message|description|reason|refusal|error|failure|stderr|warning)(?:Text|Line)?|\bdetail|finding\.text\)"|"\\\(\w+\)")'
     r'(?:\??\.(?:text|utf8|lowercased\(\)|toLowerCase\(\))| \?\? ""\))*'
 )
 SEARCH = r"\.(?:contains|has(?:Prefix|Suffix)|starts|\w*Range|match|\w+Match|includes|(?:starts|ends)With|indexOf)\("
 WORDS = r'"[^"\n]*\b[a-zA-Z]+ [a-z]'
 MESSAGE_SEARCH = re.compile(
-    rf'{MESSAGE}\??\s*(?:{SEARCH}(?!"[.?]"\))|\.split\(|[!=]==? (?:{WORDS}|[A-Z]\w*\.[\w.]*(?i:message|error|text)\b))'
+    rf'{MESSAGE}\??\s*(?:{SEARCH}(?!"[.?]"\))|\.split\b|[!=]==? (?:{WORDS}|[A-Z]\w*\.[\w.]*(?i:message|error|text)\b))'
     rf"|{SEARCH}\s*(?:\w+: )?{WORDS}|\.(?:test|exec)\([\w.]*{MESSAGE}\)"
 )
 CHECKS = {

@@ -101,6 +101,18 @@ def test_directory_can_be_reused_after_a_crash(dev: Callable[..., Dev], tmp_path
 
 
 @LONG
+def test_removed_node_is_reported_with_the_remedy(dev: Callable[..., Dev], tmp_path: Path) -> None:
+    directory = tmp_path / "cluster"
+    first = dev("--directory", directory, "--nodes", "3", "--no-runner")
+    region = first.environment_file.parent
+    remove = ("cluster", "remove", "--node", "3", "--data-dir", region / "node-1" / "data")
+    wait_for(lambda: conclave(*remove).returncode == 0, START_SECONDS, "the removal")
+    wait_for(lambda: list(region.glob("node-*/data/removed")), STOP_SECONDS, "the marker file")
+    assert first.end() == 0
+    assert "the cluster has removed node" in refusal(conclave("dev", "--directory", directory, "--no-runner"))
+
+
+@LONG
 def test_audit_trail_stays_on_until_it_is_turned_off(dev: Callable[..., Dev], tmp_path: Path) -> None:
     directory = tmp_path / "cluster"
 

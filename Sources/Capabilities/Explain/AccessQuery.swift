@@ -68,7 +68,7 @@ package struct AccessAnswer: Codable, Equatable, Sendable {
     /// The statement that decided, if any.
     package var decidedBy: Statement?
     /// Sentences on what would change the decision, closest match first.
-    package var changes: [String] = []
+    package var changes: [Advice] = []
     /// Additional remarks about the answer, as sentences.
     package var notes: [String] = []
     /// Condition keys that the policies use and that only a real request has.

@@ -65,21 +65,21 @@ struct DecisionExplainer {
 
     // MARK: What would change the decision
 
-    var suggestedChanges: [String] {
+    var suggestedChanges: [Advice] {
         switch explanation.decision {
-        case .allowed: return grantRemovalNotes + explanation.statements.compactMap(inactiveDenyNote)
+        case .allowed: return (grantRemovalNotes + explanation.statements.compactMap(inactiveDenyNote)).map(Advice.init)
         case .tooCostly: return []
-        case .explicitlyDenied: return AdviceText.changes(of: steps)
+        case .explicitlyDenied: return Advice.changes(of: steps)
         case .implicitlyDenied(lacking: let kind):
             let kinds = kind == .identity && isSameAccount ? [.identity, .resource] : [kind]
             let candidates = explanation.statements.filter { $0.isAllow && kinds.contains($0.reference.kind) }
-            return GrantAdvisor(explainer: self).teamNotes + candidates.compactMap(nearMissNote)
-                + AdviceText.changes(of: steps)
+            return (GrantAdvisor(explainer: self).teamNotes + candidates.compactMap(nearMissNote)).map(Advice.init)
+                + Advice.changes(of: steps)
         }
     }
 
     /// The changes that together would allow the request.
-    var steps: [String] {
+    var steps: [Advice] {
         explanation.decision.isAllowed || explanation.decision == .tooCostly ? [] : AccessAdvisor(explainer: self).steps
     }
 

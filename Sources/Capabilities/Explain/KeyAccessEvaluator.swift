@@ -125,17 +125,17 @@ struct KeyAccessEvaluator {
                 keyAnswer.notes = []
                 keyAnswer.missingContext = []
                 keyAnswer.reason = keyAnswer.allowed ? "That is allowed." : "That is refused."
-                keyAnswer.changes =
-                    keyAnswer.allowed
-                    ? []
-                    : ["Both the caller's policies and the key's must allow it; the key's account can see the key's."]
+                let step =
+                    "Both the caller's policies and the key's must allow it; the key's account can see the key's."
+                keyAnswer.changes = keyAnswer.allowed ? [] : [Advice(step)]
             }
             keyAnswer.reason = "It needs \(action.name) on \(keyLabel), \(key.arn). \(keyAnswer.reason)"
             keyAnswer.action = allowedAnswer.action
             keyAnswer.resource = allowedAnswer.resource
             // The advice may follow a reason that does not name the key.
-            keyAnswer.changes = keyAnswer.changes.map {
-                $0.replacing(QueriedResource(key).policyLabel, with: "the policy of the key \(key.arn)")
+            for index in keyAnswer.changes.indices {
+                keyAnswer.changes[index].text.replace(
+                    QueriedResource(key).policyLabel, with: "the policy of the key \(key.arn)")
             }
             if !keyAnswer.allowed { refusal = refusal?.addingKeySteps(keyAnswer.steps) ?? keyAnswer }
             combinedAnswer.notes.append(keyAnswer.reason)
@@ -207,7 +207,7 @@ struct KeyAccessEvaluator {
         }
         let remedy = key.record.state == .disabled ? "Enable it" : "Cancel its deletion, then enable it"
         let step = "\(remedy): " + AWSCommand.text("kms", "enable-key", "--key-id", key.arn)
-        return answer.allowed ? answer.refused("The key \(failure)", step) : answer.addingSteps([step])
+        return answer.allowed ? answer.refused("The key \(failure)", step) : answer.addingSteps([Advice(step)])
     }
 }
 
@@ -218,7 +218,7 @@ extension AccessAnswer {
         answer.decision = .implicitDeny
         answer.reason = reason
         answer.decidedBy = nil
-        answer.changes = [change]
+        answer.changes = [Advice(change)]
         return answer
     }
 }

@@ -56,12 +56,13 @@ struct SignInEvaluator {
             answer.reason =
                 "\(place) \(answer.allowed ? "admits them, and nothing forbids it." : "forbids it. A Deny overrides any Allow.")"
                 .capitalizingFirstLetter
-            answer.changes = answer.allowed ? [] : ["\(AdviceText.exclusion)person from \(place)."]
+            answer.changes =
+                answer.allowed ? [] : [Advice(kind: .exclusion, text: "Exclude only this person from \(place).")]
             return answer
         }
         answer.reason = "No statement of \(Self.policyLabel) admits them."
-        answer.changes += Self.explainUnmatchedGrants(answer.statements, trustCheck, issuer: issuer, conditionValue)
-        answer.changes.append(grantAdvice)
+        let notes = Self.explainUnmatchedGrants(answer.statements, trustCheck, issuer: issuer, conditionValue)
+        answer.changes += (notes + [grantAdvice]).map(Advice.init)
         return answer
     }
 

@@ -1,4 +1,3 @@
-internal import AWSClient
 internal import CommandLine
 internal import Crypto
 internal import FoundationEssentials
@@ -182,9 +181,8 @@ struct LocalNode: Sendable {
 
     /// Explains why the node exited before it served.
     var startupFailureMessage: String {
-        let output = logTail
-        guard ErrorPhrase.nodeRemoved.occurs(in: output) else {
-            let reason = output.split(separator: "\n").last.map { ": \($0)" } ?? ""
+        guard access(directory.removedMarkerFile, F_OK) == 0 else {
+            let reason = logTail.split(separator: "\n").last.map { ": \($0)" } ?? ""
             return "node \(number) ended as it started\(reason)"
         }
         return

@@ -98,13 +98,15 @@ struct SecretRotate: AsyncParsableCommand {
         }
         let newVersion = UUID().uuidString.lowercased()
         var answer = try await rotate(to: newVersion)
-        // An unfinished rotation resumes with its own token.
-        if ErrorPhrase.rotationUnfinished.occurs(in: answer.message) {
+        // An unfinished rotation resumes with its own token. Any other invalid request is refused again.
+        if answer.code == "InvalidRequestException" {
             let pendingVersion = SecretMetadata(try await secret.call("DescribeSecret")).pendingVersion
             answer = try await rotate(to: pendingVersion ?? newVersion)
         }
         // Like AWS, RotateSecret reports a missing function as one that it may not invoke.
-        if let function, ErrorPhrase.cannotInvoke.occurs(in: answer.message) {
+        if let function, answer.code == SingleSecretClient.accessDeniedCode,
+            try await !client.lacksPermission("secretsmanager:RotateSecret", on: id)
+        {
             let lookup = try? await client.lambda(.GET, "/\(function.percentEncoded)/configuration")
             guard lookup?.status != 404 else {
                 throw CommandFailure("there is no function '\(function)'; 'conclave function list' shows the functions")

@@ -71,13 +71,7 @@ struct NodeProcess {
         await node.member.close()
 
         if processEvents.stopCause == .closed { try ProcessRestart.restartNow() }
-        if case .node = processEvents.stopCause {
-            // Best effort: without the marker file, the other nodes report the removal again at the next start.
-            if try store.node(identity.node)?.state != .active {
-                try? TextFile.write("", to: directory.removedMarkerFile)
-            }
-            try setAsideRemovedNodeData()
-        }
+        if case .node = processEvents.stopCause { try recordRemoval() }
         logger.notice("stopped")
     }
 
@@ -203,8 +197,11 @@ struct NodeProcess {
     // MARK: Removed nodes
 
     private func refuseIfRemoved(_ node: NodeID, _ store: StateStore) throws {
-        guard let record = try store.node(node), record.state != .active, try !canStillVote(node, store) else { return }
-        try setAsideRemovedNodeData()
+        guard let record = try store.node(node) else { return }
+        // A peer's report that this node's own state does not confirm must not cost it its vote later.
+        if record.state == .active { unlink(directory.removedMarkerFile) }
+        guard record.state != .active, try !canStillVote(node, store) else { return }
+        try recordRemoval()
         throw CommandFailure(
             "node \(node) was removed from the cluster and cannot come back; join again with an empty data directory")
     }
@@ -219,7 +216,9 @@ struct NodeProcess {
         return Membership(encoded: storedMembership.encoded)?.contains(node) == true
     }
 
-    private func setAsideRemovedNodeData() throws {
+    private func recordRemoval() throws {
+        // Best effort: without the marker file, the other nodes report the removal again at the next start.
+        try? TextFile.write("", to: directory.removedMarkerFile)
         guard let path = try settings.shared.orchestrator?.moveRemovedNodeAside(in: directory) else { return }
         logger.notice("the data of the removed node is set aside", metadata: ["directory": "\(path)"])
     }

@@ -18,7 +18,7 @@ struct BackupFindingsTests {
         return record.findings(at: time(hour), hasSnapshotStore: true).map { "\($0.code) \($0.severity)" }
     }
 
-    @Test func `the advice starts with the directory setting if this node or the leader has none`() {
+    @Test func `the advice starts with the directory setting if this node has none`() {
         let now = Timestamp(millisecondsSince1970: 1_700_000_000_000)
         var record = BackupRecord()
         func advice(hasDirectory: Bool) -> String {
@@ -28,8 +28,9 @@ struct BackupFindingsTests {
             advice(hasDirectory: false).hasPrefix("Set snapshot-directory")
                 && advice(hasDirectory: true).hasPrefix("conclave"))
         record.apply(by: .setSchedule(BackupSchedule(intervalSeconds: 21_600, keptCount: 2)), at: now)
-        record.apply(by: .failed(.save, "node 2: \(SharedSnapshots.noDirectoryMessage)"), at: now)
-        #expect(advice(hasDirectory: true).hasPrefix("Set snapshot-directory"))
+        record.apply(by: .failed(.save, "node 2: why"), at: now)
+        #expect(advice(hasDirectory: false).hasPrefix("Set snapshot-directory"))
+        #expect(record.findings(at: now, hasSnapshotStore: true).map { $0.text.contains("node 2: why") } == [true])
     }
 
     @Test func `a snapshot may be an hour late`() {

@@ -35,7 +35,10 @@ struct AccessQueryTests {
         #expect(answer.decision == .allowed && answer.resource == arn && answer.principal == Self.user)
         #expect(answer.reason == "Statement 2 of the policy p of the user ann allows it, and nothing forbids it.")
         #expect(answer.decidedBy?.place == "statement 2 of the policy p of the user ann")
-        #expect(answer.changes == ["It would be refused without statement 2 of the policy p of the user ann."])
+        #expect(
+            answer.changes.map(\.sentence) == [
+                "It would be refused without statement 2 of the policy p of the user ann."
+            ])
         #expect(answer.statements.map(\.mismatch) == ["action", nil])
     }
 
@@ -53,7 +56,7 @@ struct AccessQueryTests {
             "Statement 2 of the policy p of the user ann allows the action on something else: let its Resource cover \(arn), too.",
             #"Give the user ann this policy: {"Version":"2012-10-17","Statement":[{"Effect":"Allow","Action":"\#(Self.read)","Resource":"\#(arn)"}]}"#,
         ]
-        #expect(answer.changes == expected)
+        #expect(answer.changes.map(\.sentence) == expected)
         #expect(try await explain(service, ["aws:ResourceTag/team": ["red"]]).decision == .allowed)
     }
 
@@ -72,7 +75,7 @@ struct AccessQueryTests {
         let exclusion =
             "Exclude only this caller from statement 1 of the secret's own policy, with the condition "
             + #""StringNotEquals":{"aws:PrincipalArn":"\#(Self.user)"}."#
-        #expect(answer.changes == [exclusion])
+        #expect(answer.changes.map(\.sentence) == [exclusion])
         let root = "arn:aws:iam::\(TestService.account):root"
         #expect(try await explain(service, root).decision == .explicitDeny)
         #expect(try await explain(service, root, "secretsmanager:PutResourcePolicy").decision == .allowed)
@@ -82,7 +85,9 @@ struct AccessQueryTests {
         let service = try TestService(otherState: [SignInState.description])
         let arn = try await service.makeSecret("db")
         _ = try await service.makeUser("ann", policy: D.of(D.statement("Allow", ["secretsmanager:*"], on: arn + "x")))
-        #expect(try await explain(service).changes.map { $0.hasPrefix("Give the user ann this policy") } == [true])
+        #expect(
+            try await explain(service).changes.map(\.sentence).map { $0.hasPrefix("Give the user ann this policy") }
+                == [true])
     }
 
     @Test(arguments: [("db", true), ("*", false), (#"db"},"Principal":"x"#, false)])
@@ -105,7 +110,7 @@ struct AccessQueryTests {
         #expect(inside.decision == .allowed && inside.missingContext.isEmpty)
         let warning =
             "would forbid it if this held: NotIpAddress aws:SourceIp. In the request, aws:SourceIp is '10.1.2.3'."
-        #expect(inside.changes.last?.hasSuffix(warning) == true)
+        #expect(inside.changes.map(\.sentence).last?.hasSuffix(warning) == true)
     }
 
     @Test func `groups, managed policies and boundaries are named`() async throws {
@@ -124,7 +129,7 @@ struct AccessQueryTests {
         let bounded = try await explain(service)
         #expect(bounded.decision == .implicitDeny)
         #expect(bounded.reason == "The permissions boundary of the user ann does not allow it.")
-        #expect(bounded.changes.map { $0.contains(#""aws:PrincipalArn":"\#(Self.user)""#) } == [true])
+        #expect(bounded.changes.map(\.sentence).map { $0.contains(#""aws:PrincipalArn":"\#(Self.user)""#) } == [true])
         try await service.changeIdentities { try $0.setBoundary(nil, ofUser: "ann") }
         let answer = try await explain(service)
         #expect(
@@ -141,10 +146,11 @@ struct AccessQueryTests {
         let bob = "arn:aws:iam::\(TestService.otherAccount):user/bob"
         let refused = try await explain(service, bob, on: arn)
         #expect(refused.reason == "Nothing lets the user bob in from the other account.")
-        #expect(refused.changes.first?.hasPrefix("Give the secret this policy: {") == true)
-        #expect(refused.changes.first?.contains(#""Principal":{"AWS":"\#(bob)"}"#) == true)
+        #expect(refused.changes.map(\.sentence).first?.hasPrefix("Give the secret this policy: {") == true)
+        #expect(refused.changes.map(\.sentence).first?.contains(#""Principal":{"AWS":"\#(bob)"}"#) == true)
         _ = try await service.makeUser("eve", in: TestService.otherAccount)
-        let both = try await explain(service, "arn:aws:iam::\(TestService.otherAccount):user/eve", on: arn).changes
+        let both = try await explain(service, "arn:aws:iam::\(TestService.otherAccount):user/eve", on: arn).changes.map(
+            \.sentence)
         #expect(
             both.count == 3 && both[0].hasPrefix("Give the user eve this policy")
                 && both[1].hasPrefix("Besides: Give the secret this policy") && both[2].contains("make a KMS key"))
@@ -162,12 +168,13 @@ struct AccessQueryTests {
         // The trust policy names the account, so the user's own policies decide.
         let refused = try await explain(service, Self.user, "sts:AssumeRole", on: role)
         #expect(refused.reason == "No policy of the user ann allows it, and the role's trust policy leaves it to them.")
-        #expect(refused.changes.last?.hasPrefix("Give the user ann this policy: {") == true)
+        #expect(refused.changes.map(\.sentence).last?.hasPrefix("Give the user ann this policy: {") == true)
         try await service.changeIdentities { try $0.updateTrustPolicy(Document.trustInEC2, ofRole: "app") }
         let untrusted = try await explain(service, Self.user, "sts:AssumeRole", on: role)
         #expect(untrusted.reason == "No policy of the user ann allows it, and the role's trust policy does not either.")
         let statement = #"{"Effect":"Allow","Action":"sts:AssumeRole","Principal":{"AWS":"\#(Self.user)"}}"#
-        #expect(untrusted.changes.last == "Put this statement into the role's trust policy: \(statement)")
+        #expect(
+            untrusted.changes.map(\.sentence).last == "Put this statement into the role's trust policy: \(statement)")
         try await service.changeIdentities { try $0.updateTrustPolicy(D.of(statement), ofRole: "app") }
         #expect(try await explain(service, Self.user, "sts:AssumeRole", on: role).decision == .allowed)
         let root = "arn:aws:iam::\(TestService.account):root"

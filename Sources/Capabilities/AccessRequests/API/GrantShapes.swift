@@ -64,6 +64,7 @@ package struct GrantOutput: OutputStructure {
     package var managedBy: [String] = []
     /// Why the grant may not have its intended effect.
     package var warnings: [String] = []
+    package var bypassingRoles: [(role: String, warning: String)] = []
     /// Nil unless this is a grant to a team or person.
     package private(set) var grant: AccessGrant?
 
@@ -101,6 +102,14 @@ package struct GrantOutput: OutputStructure {
         if let expiresAt = grant?.expiresAt { json.member("ExpiresAt", expiresAt) }
         if !managedBy.isEmpty { json.array("ManagedBy", managedBy) { $0.string($1) } }
         if !warnings.isEmpty { json.array("Warnings", warnings) { $0.string($1) } }
+        if !bypassingRoles.isEmpty {
+            json.array("BypassingRoles", bypassingRoles) { json, bypass in
+                json.object {
+                    $0.member("Role", bypass.role)
+                    $0.member("Warning", bypass.warning)
+                }
+            }
+        }
         guard let approval = grant?.approval else { return }
         json.members(approvers: approval.approvers, list: approval.approverList)
         json.member("MaxDurationSeconds", approval.maxSeconds)

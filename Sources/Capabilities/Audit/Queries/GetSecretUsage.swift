@@ -81,7 +81,7 @@ struct GetSecretUsage: TrailAdminQuery {
             }
         } else {
             let tally = await cursor.nextTally(.readings, of: query, from: client, for: viewer, gaps: &page.gaps)
-            page.reads = tally.readings.compactMap { Reads($0.key, $0.value, for: viewer) }
+            page.reads = tally.readings.compactMap { Reads($0.key, $0.value, onlyAccount: viewer.onlyAccount) }
             // A filter must not reveal which caller of another account has read a secret.
             if !callers.isEmpty, let account = viewer.onlyAccount {
                 page.reads.removeAll { ARN($0.reader)?.account != account.description }
@@ -108,10 +108,10 @@ extension GetSecretUsage.Secret {
 }
 
 extension GetSecretUsage.Reads {
-    /// - Returns: Nil if the viewer may not see the secret.
-    fileprivate init?(_ reading: AuditTally.SecretRead, _ sum: AuditTally.Sum, for viewer: Viewer) {
+    /// - Returns: Nil if `onlyAccount` is set and does not own the secret.
+    init?(_ reading: AuditTally.SecretRead, _ sum: AuditTally.Sum, onlyAccount: AccountID?) {
         var reader = reading.reader
-        if let viewerAccount = viewer.onlyAccount?.description {
+        if let viewerAccount = onlyAccount?.description {
             guard ARN(reading.secret)?.account == viewerAccount else { return nil }
             if case let caller = ARN(reader), caller?.account != viewerAccount {
                 reader = caller.map { "arn:\($0.partition):iam::\($0.account):root" } ?? "(another account)"

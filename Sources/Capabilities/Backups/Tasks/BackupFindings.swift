@@ -1,4 +1,3 @@
-internal import AWSClient
 internal import CommandLine
 internal import Node
 internal import Operator
@@ -16,9 +15,7 @@ extension BackupRecord {
     /// - Parameter hasSnapshotStore: Whether this node has the setting `snapshot-directory` or `snapshot-url`.
     /// - Parameter lostSchedule: The schedule that a restore has dropped.
     func findings(at now: Timestamp, hasSnapshotStore: Bool, lostSchedule: BackupSchedule? = nil) -> [Finding] {
-        let isDirectoryMissing =
-            !hasSnapshotStore || ErrorPhrase.noSnapshotStore.occurs(in: saveProgress.failure?.reason)
-        let setupAdvice = isDirectoryMissing ? SharedSnapshots.directoryAdvice : ""
+        let setupAdvice = hasSnapshotStore ? "" : SharedSnapshots.directoryAdvice
         if schedule == nil, let lostSchedule {
             return [
                 Finding(

@@ -19,9 +19,10 @@ struct AccessAdvisor {
     private var personName: String { caller.sessionName ?? "PERSON" }
 
     /// The changes, all of which are needed.
-    var steps: [String] {
+    var steps: [Advice] {
         let denials = explainer.applicableStatements.filter { !$0.isAllow }
-        return denials.map(exclusion) + allowSteps + (isLimitedByBoundary ? [boundaryStep] : [])
+        return denials.map { Advice(kind: .exclusion, text: exclusion(from: $0)) } + allowSteps
+            + (isLimitedByBoundary ? [Advice(boundaryStep)] : [])
     }
 
     /// A condition key and its value that only this person has in their role, as a JSON member.
@@ -50,7 +51,7 @@ struct AccessAdvisor {
         let forbidsOnlyThis =
             denial.reference.kind == .resource && resource.key == nil
             && denial.actions(notMatching: []) == [explainer.action.name.lowercased()]
-        return "\(AdviceText.exclusion)\(noun) from \(explainer.location(of: denial.reference)), "
+        return "Exclude only this \(noun) from \(explainer.location(of: denial.reference)), "
             + #"with the condition "StringNotEquals":{\#(condition)}."#
             + (denial.conditionKeys.isEmpty ? "" : " Merge it into the conditions that are there.")
             + (forbidsOnlyThis ? "" : " Warning: that frees them from everything that this Deny forbids.")
@@ -65,18 +66,19 @@ struct AccessAdvisor {
         }.max()
     }
 
-    private var allowSteps: [String] {
+    private var allowSteps: [Advice] {
         let hasIdentityAllow = caller.principal.kind == .root || !explainer.allows(of: .identity).isEmpty
         guard explainer.isSameAccount else {
-            return (hasIdentityAllow ? [] : [identityStep]) + (resourceMatch == nil ? [resourceStep] : [])
+            return (hasIdentityAllow ? [] : [Advice(identityStep)])
+                + (resourceMatch == nil ? [Advice(resourceStep)] : [])
         }
         if let resourceMatch, resourceMatch > .account { return [] }
         // A trust policy or key policy that names the caller is both necessary and sufficient.
-        if resourceMatch == nil, resource.policy?.use == .trust || resource.key != nil { return [resourceStep] }
+        if resourceMatch == nil, resource.policy?.use == .trust || resource.key != nil { return [Advice(resourceStep)] }
         if hasIdentityAllow { return [] }
         if let step = GrantAdvisor(explainer: explainer).step { return [step] }
         // In a role of their own, the person would lose the right that made them need the key.
-        return [caller.isInSharedRole && resource.key != nil ? resourceStep : identityStep]
+        return [Advice(caller.isInSharedRole && resource.key != nil ? resourceStep : identityStep)]
     }
 
     private var isLimitedByBoundary: Bool {
@@ -84,7 +86,7 @@ struct AccessAdvisor {
             explainer.allows(of: .permissionsBoundary).isEmpty
         else { return false }
         // Within an account, a boundary does not limit what a resource's policy gives to the caller itself.
-        let willBeNamed = caller.principal.session == nil && allowSteps == [resourceStep]
+        let willBeNamed = caller.principal.session == nil && allowSteps == [Advice(resourceStep)]
         return !explainer.isSameAccount || !willBeNamed && resourceMatch ?? .account < .everyone
     }
 

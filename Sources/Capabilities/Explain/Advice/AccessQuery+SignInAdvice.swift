@@ -9,7 +9,7 @@ extension AccessQuery {
     /// advice would bypass the second factor, approval or limits that come with a grant which they already have.
     func signInAdvice(
         for caller: QueriedCaller, insteadOf refusal: AccessAnswer, by services: Services, within account: AccountID?
-    ) async throws -> [String]? {
+    ) async throws -> [Advice]? {
         var fresh = self
         fresh.context = context.filter { $0.key.lowercased() != "aws:tokenissuetime" }
         var withSecondFactor = fresh
@@ -22,14 +22,14 @@ extension AccessQuery {
             let how = "to the role \(AccessGrant.roleName)"
             options += [(how, fresh, shared), (how + " with a second factor", withSecondFactor, shared)]
         }
-        func changeCount(_ answer: AccessAnswer) -> Int { answer.steps.count { !$0.hasPrefix(AdviceText.request) } }
+        func changeCount(_ answer: AccessAnswer) -> Int { answer.steps.count { $0.kind != .request } }
         var fewestChanges = changeCount(refusal)
-        var advice: [String]?
+        var advice: [Advice]?
         for (how, query, caller) in options where fewestChanges > 0 {
             let answer = try await query.answer(for: caller, by: services, within: account)
             guard answer.allowed || !answer.steps.isEmpty, changeCount(answer) < fewestChanges else { continue }
             fewestChanges = changeCount(answer)
-            advice = AdviceText.changes(of: ["They can sign in \(how)."] + answer.steps)
+            advice = Advice.changes(of: [Advice("They can sign in \(how).")] + answer.steps)
         }
         return advice
     }

@@ -20,7 +20,7 @@ struct GrantAdvisor {
     }
 
     /// Nil if neither would help.
-    var step: String? {
+    var step: Advice? {
         let identities = caller.account.identities
         guard caller.isPerson, !caller.isDerivedFromSignIn,
             identities.grantRole == nil || identities.grantsCount(inRole: caller.principal.ownerID)
@@ -29,13 +29,13 @@ struct GrantAdvisor {
         if let command = grant.flatMap(requestCommand)
             ?? caller.grants?.requestCommand(for: request, context: explainer.conditionValue)
         {
-            return AdviceText.request + command
+            return Advice(kind: .request, text: "They can request it: " + command)
         }
         guard let grant else { return nil }
         let person = caller.person?.identity
         let name = person.map { $0.email ?? AccessGrant.Grantee.person(subject: $0.subject).name } ?? "PERSON"
-        return AdviceText.grant
-            + "conclave access grant --person \(name.asShellWord) --\(grant.access) \(grant.pattern.text.asShellWord)"
+        let options = "--person \(name.asShellWord) --\(grant.access) \(grant.pattern.text.asShellWord)"
+        return Advice(kind: .grant, text: "Grant it: conclave access grant " + options)
     }
 
     /// For a person whose teams are unknown, names some grants to teams that would make a new one unnecessary.

@@ -115,7 +115,7 @@ struct AccessReport {
             """
         for note in answer.notes { text += note.asOneLine + "\n" }
         if !answer.changes.isEmpty {
-            text += "\nWhat would change the answer:\n" + answer.changes.map { "- \($0.asOneLine)\n" }.joined()
+            text += "\nWhat would change the answer:\n" + answer.changes.map { "- \($0.sentence.asOneLine)\n" }.joined()
         }
         if let key = answer.missingContext.first?.asOneLine {
             let keys = answer.missingContext.joined(separator: ", ").asOneLine
@@ -130,10 +130,11 @@ extension QueryTransport {
     /// Sends the query, and fills this cluster's endpoint into the commands that the answer suggests.
     func explain(_ query: ExplainAccess) async throws -> AccessAnswer {
         var answer = try await send(query)
-        guard answer.changes.contains(where: AWSCommand.hasEndpointPlaceholder), let endpoint = endpoint() else {
+        guard answer.changes.map(\.text).contains(where: AWSCommand.hasEndpointPlaceholder), let endpoint = endpoint()
+        else {
             return answer
         }
-        answer.changes = answer.changes.map { AWSCommand.fillingPlaceholder($0, endpoint: endpoint) }
+        answer.changes = answer.changes.map { Advice(AWSCommand.fillingPlaceholder($0.sentence, endpoint: endpoint)) }
         return answer
     }
 }

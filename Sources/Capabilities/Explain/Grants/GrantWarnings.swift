@@ -56,11 +56,14 @@ package struct GrantWarnings {
         self.init(identities, settings, signedIn: sessions.map(\.person), at: call.epochSeconds)
     }
 
-    package mutating func warnings(about grant: AccessGrant) -> [String] {
-        guard grant.issuer == issuer else { return [] }
+    package mutating func warnings(about grant: AccessGrant) -> [String] { review(grant).warnings }
+
+    /// Returns all warnings about a grant, and those among them that a role causes.
+    mutating func review(_ grant: AccessGrant) -> (warnings: [String], byRole: [(role: String, warning: String)]) {
+        guard grant.issuer == issuer else { return ([], []) }
         let approvers = grant.approval?.allApprovers ?? []
         var warnings = ([grant.grantee] + approvers.filter { $0 != grant.grantee }).compactMap(names.warning(about:))
-        guard grant.approval != nil else { return warnings }
+        guard grant.approval != nil else { return (warnings, []) }
         if grant.grantee.kind == .person, approvers == [grant.grantee] {
             warnings.append("Nobody can approve, since \(grant.grantee.label) cannot answer their own requests.")
         }
@@ -72,8 +75,10 @@ package struct GrantWarnings {
                 if let bypass = bypass(of: grant, by: other) { bypasses.append(bypass) }
             }
         }
-        for role in roles(of: grant.grantee) { bypasses += self.bypasses(of: grant, inRole: role) }
-        return warnings + bypasses.prefix(Self.bypassCountMax) + incompleteWarnings
+        let byRole = roles(of: grant.grantee).flatMap { role in
+            self.bypasses(of: grant, inRole: role).map { (role: role, warning: $0) }
+        }.prefix(Self.bypassCountMax - bypasses.count)
+        return (warnings + bypasses + byRole.map(\.warning) + incompleteWarnings, Array(byRole))
     }
 
     /// Returns the warnings about a grant that is about to be stored, and about the approvals that it bypasses.
@@ -163,7 +168,7 @@ package struct GrantWarnings {
         for (policy, statement) in allows where spendSteps(statement.summary.utf8.count, pattern.text.utf8.count) {
             guard statement.allows(action), statement.covers(arn) else { continue }
             return [
-                "The approval of \(guarded.label) can be bypassed: \(AccessGrant.bypassPhrase(role: role)) whose policy "
+                "The approval of \(guarded.label) can be bypassed: they can sign in to the role \(role), whose policy "
                     + "\(policy) may allow the same, or a part of it, without approval."
             ]
         }

@@ -39,7 +39,7 @@ enum ListAccessGrants: Operation {
                 row.hasOtherIssuer = row.jobs == nil && row.issuer != nil && issuer != nil && row.issuer != issuer
                 if let grant = row.grant {
                     if showsIDs { row.grantID = grant.id }
-                    row.warnings = check?.warnings(about: grant) ?? []
+                    (row.warnings, row.bypassingRoles) = check?.review(grant) ?? ([], [])
                 } else if row.right == "sign-in", !row.hasOtherIssuer {
                     row.warnings = check?.warning(aboutSignInOf: row.kind, named: row.name).map { [$0] } ?? []
                 }

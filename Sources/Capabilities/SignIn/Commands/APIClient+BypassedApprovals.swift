@@ -1,12 +1,6 @@
 package import AWSClient
 internal import CommandLine
-package import Identities
 internal import JSON
-
-extension AccessGrant {
-    /// How a warning names the role that bypasses an approval. Clients select warnings by this text.
-    package static func bypassPhrase(role: String) -> String { "they can sign in to the role \(role)," }
-}
 
 extension APIClient {
     /// Prints the warnings of `conclave access list` that name a role, after a change to that role through IAM. Prints
@@ -15,8 +9,9 @@ extension APIClient {
         var token: String?
         repeat {
             guard let page = try? await callConclave("ListAccessGrants", ["NextToken": token]) else { return }
-            for warning in page.list("Grants").flatMap({ $0.list("Warnings") }).compactMap(\.text)
-            where warning.lowercased().contains(AccessGrant.bypassPhrase(role: role).lowercased()) {
+            for bypass in page.list("Grants").flatMap({ $0.list("BypassingRoles") })
+            where bypass["Role"]?.text?.lowercased() == role.lowercased() {
+                guard let warning = bypass["Warning"]?.text else { continue }
                 FileHandles.printToStandardError("Warning: \(warning.asOneLine)")
             }
             token = page["NextToken"]?.text

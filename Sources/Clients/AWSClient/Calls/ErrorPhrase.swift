@@ -1,19 +1,14 @@
-/// The words that identify an error which has no code of its own. Other releases read and write them, so they must not
-/// change; `Tests/text_parsing.py` checks that each still has a source.
+/// The words that identify an error which shares its code with other causes, where no field tells them apart. AWS or a
+/// released node may have written them, so they must not change; `Tests/text_parsing.py` checks that each has a source.
 package enum ErrorPhrase: String {
-    // AWS's protocols have one code for these and other causes.
+    // AWS's own messages, for callers who may lack the right to read metadata.
     case secretDeleted = "marked for deletion"
     case noValue = "for staging label"
-    case rotationUnfinished = "previous rotation isn't complete"
-    case cannotInvoke = "cannot invoke the specified Lambda function"
     case keyWithoutSecureString = "KeyId is required"
+    // Denials in the audit trail, whose released format has the cause only in the message.
     case policyDenial = "perform:"
     case sessionPolicy = " session policy"
     case removesProtection = "(conclave:RemovesProtection)"
-    case accessRequestable = "conclave access request '"
-    // The record of a failed backup and a node's log hold only text.
-    case noSnapshotStore = "this node has no snapshot-directory"
-    case nodeRemoved = "was removed from the cluster"
 
     package func occurs(in message: String?) -> Bool { message?.contains(rawValue) == true }
 }

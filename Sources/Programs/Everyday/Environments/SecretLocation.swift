@@ -70,7 +70,11 @@ struct SecretLocation {
         let results = try await client.read([reference])
         do throws(ClientFailure) { return .value(try results.version(of: reference)) } catch {
             if error.code == SingleSecretClient.notFoundCode { return .missing }
-            return ErrorPhrase.secretDeleted.occurs(in: "\(error)") ? .deleted : .unreadable(reason: error.description)
+            guard error.code == "InvalidRequestException" else { return .unreadable(reason: error.description) }
+            // For a read, this code means a scheduled deletion, unless the metadata says otherwise.
+            var secret = SingleSecretClient(id: reference.source.id, client: client)
+            let metadata = try? await SecretMetadata(secret.call("DescribeSecret"))
+            return metadata?.isDeleted == false ? .unreadable(reason: error.description) : .deleted
         }
     }
 

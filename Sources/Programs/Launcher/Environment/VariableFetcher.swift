@@ -165,7 +165,10 @@ struct VariableFetcher: Sendable {
                     "cannot read the secret for \(assignment.variable) in \(assignment.location ?? "--env"): the cluster refuses: \(failure.code ?? "no reason given")"
             }
             if isMissingOrDenied { text += "; the text after '=' must name a secret that you may read" }
-            if ErrorPhrase.accessRequestable.occurs(in: failure.description) {
+            let search = SecretSearch(prefix: reference.source.id.hasPrefix("arn:") ? "" : reference.source.id)
+            if failure.code == "AccessDeniedException", let results = try? await client.search(search, pagesMax: 1),
+                await !client.requestOffer(for: search, beyond: results).patterns.isEmpty
+            {
                 text += ". You can request access: conclave access request NAME --reason TEXT"
             }
         }

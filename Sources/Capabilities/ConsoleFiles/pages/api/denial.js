@@ -8,5 +8,4 @@ export const parseDenial = (message = "") => ({
   isByFunctionPolicy: message.startsWith("Secrets Manager cannot invoke"),
   isBySessionPolicy: message.includes(" session policy"),
   removesProtection: message.includes("(conclave:RemovesProtection)"),
-  needsClusterAccount: message.includes("cluster account set"),
 });

@@ -1,7 +1,6 @@
 // Loads the findings of `conclave status`, and derives overall states from them.
 // Green means known to be good: missing or stale data never shows as green.
 
-import { parseDenial } from "../api/denial.js";
 import { missingRight } from "../api/rights.js";
 import { conclave } from "../api/services.js";
 import { session } from "../api/session.js";
@@ -11,11 +10,10 @@ import { session } from "../api/session.js";
  * the query is not sent, so no denial is audited.
  */
 export async function look(action) {
-  const refused = { unknown: `You need the right conclave:${action}.`, isRefused: true };
-  if (await missingRight([`conclave:${action}`, "*"])) return refused;
+  if (await missingRight([`conclave:${action}`, "*"])) return { unknown: `You need the right conclave:${action}.`, isRefused: true };
   return conclave(action).catch(({ code, message }) => {
     if (code !== "AccessDenied") return { unknown: "The node has not answered this question." };
-    return parseDenial(message).needsClusterAccount ? { unknown: message, isRefused: true } : refused;
+    return { unknown: message, isRefused: true };
   });
 }
 
