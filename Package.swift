@@ -51,9 +51,6 @@ let unoptimized: [SwiftSetting] = [.unsafeFlags(["-Onone"], .when(configuration:
 /// Only `-Xfrontend` overrides the `-Onone` of the quick build's command line.
 let alwaysOptimized: [SwiftSetting] = isFuzzing ? [] : [.unsafeFlags(["-O", "-Xfrontend", "-O", "-assert-config", "Debug"], inTestBuilds)]
 
-/// Lets other modules specialize the target's generic `package` types, which `@inlinable` does not.
-let specializable: [SwiftSetting] = isQuick ? [] : [.unsafeFlags(["-enable-cmo-everything"], .when(configuration: .release))]
-
 /// Links an executable that needs no shared library, and still loads at a random address, which takes lld.
 let staticExecutable: [LinkerSetting] = [
     .unsafeFlags(["-static-executable", "-use-ld=lld", "-Xclang-linker", "-static-pie", "-Xlinker", "-z", "-Xlinker", "pack-relative-relocs"]),
@@ -148,7 +145,7 @@ let package = Package(
         folder("Sources/Engine", [
             module("Raft", plantedFaults + alwaysOptimized),
             module("WriteAheadLog", on: ["ByteCodec", "CChecksum", "Raft", "Telemetry", "Threads"], plantedFaults + alwaysOptimized),
-            module("Requests", on: ["Raft"], plantedFaults + alwaysOptimized + specializable),
+            module("Requests", on: ["Raft"], plantedFaults + alwaysOptimized),
         ]),
 
         // Keys, and the audit trail's records and files.

@@ -8,7 +8,7 @@
 package struct DeduplicationWindow: Hashable, Sendable {
     /// The window's length, in log entries.
     package let span: UInt64
-    let faultInjector: RequestFaultInjector
+    @usableFromInline let faultInjector: RequestFaultInjector
 
     /// How to handle a proposal that is being applied.
     package enum Verdict<Outcome> {
@@ -28,6 +28,7 @@ package struct DeduplicationWindow: Hashable, Sendable {
     /// - Parameter firstOutcome: The outcome that is remembered under the proposal's ID, if any.
     /// - Parameter basis: The proposal's basis index; 0 sets no bound.
     /// - Parameter index: The index of the entry that is being applied.
+    @inlinable
     package func verdict<Outcome>(on firstOutcome: Outcome?, basis: UInt64, at index: UInt64) -> Verdict<Outcome> {
         if let firstOutcome, !faultInjector.isPlanted(.repeatExecutedAgain) { return .duplicate(firstOutcome) }
         guard basis > 0, !faultInjector.isPlanted(.ageNotChecked) else { return .execute }

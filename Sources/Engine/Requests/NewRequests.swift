@@ -20,17 +20,17 @@ package struct NewRequests<Client> {
         package var proposals: [TimedProposal] = []
         package var reads: [ClientRead<Client>] = []
 
-        init() {}
+        @usableFromInline init() {}
     }
 
     package enum AddResult: Sendable { case needsWakeUp, wakeUpPending, refusedFull, refusedClosed }
 
-    var batch = Batch()
+    @usableFromInline var batch = Batch()
     /// Whether the driver has already been woken to take the batch.
-    var isWakeUpPending = false
-    var isClosed = false
-    let readCountMax: Int
-    let faultInjector: RequestFaultInjector
+    @usableFromInline var isWakeUpPending = false
+    @usableFromInline var isClosed = false
+    @usableFromInline let readCountMax: Int
+    @usableFromInline let faultInjector: RequestFaultInjector
 
     package init(readCountMax: Int, faultInjector: RequestFaultInjector = RequestFaultInjector()) {
         self.readCountMax = readCountMax
@@ -38,12 +38,14 @@ package struct NewRequests<Client> {
     }
 
     /// - Returns: ``AddResult/needsWakeUp`` if the caller must wake the driver.
+    @inlinable
     package mutating func add(_ id: ProposalID, deadline: Instant) -> AddResult {
         guard !isClosed else { return .refusedClosed }
         batch.proposals.append((id, deadline))
         return markWakeUpPending()
     }
 
+    @inlinable
     package mutating func add(_ read: ClientRead<Client>) -> AddResult {
         guard !isClosed else { return .refusedClosed }
         guard batch.reads.count < readCountMax else { return .refusedFull }
@@ -51,6 +53,7 @@ package struct NewRequests<Client> {
         return markWakeUpPending()
     }
 
+    @inlinable
     mutating func markWakeUpPending() -> AddResult {
         guard !isWakeUpPending else { return .wakeUpPending }
         isWakeUpPending = true
@@ -58,6 +61,7 @@ package struct NewRequests<Client> {
     }
 
     /// Takes all requests added since the last call.
+    @inlinable
     package mutating func take() -> Batch {
         defer {
             batch = Batch()

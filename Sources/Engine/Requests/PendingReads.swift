@@ -3,33 +3,38 @@ package import Raft
 /// Tracks reads in progress. Each is first sent to the core under a ticket, then waits for the state machine to reach
 /// the returned read index.
 package struct PendingReads<Client> {
+    @usableFromInline
     struct ReadRequest {
-        let requestedAt: Instant
-        let reads: [ClientRead<Client>]
+        @usableFromInline let requestedAt: Instant
+        @usableFromInline let reads: [ClientRead<Client>]
 
+        @usableFromInline
         init(requestedAt: Instant, reads: [ClientRead<Client>]) {
             self.requestedAt = requestedAt
             self.reads = reads
         }
     }
 
+    /// A struct rather than a tuple, since unspecialised code would look up a tuple's layout on each use.
+    @usableFromInline
     struct ConfirmedRead {
-        let index: LogIndex
-        let request: ReadRequest
+        @usableFromInline let index: LogIndex
+        @usableFromInline let request: ReadRequest
 
+        @usableFromInline
         init(_ request: ReadRequest, at index: LogIndex) {
             self.request = request
             self.index = index
         }
     }
 
-    var requestsByTicket: [Ticket: ReadRequest] = [:]
+    @usableFromInline var requestsByTicket: [Ticket: ReadRequest] = [:]
     /// Confirmed at an index that is not applied yet.
-    var confirmedReads: [ConfirmedRead] = []
+    @usableFromInline var confirmedReads: [ConfirmedRead] = []
     /// Reads that wait to be retried.
-    var pendingRetries: [ClientRead<Client>] = []
-    var newestServedRequestTime: Instant?
-    let faultInjector: RequestFaultInjector
+    @usableFromInline var pendingRetries: [ClientRead<Client>] = []
+    @usableFromInline var newestServedRequestTime: Instant?
+    @usableFromInline let faultInjector: RequestFaultInjector
 
     package init(faultInjector: RequestFaultInjector = RequestFaultInjector()) { self.faultInjector = faultInjector }
 
@@ -44,11 +49,13 @@ package struct PendingReads<Client> {
             + confirmedReads.reduce(0) { $0 + $1.request.reads.count }
     }
 
+    @inlinable
     package mutating func add(_ reads: [ClientRead<Client>], under ticket: Ticket, at now: Instant) {
         requestsByTicket[ticket] = ReadRequest(requestedAt: now, reads: reads)
     }
 
     /// Handles the core's result for some read requests.
+    @inlinable
     package mutating func handleResult(_ result: ReadResult) {
         switch result {
         case .ready(let tickets, let index): for ticket in tickets { confirm(ticket, at: index) }
@@ -64,17 +71,20 @@ package struct PendingReads<Client> {
         }
     }
 
+    @inlinable
     mutating func confirm(_ ticket: Ticket, at index: LogIndex) {
         guard let confirmedRequest = requestsByTicket.removeValue(forKey: ticket) else { return }
         confirmedReads.append(ConfirmedRead(confirmedRequest, at: index))
         if faultInjector.isPlanted(.freshBeforeApplied) { advanceFreshness(confirmedRequest.requestedAt) }
     }
 
+    @inlinable
     mutating func advanceFreshness(_ requestTime: Instant) {
         newestServedRequestTime = max(newestServedRequestTime ?? .zero, requestTime)
     }
 
     /// Removes and returns the reads whose read index has been applied.
+    @inlinable
     package mutating func takeServable(through applied: LogIndex) -> [ClientRead<Client>] {
         let applied = faultInjector.isPlanted(.readBeforeApplied) ? LogIndex(.max) : applied
         var servableReads: [ClientRead<Client>] = []
@@ -98,12 +108,14 @@ package struct PendingReads<Client> {
     }
 
     /// Removes and returns the reads to retry.
+    @inlinable
     package mutating func takeRetries() -> [ClientRead<Client>] {
         defer { pendingRetries = [] }
         return pendingRetries
     }
 
     /// Removes and returns the reads whose deadline has passed.
+    @inlinable
     package mutating func takeExpired(at now: Instant) -> [ClientRead<Client>] {
         var expiredReads: [ClientRead<Client>] = []
         pendingRetries.removeAll { read in

@@ -59,9 +59,9 @@ package struct RequestFaultInjector: Hashable, Sendable {
         private let fault: PlantedRequestFault?
 
         package init(_ fault: PlantedRequestFault? = nil) { self.fault = fault }
-        func isPlanted(_ fault: PlantedRequestFault) -> Bool { self.fault == fault }
+        @usableFromInline func isPlanted(_ fault: PlantedRequestFault) -> Bool { self.fault == fault }
     #else
         package init() {}
-        @inline(__always) func isPlanted(_ fault: PlantedRequestFault) -> Bool { false }
+        @inlinable @inline(__always) func isPlanted(_ fault: PlantedRequestFault) -> Bool { false }
     #endif
 }
