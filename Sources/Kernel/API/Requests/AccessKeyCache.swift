@@ -109,7 +109,8 @@ package final class AccessKeyCache: Sendable {
 
     private func unwrap(_ wrapped: [UInt8], of principal: Principal, isActive: Bool) throws(KeyringError) -> AccessKey {
         let secret = try store.keyring.unwrapCredential(
-            wrapped.span.bytes, accessKeyID: principal.accessKeyID, account: principal.account)
+            wrapped.span.bytes, accessKeyID: principal.accessKeyID, account: principal.account
+        ).forCaching()
         // Wrapping is salted, so the hash changes whenever a secret is stored, even the same one again. A generation
         // therefore never repeats.
         let state = wrapped + [isActive ? 1 : 0] + principal.arn.utf8
