@@ -64,7 +64,10 @@ package enum ClusterFindingCode: String, FindingCode {
                     A [key rotation](docs/run/keys.md) waits for a node that does not answer, or has stopped at a \
                     damaged row.
                     """,
-                fix: "Start or remove the node; or delete what is damaged, and run `conclave operator rotate-keys`.")
+                fix: """
+                    Start or remove the node. If only one node has the damage, replace it; otherwise delete what is \
+                    damaged. Then run `conclave operator rotate-keys`.
+                    """)
         case .authorityRotationStuck:
             FindingEntry(
                 .warning,
