@@ -40,7 +40,8 @@ SETTLE_SECONDS = 2
 WARM_UP_SECONDS = 10
 SYNC_MILLISECONDS = 5
 LONE_WRITES_PER_NODE = 10
-LONE_WRITE_PAUSE_SECONDS = 0.05
+# The pauses are random, since a fixed one can make every write meet a timer, such as the idle log's closing sync.
+LONE_WRITE_PAUSE_SECONDS = (0.02, 0.2)
 SESSIONS = 10_000
 # Many sessions should cost the same as few. This allows for the noise of processor time.
 SESSIONS_RATIO_MAX = 1.05
@@ -168,7 +169,7 @@ def measure_slow_sync(table: Table, place: Path, *, rounds: int, beside: Path | 
         for node in range(NODES):
             with fleet.connect(node) as connection:
                 for _ in range(LONE_WRITES_PER_NODE):
-                    time.sleep(LONE_WRITE_PAUSE_SECONDS)
+                    time.sleep(random.uniform(*LONE_WRITE_PAUSE_SECONDS))
                     times.append(send_one(fleet, connection, "write"))
         if min(times) < SYNC_MILLISECONDS:
             raise SystemExit(f"{fleet.name} answered a write in {min(times):.1f} ms, so without a slowed sync.")
