@@ -15,6 +15,7 @@ from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import AbstractContextManager, ExitStack, contextmanager, suppress
 from dataclasses import dataclass
+from pathlib import Path
 
 import pytest
 
@@ -309,6 +310,9 @@ def get_page(path: str) -> Callable[[Node, Identity, str], bytes]:
     return lambda node, *_: f"GET {path} HTTP/1.1\r\nHost: {node.host}\r\n\r\n".encode()
 
 
+PAGES = Path(__file__).parents[2] / "Sources/Capabilities/ConsoleFiles/pages"
+# The responses for a small file would fit into the socket's buffers, and take none of the node's memory.
+LARGEST_SCRIPT = max(PAGES.rglob("*.js"), key=lambda path: path.stat().st_size).relative_to(PAGES)
 READ_RIGHTS = ("secretsmanager:GetSecretValue", "secretsmanager:BatchGetSecretValue")
 LOADS = {
     "query": Load(missing_rights, 90),
@@ -327,7 +331,7 @@ LOADS = {
     "light": Load(read_secret, 500, READ_RIGHTS),
     "never-reads": Load(read_secret, 300, READ_RIGHTS, HELD, reading_at(0)),
     "never-reads-batches": Load(read_batch, 50, READ_RIGHTS, HELD, reading_at(0)),
-    "never-reads-console": Load(get_page("/console/environments/environments.js"), 1_000, (), HELD, reading_at(0)),
+    "never-reads-console": Load(get_page(f"/console/{LARGEST_SCRIPT}"), 1_000, (), HELD, reading_at(0)),
     "never-reads-metrics": Load(get_page("/metrics"), 100, (), HELD, reading_at(0, is_ops_port=True)),
     "reads-slowly": Load(read_secret, 300, READ_RIGHTS, HELD, reading_at(16_384)),
     "reads-batches-slowly": Load(read_batch, 50, READ_RIGHTS, HELD, reading_at(16_384)),

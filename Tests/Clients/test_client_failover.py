@@ -135,6 +135,12 @@ def with_request(client: Client, who: str, *arguments: str) -> str:
     return client("access", *(word.format(id=request) for word in arguments), **getattr(scene, who).environment)
 
 
+def apply(client: Client) -> bool:
+    team = new_name("team-")[:40]
+    client("apply", client.file(json.dumps({"name": team, "grants": [{"team": team, "read": ["a"]}]})), "--yes")
+    return team in client("access", "list")
+
+
 def secret_set(client: Client) -> bool:
     name = new_name()
     client("secret", "set", name, "--generate")
@@ -300,6 +306,7 @@ COMMANDS: dict[str, Callable[[Client], Any]] = {
     "access who-can": lambda c: c.role() in c("access", "who-can", c.secret()),
     "agent credentials": agent_credentials,
     "agent run": agent,
+    "apply": apply,
     "audit cost": lambda c: c("audit", "cost"),
     "audit export": lists(Client.secret, "audit", "export", "--since", "yesterday"),
     "audit search": names(Client.secret, "audit", "search", "--secret"),
