@@ -106,7 +106,8 @@ def test_clients_leave_a_frozen_node(release, role, watch, tmp_path, request) ->
     with running_runner([frozen, healthy], tmp_path):
         program = ["sh", "-c", 'echo "$A"; exec sleep 600']
         listen = ["--listen", "127.0.0.1:0", "--token-file", tmp_path / "token"]
-        run = watch(frozen, "--env", "A=db", "--", *program, command="run --restart", ready="", **variables)
+        options = ["--env", "A=db", "--restart-delay-seconds", "0"]
+        run = watch(frozen, *options, "--", *program, command="run --restart", ready="", **variables)
         watch(frozen, *listen, "--secret", f"db={file}", command="agent", ready="", **variables)
         watcher = watch(frozen, "db", **variables)
         # A freeze at the start of a poll takes longest to notice.
@@ -127,6 +128,7 @@ def test_clients_leave_a_frozen_node(release, role, watch, tmp_path, request) ->
 def test_idle_polls_write_no_audit_record_and_no_cursor(own_node, watch, tmp_path) -> None:
     own_node.stop()
     own_node.start(options=OPTIONS)
+    own_node.client().create_secret(Name="prod/db", SecretString="x")
 
     def call_count() -> float:
         return sum(
