@@ -7,6 +7,7 @@ import os
 import random
 import re
 import shutil
+import ssl
 
 import pytest
 
@@ -252,6 +253,20 @@ def damage_running_nodes(cluster, damage, nodes):
             damage.undo(node)
     for node in nodes:
         node.kill()
+
+
+def test_start_names_an_identity_whose_authority_has_a_damaged_key(own_node):
+    own_node.stop()
+    path = own_node.data / "identity"
+    content = path.read_bytes()
+    authority = re.findall(rb"(?s)-----BEGIN CERTIFICATE-----.*?-----END CERTIFICATE-----\n", content)[-1]
+    certificate = bytearray(ssl.PEM_cert_to_DER_cert(authority.decode()))
+    # The bit string of an uncompressed P-256 point.
+    certificate[certificate.index(bytes.fromhex("03420004")) + 10] ^= 1
+    path.write_bytes(content.replace(authority, ssl.DER_cert_to_PEM_cert(bytes(certificate)).encode()))
+    own_node.start(wait=False)
+    assert own_node.process.wait(START_SECONDS) == 1
+    assert f"'{path}' holds a damaged certificate" in own_node.log.read_text()
 
 
 def damage_stopped_nodes(cluster, damage, nodes):

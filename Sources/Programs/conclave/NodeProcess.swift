@@ -156,17 +156,23 @@ struct NodeProcess {
 
     private func startMember(_ node: StartingNode) async throws -> ClusterMember {
         let logger = logger
-        return try await Self.startListener("peer-listen", settings.peerHost, settings.peerPort) {
-            try await ClusterMember.start(
-                node.member, store: node.store, eventLoop: node.eventLoop, logger: logger,
-                fatal: { message in
-                    logger.critical("the node stops at once", metadata: ["error": "\(message)"])
-                    // Use `_exit` rather than `exit`: nothing may run after this, and above all nothing may be
-                    // acknowledged.
-                    _exit(1)
-                },
-                // May be called several times, since each peer can report that this node was removed.
-                ended: { [processEvents] in processEvents.stop(.node($0)) })
+        do {
+            return try await Self.startListener("peer-listen", settings.peerHost, settings.peerPort) {
+                try await ClusterMember.start(
+                    node.member, store: node.store, eventLoop: node.eventLoop, logger: logger,
+                    fatal: { message in
+                        logger.critical("the node stops at once", metadata: ["error": "\(message)"])
+                        // Use `_exit` rather than `exit`: nothing may run after this, and above all nothing may be
+                        // acknowledged.
+                        _exit(1)
+                    },
+                    // May be called several times, since each peer can report that this node was removed.
+                    ended: { [processEvents] in processEvents.stop(.node($0)) })
+            }
+        } catch PeerTransportError.tls where !node.member.identity.isIntact {
+            throw CommandFailure(
+                "'\(directory.identityFile)' holds a damaged certificate; put back a copy, or \(NodeIdentity.replacementAdvice)"
+            )
         }
     }
 
