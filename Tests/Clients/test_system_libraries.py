@@ -221,7 +221,9 @@ def test_openssl_4_deprecates_no_function_that_swift_calls(tmp_path) -> None:
 @LONG
 def test_node_commands_and_the_build_refuse_lmdb_1(node, assert_node_commands_refuse) -> None:
     preload = {"LD_PRELOAD": str(lmdb_1() / "liblmdb.so")}
-    assert_node_commands_refuse("LMDB 1.0.2 is not supported", **preload)
+    # The optimized executable contains its LMDB, which no other library can replace.
+    if "liblmdb" in subprocess.check_output(["ldd", executable()], text=True):
+        assert_node_commands_refuse("LMDB 1.0.2 is not supported", **preload)
     succeed("whoami", **node.client_environment(), **preload)
     module = REPOSITORY / "Sources/Base/CLMDB"
     assert "LMDB 1.0 is not supported" in compiler_errors(module / "shim.c", lmdb_1(), module / "include")
