@@ -95,10 +95,10 @@ package struct AccessCheck {
 
     /// Returns AWS's access-denied message, or nil if the action is allowed.
     package func refusal(of action: Action) throws(APIError) -> String? {
-        let principal = attributes.call.principal
         guard !isLockoutExemption(action) else { return nil }
         let decision = try decide(action)
         guard !decision.isAllowed else { return nil }
+        let principal = attributes.call.principal
         let rule = attributes.call.services.authorizer.runnerSessions?.sessionRule(for: action, of: principal)
         var refusal = decision.refusal(of: action, to: principal.arn, on: displayName, sessionRule: rule) ?? ""
         if decision == .implicitlyDenied(lacking: .identity), customDecision == nil,

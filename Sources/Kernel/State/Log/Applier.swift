@@ -3,6 +3,7 @@ internal import LMDB
 package import Logging
 package import Requests
 internal import Synchronization
+internal import Telemetry
 internal import Threads
 
 /// Applies committed log entries to the state, in order, on a dedicated thread that is the only writer of LMDB.
@@ -105,8 +106,9 @@ package final class Applier: Sendable {
     private let isClosing = Atomic<Bool>(false)
     private let isStalledStorage = Atomic<Bool>(false)
     private let removableIndexStorage: Atomic<UInt64>
-    /// When the thread started its current apply or commit. Nil while it waits for work or installs a snapshot.
-    private let busySince = Mutex<ContinuousClock.Instant?>(nil)
+    /// When the thread started its current apply or commit, in nanoseconds since boot. Nil while it waits for work or
+    /// installs a snapshot.
+    private let busySince = Mutex<UInt64?>(nil)
     private let isInstallingStorage = Atomic<Bool>(false)
     private let thread = Mutex<WorkerThread?>(nil)
 
@@ -173,7 +175,9 @@ package final class Applier: Sendable {
 
     /// How long the thread has been working on one entry and its commit, in seconds. This detects a hanging disk, which
     /// reports no error.
-    package var busySeconds: Double { busySince.withLock { $0 }.map { (.now - $0) / .seconds(1) } ?? 0 }
+    package var busySeconds: Double {
+        busySince.withLock { $0 }.map { (Double(MonotonicClock.nanosecondsSinceBoot) - Double($0)) / 1e9 } ?? 0
+    }
 
     /// Whether a snapshot is replacing the state. That may take minutes on a healthy disk, so ``busySeconds`` excludes
     /// it.
@@ -308,9 +312,9 @@ package final class Applier: Sendable {
         defer { recordProgress() }
         return queue.takeAll(waiting: milliseconds)
     }
-    func recordProgress() { busySince.withLock { $0 = .now } }
+    func recordProgress() { busySince.withLock { $0 = MonotonicClock.nanosecondsSinceBoot } }
     func setInstalling(_ isInstalling: Bool) {
-        busySince.withLock { $0 = isInstalling ? nil : .now }
+        busySince.withLock { $0 = isInstalling ? nil : MonotonicClock.nanosecondsSinceBoot }
         isInstallingStorage.store(isInstalling, ordering: .relaxed)
     }
     /// - Parameter change: The mutation applied at `index`, if readers cannot see it yet.

@@ -14,7 +14,8 @@ extension SecretRecord {
 
     package func index(of id: VersionID) -> Int? { versions.firstIndex { $0.id == id } }
 
-    func holder(of label: StagingLabel) -> Int? { versions.firstIndex { $0.labels.contains(label) } }
+    /// Searches by index, since `firstIndex(where:)` copies each version.
+    func holder(of label: StagingLabel) -> Int? { versions.indices.first { versions[$0].labels.contains(label) } }
 
     /// Takes a label off whichever version has it.
     package mutating func detach(_ label: StagingLabel) {
