@@ -122,7 +122,7 @@ struct Anchoring: Sendable {
         let requestIDs =
             pendingEntries.compactMap(\.callRecord?.requestID) + pendingEntries.flatMap(\.systemEvents).map(\.requestID)
         // Has an entry for each request that is already in the trail; the value says whether its outcome is known.
-        // Without a readable copy of a removed node's trail, all its records are written: a duplicate beats a loss.
+        // Without a readable copy of a removed node's trail, all its records are written; searches skip duplicates.
         var hasKnownOutcome =
             isLocalNode
             ? try trail.findRequests(Set(requestIDs), after: searchStart)
@@ -139,6 +139,9 @@ struct Anchoring: Sendable {
             }
             records += entry.systemEvents.filter { hasKnownOutcome[$0.requestID] == nil }
             keys.append(entry.key)
+        }
+        for index in records.indices where !isLocalNode {
+            records[index].fields.markAsSubstitute(forRemovedNode: node.raw)
         }
         return (keys, records.sorted { $0.time < $1.time })
     }

@@ -53,7 +53,8 @@ struct TallyCursor: TrailCursor {
                 if next == 1, let note = try await lateStartNote(of: trailKey, subject, client) {
                     gaps.notes.append(note)
                 }
-                let partialTally: AuditTally = try await client.send(trailKey, .tally(subject, query, from: next))
+                var partialTally: AuditTally = try await client.send(trailKey, .tally(subject, query, from: next))
+                await partialTally.subtractDuplicates(in: trailKey, matching: query, of: client)
                 total.add(partialTally)
                 if partialTally.hasDamage == true { gaps.add(damageOn: partialTally.origin ?? trailKey) }
                 if let gap = partialTally.gap {

@@ -85,7 +85,11 @@ package struct ClusterSearch {
                     if gap.isFailure { failures[gap.node] = gap.text } else { gapMessages[gap.node] = gap.text }
                 }
                 let end = endRecordByNode[node] ?? .max
-                let entries = try page.entries(of: node).prefix { $0.head.count < end }
+                var entries = try page.entries(of: node).prefix { $0.head.count < end }
+                let duplicates = await trails.duplicates(
+                    among: entries.compactMap(SubstituteRecord.init), in: node, matching: query, before: endRecordByNode
+                )
+                entries.removeAll { duplicates.contains($0.head.count) }
                 sources[index] = Source(
                     node: node, cursor: page.next, entries: entries, isExhausted: page.isLast || page.next >= end)
             } catch {

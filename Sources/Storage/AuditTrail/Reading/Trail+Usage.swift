@@ -31,6 +31,14 @@ package struct AuditTally: ReadingStep {
         }
     }
 
+    fileprivate struct Substitute: Codable {
+        let record: SubstituteRecord
+        /// What the record has added to the step.
+        let counts: AuditTally
+    }
+
+    /// Nil from a node before release 0.11.0.
+    fileprivate var substitutes: [Substitute]?
     package fileprivate(set) var readings: [SecretRead: Sum] = [:]
     package fileprivate(set) var calls: [AccountDay: Int] = [:]
     /// The record number at which the next step starts; nil at the end.
@@ -54,7 +62,28 @@ package struct AuditTally: ReadingStep {
         calls.merge(other.calls, uniquingKeysWith: +)
     }
 
-    fileprivate mutating func addSecretReads(of frame: RecordFrame) {
+    /// Subtracts each ``SubstituteRecord`` of this step of `trail` that repeats another record.
+    package mutating func subtractDuplicates(in trail: UInt64, matching query: AuditQuery, of trails: any ClusterTrails)
+        async
+    {
+        guard let substitutes = substitutes.take() else { return }
+        let duplicates = await trails.duplicates(among: substitutes.map(\.record), in: trail, matching: query)
+        for substitute in substitutes where duplicates.contains(substitute.record.number) {
+            calls.merge(substitute.counts.calls, uniquingKeysWith: -)
+            readings.merge(substitute.counts.readings) { Sum(count: $0.count - $1.count, lastTime: $0.lastTime) }
+        }
+    }
+
+    fileprivate mutating func add(_ metric: Metric, of frame: RecordFrame) {
+        switch metric {
+        case .readings: addSecretReads(of: frame)
+        case .calls:
+            let day = AccountDay(account: frame.fields[.account]?.text ?? "", daysSince1970: frame.time / 86_400_000)
+            calls[day, default: 0] += 1
+        }
+    }
+
+    private mutating func addSecretReads(of frame: RecordFrame) {
         var secret: UnsafeRawBufferPointer?
         for (field, text) in frame.fields {
             if field == .resource { secret = text }
@@ -83,16 +112,17 @@ extension ChainReader {
     /// Runs one step of an aggregation.
     package func tally(_ metric: AuditTally.Metric, of query: AuditQuery, from start: UInt64) throws -> AuditTally {
         var tally = AuditTally()
+        var substitutes: [AuditTally.Substitute] = []
         let cursor = try scan(query, from: start) { frame in
-            switch metric {
-            case .readings: tally.addSecretReads(of: frame)
-            case .calls:
-                tally.calls[
-                    .init(account: frame.fields[.account]?.text ?? "", daysSince1970: frame.time / 86_400_000),
-                    default: 0] += 1
+            tally.add(metric, of: frame)
+            if let record = SubstituteRecord(frame) {
+                var counts = AuditTally()
+                counts.add(metric, of: frame)
+                substitutes.append(.init(record: record, counts: counts))
             }
-            return tally.readings.count + tally.calls.count < Self.rowsPerStepMax
+            return tally.readings.count + tally.calls.count + 2 * substitutes.count < Self.rowsPerStepMax
         }
+        tally.substitutes = substitutes
         (tally.next, tally.end) = cursor.isLast ? (nil, cursor.nextRecord) : (cursor.nextRecord, nil)
         tally.hasDamage = cursor.hasDamage
         tally.hasAcceptedLoss = cursor.hasAcceptedLoss
