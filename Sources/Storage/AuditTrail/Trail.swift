@@ -87,8 +87,9 @@ package final class Trail: Sendable {
         self.clock = clock
         atStartup = (head.count, clock())
         self.recording = recording
-        let hasRunBefore = head.count > 0 || recording.isOn && anchoredCount > 0
-        state = Mutex(State(head: head, earlyAnswers: EarlyAnswers(isAfterRestart: hasRunBefore)))
+        // A directory that has lost all its records has lost the marker too.
+        let mayLackRecords = head.count > 0 ? directory.hasRecoveryMarker : recording.isOn && anchoredCount > 0
+        state = Mutex(State(head: head, earlyAnswers: EarlyAnswers(isAfterCrash: mayLackRecords)))
         if firstDamagedRecord != nil { reportDamage() }
         thread.withLock { $0 = WorkerThread("audit") { self.run() } }
     }
@@ -136,10 +137,10 @@ package final class Trail: Sendable {
 
     /// Queues the record of a write that is answered without waiting for it. The trail adds the receipt itself.
     ///
-    /// - Returns: False, without queuing the record, if the trail is failing or far behind.
+    /// - Returns: False, without queuing the record, if the trail is failing, far behind, or lacks its recovery marker.
     package func appendWithoutWaiting(_ record: AuditRecord, on eventLoop: any EventLoop) -> Bool {
         let queuedCount: Int? = state.withLock { state in
-            guard state.failure == nil, state.earlyAnswers.queued.count < EarlyAnswers.queuedCountMax,
+            guard state.failure == nil, state.earlyAnswers.isAccepting,
                 record.fields.bytes.count <= Self.recordByteCountMax
             else { return nil }
             state.records.append(record)
@@ -194,7 +195,8 @@ package final class Trail: Sendable {
         wakeup.close()
         // Do not join a thread that may be blocked on a hung disk.
         if !isFailing { thread.withLock { $0.take() }?.join() }
-        _ = failWaiters("the node stops")
+        let wasWritable = failWaiters("the node stops")
+        if wasWritable, !earlyAnswers.needsRecovery { directory.removeRecoveryMarker() }
     }
 
     // MARK: Writer thread
@@ -227,6 +229,9 @@ package final class Trail: Sendable {
             state.stallTicks = 0
             return state.failure != nil || state.missedCount > state.reportedCount
                 ? state.missedCount - state.reportedCount : nil
+        }
+        if recording.isOn, !state.withLock({ $0.earlyAnswers.hasMarker }), directory.tryCreateRecoveryMarker() {
+            state.withLock { $0.earlyAnswers.hasMarker = true }
         }
         let lastQueuedRecord = writer.head.count + UInt64(records.count)
         // Writing this record also tests whether the disk has recovered.

@@ -15,6 +15,7 @@ struct TrailFile {
 
 /// The files of one node's trail. `N.records` starts with record N. After it is closed, it is compressed to `N.packed`:
 /// `compression format (16) | length (4) | summary | compressed records`. `spare-N` is preallocated space.
+/// `in-use` is the recovery marker of ``EarlyAnswers``.
 ///
 /// Thread-safe. Methods block on disk I/O.
 final class TrailDirectory: Sendable {

@@ -1,4 +1,6 @@
 package import AuditRecords
+internal import Files
+internal import Glibc
 package import NIOCore
 
 /// Tracks the writes that were answered before their audit records reached the trail's files. The replicated state has
@@ -13,11 +15,14 @@ package struct EarlyAnswers: Sendable {
     /// The requests whose records this process could not write, and has not recovered yet.
     package internal(set) var dropped: Set<AuditID> = []
     /// Whether an earlier process may have left records that are not recovered yet.
-    var isAfterRestart = false
+    var isAfterCrash = false
     /// Whether the last attempt at a recovery has failed.
     var hasRecoveryFailed = false
+    /// Whether this process has stored the recovery marker.
+    var hasMarker = false
 
-    package var needsRecovery: Bool { isAfterRestart || !dropped.isEmpty }
+    var isAccepting: Bool { hasMarker && queued.count < Self.queuedCountMax }
+    package var needsRecovery: Bool { isAfterCrash || !dropped.isEmpty }
 
     mutating func dropUnwritten() {
         dropped.formUnion(exchange(&inFlight, with: []) + exchange(&queued, with: []))
@@ -27,8 +32,24 @@ package struct EarlyAnswers: Sendable {
         hasRecoveryFailed = !isComplete
         guard isComplete else { return }
         dropped.subtract(requests)
-        isAfterRestart = false
+        isAfterCrash = false
     }
+}
+
+/// The recovery marker is an empty file that exists from before the first early answer until a stop that leaves no
+/// record to recover.
+extension TrailDirectory {
+    private var recoveryMarkerPath: String { "\(path)/in-use" }
+
+    var hasRecoveryMarker: Bool { access(recoveryMarkerPath, F_OK) == 0 || errno != ENOENT }
+
+    func tryCreateRecoveryMarker() -> Bool {
+        (try? DurableFile.makeDirectory(path)) != nil
+            && (try? DurableFile.write(RawSpan(), to: recoveryMarkerPath)) != nil
+    }
+
+    /// Needs no sync, since a marker that reappears only causes a needless recovery.
+    func removeRecoveryMarker() { unlink(recoveryMarkerPath) }
 }
 
 extension Trail {
