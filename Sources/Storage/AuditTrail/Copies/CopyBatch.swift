@@ -95,7 +95,12 @@ extension ChainReader {
             let handle = try TrailFileHandle(directory.path(file.firstRecord, "records"))
         else { return nil }
         handle.seek(to: sourcePosition.offset - chainHashByteCount)
-        return try handle.read(chainHashByteCount + CopyBatch.byteCountMax).withUnsafeBytes { read in
+        // Avoids reading the preallocated zeros after the newest record.
+        let byteCountMax = chainHashByteCount + CopyBatch.byteCountMax
+        let recordCount = Int(min(file.lastRecord - position.head.count, UInt64(byteCountMax)))
+        var tail = try handle.read(min(recordCount * 640 + 16_384, byteCountMax))
+        if tail.suffix(64).contains(where: { $0 != 0 }) { tail += try handle.read(byteCountMax - tail.count) }
+        return tail.withUnsafeBytes { read in
             guard read.count > chainHashByteCount, AuditID(read) == position.head.link else { return nil }
             let bytes = read.part(from: chainHashByteCount)
             var head = position.head

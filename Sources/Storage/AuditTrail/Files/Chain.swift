@@ -111,6 +111,8 @@ struct FileContent {
     func withFrames<Result>(_ body: ([RecordFrame]) -> Result) -> Result {
         bytes.withUnsafeBytes { bytes in
             var frames = [RecordFrame]()
+            // Few frames are smaller than 256 bytes.
+            frames.reserveCapacity(bytes.count / 256)
             var previousHash = (startHead ?? .empty).link
             var rest = bytes.part(from: min(Self.headerByteCount, bytes.count))
             while case let number = file.firstRecord + UInt64(frames.count), number <= file.lastRecord,

@@ -22,8 +22,8 @@ struct FileSummary: Equatable {
         var recentHashes = [UInt32?](repeating: nil, count: 4_096)
         var earliest = earliestTime
         var latest = latestTime
-        let frameCount: Int = content.withFrames { $0.count }
-        content.withReadableFrames(key) { frames, _ in
+        content.withReadableFrames(key) { frames, hasGaps in
+            let frameCount = hasGaps ? content.withFrames { $0.count } : frames.count
             // The summary of a damaged file matches every query, so that searches open the file and notice the damage.
             if frames.count != frameCount || !frames.allSatisfy({ $0.isAuthentic(key) }) {
                 earliest = Int64.min

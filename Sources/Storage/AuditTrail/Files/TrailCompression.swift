@@ -20,7 +20,14 @@ package enum TrailCompression: String, Sendable {
                     count = Int(length)
                 }
             case .zstd:
-                let length = ZSTD_compress(buffer.baseAddress, capacity, plain.baseAddress, plain.count, 1)
+                guard let context = ZSTD_createCCtx() else { return }
+                defer { ZSTD_freeCCtx(context) }
+                // Finds the matches of level 1, but skips the entropy coding of literals, which are mostly random IDs
+                // and hashes.
+                ZSTD_CCtx_setParameter(context, ZSTD_c_compressionLevel, -1)
+                ZSTD_CCtx_setParameter(context, ZSTD_c_hashLog, 14)
+                ZSTD_CCtx_setParameter(context, ZSTD_c_minMatch, 7)
+                let length = ZSTD_compress2(context, buffer.baseAddress, capacity, plain.baseAddress, plain.count)
                 if ZSTD_isError(length) == 0 { count = length }
             }
         }
