@@ -1,3 +1,4 @@
+internal import API
 internal import ByteCodec
 internal import Crypto
 internal import KMS
@@ -183,7 +184,9 @@ package struct Outbox: Sendable {
         if index != lastCommit.index { lastCommit = (index, localCluster.runtime.now) }
         // Wait for a commit after a round that sent changes, because the next round would otherwise read them as still
         // pending and send them again. One change also makes further changes likely.
-        if sentCount > 0 || localCluster.runtime.now - lastCommit.at >= Self.commitDelayMax {
+        let isCommitDue = sentCount > 0 || localCluster.runtime.now - lastCommit.at >= Self.commitDelayMax
+        // Audit anchors alone need no commit.
+        if isCommitDue, !localCluster.state.applier.isEverythingVisible {
             await localCluster.handle.waitUntilVisible()
         }
         sentCount = 0

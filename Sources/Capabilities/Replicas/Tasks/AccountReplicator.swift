@@ -27,7 +27,8 @@ package struct AccountReplicator: LeaderTask {
 
     /// Copies each pending secret once, so that a constantly changing secret cannot starve the others.
     private func runRound(with state: StateHandle, _ backoff: inout DeliveryBackoff) async throws {
-        await state.waitUntilVisibleOrStalled()
+        // Audit anchors alone need no commit.
+        if !services.state.applier.isEverythingVisible { await state.waitUntilVisibleOrStalled() }
         var copies = try store.accountReplicas.pendingCopies(after: 0, skipping: backoff, limit: Self.batchSize)
         while let last = copies.last, !Task.isCancelled {
             let commands = try copies.compactMap { copy in
