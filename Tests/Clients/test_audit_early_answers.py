@@ -12,7 +12,10 @@ from botocore.exceptions import ClientError
 from harness.syncs import failing_syncs
 from support.admin import run_admin
 from support.audit import AUDITED, records, verification_results, wait_until_anchored
+from support.audit_sink import running_sink
+from support.certificates import Authority
 from support.cluster import Cluster
+from support.functions import zip_archive
 from support.marks import LONG, long_cases
 from support.metrics import metrics
 from support.node import Node
@@ -117,6 +120,55 @@ def test_first_search_after_a_crash_finds_each_answered_write_once(cluster, trig
 
 
 @LONG
+def test_writes_of_other_services_are_answered_early_and_recovered_with_their_resource(cluster, trigger):
+    node = cluster.start(1).nodes[0]
+    iam, kms, functions = (node.client(service=name) for name in ("iam", "kms", "lambda"))
+    trust = {"Effect": "Allow", "Action": "sts:AssumeRole", "Principal": {"Service": "lambda.amazonaws.com"}}
+    policy = json.dumps({"Version": "2012-10-17", "Statement": [trust]})
+    role = iam.create_role(RoleName="r", AssumeRolePolicyDocument=policy)["Role"]["Arn"]
+    function = functions.create_function(
+        FunctionName="f", Role=role, Runtime="python3.12", Handler="f.run", Code={"ZipFile": zip_archive({"f.py": ""})}
+    )["FunctionArn"]
+    hang_trail_of_last_node(cluster, trigger)
+    user = iam.create_user(UserName="u")
+    created = kms.create_key(Description="d")
+    key = created["KeyMetadata"]["Arn"]
+    writes = {
+        request_id(user): ("CreateUser", user["User"]["Arn"]),
+        request_id(iam.update_user(UserName="u", NewUserName="v")): ("UpdateUser", user["User"]["Arn"]),
+        request_id(iam.tag_role(RoleName="r", Tags=[{"Key": "k", "Value": "v"}])): ("TagRole", role),
+        request_id(created): ("CreateKey", key),
+        request_id(kms.disable_key(KeyId=key)): ("DisableKey", key),
+        request_id(functions.tag_resource(Resource=function, Tags={"k": "v"})): ("TagResource", function),
+        request_id(functions.delete_function(FunctionName="f")): ("DeleteFunction", function),
+    }
+    node.kill()
+    assert_recorded_once(writes, records(node.start(same_port=True)))
+
+
+@LONG
+def test_search_without_a_majority_reports_missing_writes_only_after_a_crash(cluster):
+    other, node = cluster.start(2).nodes
+    node.client().create_secret(Name="s", SecretString="x")
+    other.stop()
+
+    def reports_missing_writes_after(end):
+        end()
+        node.start(same_port=True, wait=False)
+
+        def search():
+            done = run_admin(node, "audit", "search")
+            return "CreateSecret" in done.stdout and done
+
+        return "its latest writes" in wait_for(search, 60, "a search", every=0.3).stderr
+
+    assert not reports_missing_writes_after(node.stop)
+    assert reports_missing_writes_after(node.kill)
+    # A clean stop does not replace the recovery.
+    assert reports_missing_writes_after(node.stop)
+
+
+@LONG
 def test_search_through_another_node_waits_for_the_record(cluster, trigger):
     cloudtrail = cluster.start(2).nodes[0].client(service="cloudtrail")
     writes = write_secret_and_parameter(hang_trail_of_last_node(cluster, trigger))
@@ -141,8 +193,17 @@ def test_writes_through_a_lost_node_are_recorded_once_after_its_removal(cluster,
     assert_recorded_once(writes, records(survivor))
 
 
+@pytest.fixture
+def syslog_options(tmp_path):
+    authority = Authority(tmp_path)
+    with running_sink(authority) as receiver:
+        receiver.accepting.set()
+        yield ["--audit-syslog", receiver.address, "--audit-ca-file", str(authority.file)]
+
+
 @LONG
-def test_removal_does_not_repeat_the_records_that_a_copy_has(cluster, trigger):
+@pytest.mark.parametrize("forwards", [False, True])
+def test_removal_does_not_repeat_the_records_that_a_copy_has(cluster, trigger, syslog_options, forwards):
     *survivors, node = cluster.start().nodes
     number = cluster.number(node)
     writes = write_secret_and_parameter(hang_trail_of_last_node(cluster, trigger))
@@ -156,6 +217,7 @@ def test_removal_does_not_repeat_the_records_that_a_copy_has(cluster, trigger):
         copy = member.data / "audit-copies" / f"node-{number}"
         shutil.rmtree(copy, ignore_errors=True)
         shutil.copytree(node.data / "audit", copy, ignore=shutil.ignore_patterns("spare-*"))
+        member.options += syslog_options if forwards else []
         member.start(same_port=True, wait=False)
     wait_for(lambda: run_admin(survivors[0], "cluster", "remove", "--node", number).returncode == 0, 60, "the removal")
     # The round that anchors a later record has handled the pending ones.

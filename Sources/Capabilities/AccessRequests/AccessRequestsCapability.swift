@@ -27,7 +27,7 @@ package struct AccessRequestsCapability: SimpleCapability {
         [
             Service(
                 name: "conclave", format: .json(targetPrefix: "Conclave."), operations: operations,
-                writeMode: .afterBarrier,
+                writeMode: .afterBarrier, answersWritesEarly: true,
                 recordedParameters: RecordedParameters("Right Pattern DurationSeconds Reason Approvers IncludeEnded"),
                 secretMembers: [], requiredComponents: [StoredApprovals.self])
         ]

@@ -28,19 +28,69 @@ struct ShippedServicesTests {
         #expect(operations { !$0.isSelfAuthorizing }.contains("kms:Decrypt"))
     }
 
-    @Test func `only writes that return no value or credential are answered before the trail's sync`() {
-        // GetRandomPassword and ValidateResourcePolicy propose nothing, so they always wait.
-        let writes = Conclave.services.filter(\.answersWritesEarly).flatMap(\.operations).filter { !$0.isReadOnly }
+    private func writes(answeredEarly: Bool) -> Set<String> {
+        Set(
+            Conclave.services.flatMap { service in
+                service.operations.filter {
+                    service.answersEarly($0) == answeredEarly
+                        && (answeredEarly || !$0.isReadOnly && !$0.isAuditedAsRead)
+                }.map { "\(service.name):\($0.name)" }
+            })
+    }
+
+    @Test func `only writes that may return a value or credential wait for the trail's sync`() {
+        // Three of Lambda's return the function's environment variables.
         #expect(
-            writes.map { $0.name }.sorted() == [
-                "AddTagsToResource", "AssociateCrossAccountReplica",
-                "CancelRotateSecret", "CreateSecret", "DeleteParameter", "DeleteParameters",
-                "DeleteResourcePolicy", "DeleteSecret", "DisassociateCrossAccountReplica", "GetRandomPassword",
-                "LabelParameterVersion", "PutParameter", "PutResourcePolicy",
-                "PutSecretValue", "RemoveRegionsFromReplication", "RemoveTagsFromResource", "ReplicateSecretToRegions",
-                "RestoreSecret", "RotateSecret", "StopReplicationToReplica", "TagResource", "UnlabelParameterVersion",
-                "UntagResource", "UpdateSecret", "UpdateSecretVersionStage", "ValidateResourcePolicy",
+            writes(answeredEarly: false).sorted() == [
+                "conclave:ReceiveInvocations", "conclave:RenewConsoleSession", "iam:CreateAccessKey",
+                "lambda:CreateFunction", "lambda:Invoke", "lambda:UpdateFunctionCode",
+                "lambda:UpdateFunctionConfiguration",
             ])
+    }
+
+    @Test func `only writes that return no value or credential are answered before the trail's sync`() {
+        // The reads among these propose nothing, so they always wait.
+        let namesByService = [
+            "conclave": """
+            AbandonRotation ApplyAccessGrant ApproveAccessRequest CompleteInvocation CreateAccessRequest
+            DeleteAccessGrant DenyAccessRequest DescribeOwnAccess EndAccessRequest EndConsoleSession EndSignInSessions
+            ListAccessRequests ListRequestableAccess PutAccessGrant RetryRotation TestRotation
+            """,
+            "iam": """
+            AddClientIDToOpenIDConnectProvider AddRoleToInstanceProfile AddUserToGroup AttachGroupPolicy
+            AttachRolePolicy AttachUserPolicy CreateAccountAlias CreateGroup CreateInstanceProfile
+            CreateOpenIDConnectProvider CreatePolicy CreatePolicyVersion CreateRole CreateUser DeleteAccessKey
+            DeleteAccountAlias DeleteGroup DeleteGroupPolicy DeleteInstanceProfile DeleteOpenIDConnectProvider
+            DeletePolicy DeletePolicyVersion DeleteRole DeleteRolePermissionsBoundary DeleteRolePolicy DeleteUser
+            DeleteUserPermissionsBoundary DeleteUserPolicy DetachGroupPolicy DetachRolePolicy DetachUserPolicy
+            PutGroupPolicy PutRolePermissionsBoundary PutRolePolicy PutUserPermissionsBoundary PutUserPolicy
+            RemoveClientIDFromOpenIDConnectProvider RemoveRoleFromInstanceProfile RemoveUserFromGroup
+            SetDefaultPolicyVersion TagInstanceProfile TagOpenIDConnectProvider TagPolicy TagRole TagUser
+            UntagInstanceProfile UntagOpenIDConnectProvider UntagPolicy UntagRole UntagUser UpdateAccessKey
+            UpdateAssumeRolePolicy UpdateGroup UpdateOpenIDConnectProviderThumbprint UpdateRole UpdateRoleDescription
+            UpdateUser
+            """,
+            "kms": """
+            CancelKeyDeletion CreateAlias CreateGrant CreateKey DeleteAlias DisableKey DisableKeyRotation EnableKey
+            EnableKeyRotation PutKeyPolicy RetireGrant RevokeGrant RotateKeyOnDemand ScheduleKeyDeletion TagResource
+            UntagResource UpdateAlias UpdateKeyDescription
+            """,
+            "lambda": "AddPermission DeleteFunction RemovePermission TagResource UntagResource",
+            "secretsmanager": """
+            AssociateCrossAccountReplica CancelRotateSecret CreateSecret DeleteResourcePolicy DeleteSecret
+            DisassociateCrossAccountReplica GetRandomPassword PutResourcePolicy PutSecretValue
+            RemoveRegionsFromReplication ReplicateSecretToRegions RestoreSecret RotateSecret StopReplicationToReplica
+            TagResource UntagResource UpdateSecret UpdateSecretVersionStage ValidateResourcePolicy
+            """,
+            "ssm": """
+            AddTagsToResource DeleteParameter DeleteParameters LabelParameterVersion PutParameter
+            RemoveTagsFromResource UnlabelParameterVersion
+            """,
+        ]
+        let expected = namesByService.flatMap { service, names in
+            names.split(whereSeparator: \.isWhitespace).map { "\(service):\($0)" }
+        }
+        #expect(writes(answeredEarly: true).symmetricDifference(expected) == [])
     }
 
     @Test func `only the listed reads authorize within their read snapshot`() {

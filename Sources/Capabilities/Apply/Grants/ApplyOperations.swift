@@ -15,7 +15,7 @@ extension Service {
     /// The part of the service `conclave` behind `conclave apply`. It reaches only the grants of the caller's account.
     static let apply = Service(
         name: "conclave", format: .json(targetPrefix: "Conclave."),
-        operations: [PlanAccessGrants.self, ApplyAccessGrant.self], writeMode: .serialized,
+        operations: [PlanAccessGrants.self, ApplyAccessGrant.self], writeMode: .serialized, answersWritesEarly: true,
         recordedParameters: RecordedParameters(""), secretMembers: [], requiredComponents: [])
 }
 

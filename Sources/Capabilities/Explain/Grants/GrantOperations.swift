@@ -16,6 +16,7 @@ extension Service {
     static let accessGrants = Service(
         name: "conclave", format: .json(targetPrefix: "Conclave."),
         operations: [PutAccessGrant.self, DeleteAccessGrant.self, ListAccessGrants.self], writeMode: .serialized,
+        answersWritesEarly: true,
         recordedParameters: RecordedParameters(
             "Team Person Right Pattern DurationSeconds RequireMfa Approvers MaxDurationSeconds RotateAfter "
                 + "ApproverTeams ApproverPeople ShowNames ReplacesGrantId KeepExpiry"),

@@ -49,7 +49,7 @@ extension IAMRead {
     }
 }
 
-/// An IAM operation that changes the account.
+/// An IAM operation that changes the account, and returns no credential.
 protocol IAMChange: IAMOperation {
     associatedtype Input = IAMInput<Request>
     associatedtype Request
@@ -66,6 +66,7 @@ protocol IAMChange: IAMOperation {
 
 extension IAMChange {
     static var cost: CostClass { .light }
+    static var answersEarly: Bool { true }
     static var readsOtherAccounts: Bool { false }
 
     static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<Output> {

@@ -25,7 +25,7 @@ extension Service {
             KMS.CreateGrant.self, KMS.RevokeGrant.self, KMS.RetireGrant.self, KMS.ListGrants.self,
             KMS.ListRetirableGrants.self,
             KMS.TagResource.self, KMS.UntagResource.self, KMS.ListResourceTags.self,
-        ], writeMode: .serialized,
+        ], writeMode: .serialized, answersWritesEarly: true,
         recordedParameters: RecordedParameters(
             """
             AliasName BypassPolicyLockoutSafetyCheck Constraints Description DestinationEncryptionContext DestinationKeyId DryRun EncryptionAlgorithm

@@ -7,6 +7,7 @@ internal import State
 /// A runner reports the result of an invocation. A late or repeated report changes nothing.
 enum CompleteInvocation: Operation {
     static let name = "CompleteInvocation"
+    static let answersEarly = true
     static let cost = CostClass.light
 
     struct Input: InputStructure {

@@ -7,6 +7,7 @@ internal import State
 /// Starts the next attempt of a rotation immediately.
 package enum RetryRotation: SecretOperation {
     static let name = "RetryRotation"
+    static let answersEarly = true
 
     static func run(_ input: SecretIDInput, on secret: SecretTarget, _ call: Call) throws(APIError) -> Reply<
         RotationOutput
@@ -21,6 +22,7 @@ package enum RetryRotation: SecretOperation {
 /// Abandons a rotation. The pending value stays readable by its version ID.
 package enum AbandonRotation: SecretOperation {
     static let name = "AbandonRotation"
+    static let answersEarly = true
 
     static func run(_ input: SecretIDInput, on secret: SecretTarget, _ call: Call) throws(APIError) -> Reply<
         RotationOutput
@@ -35,6 +37,7 @@ package enum AbandonRotation: SecretOperation {
 /// Runs AWS's test rotation without enabling rotation, and checks the permissions that the other three steps need.
 package enum TestRotation: SecretOperation {
     static let name = "TestRotation"
+    static let answersEarly = true
 
     struct Input: SecretInput {
         let secretID: String

@@ -109,7 +109,8 @@ extension Call {
     }
 
     func propose(_ command: FunctionCommand) throws(APIError) -> Reply<Void> {
-        try state.propose(.function(command)).map { outcome throws(APIError) in
+        if let function = resource.as(FunctionResource.self) { record(resource: function.arn.description) }
+        return try state.propose(.function(command)).map { outcome throws(APIError) in
             if case .failed(let failure) = outcome { throw APIError(failure) }
         }
     }

@@ -164,6 +164,7 @@ enum UpdateFunctionConfiguration: FunctionOperation {
 /// DeleteFunction. Rotations that use the function fail afterwards, with an error that says so.
 enum DeleteFunction: FunctionOperation {
     static let name = "DeleteFunction"
+    static let answersEarly = true
     static let route = RESTRoute("DELETE", "/2015-03-31/functions/{FunctionName}", status: 204)
 
     static func run(_ input: FunctionTarget, _ call: Call) throws(APIError) -> Reply<NoOutput> {

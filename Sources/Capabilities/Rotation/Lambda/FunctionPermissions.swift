@@ -100,6 +100,7 @@ extension LambdaFunction {
 
 enum AddPermission: FunctionOperation {
     static let name = "AddPermission"
+    static let answersEarly = true
     static let route = RESTRoute("POST", "/2015-03-31/functions/{FunctionName}/policy", status: 201)
     static let policyByteCountMax = 20_480
 
@@ -196,6 +197,7 @@ enum AddPermission: FunctionOperation {
 
 enum RemovePermission: FunctionOperation {
     static let name = "RemovePermission"
+    static let answersEarly = true
     static let route = RESTRoute("DELETE", "/2015-03-31/functions/{FunctionName}/policy/{StatementId}", status: 204)
 
     struct Input: FunctionInput {

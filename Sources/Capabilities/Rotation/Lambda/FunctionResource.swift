@@ -35,7 +35,7 @@ final class FunctionResource: CapabilityResource {
     func isOutdated(by error: APIError) -> Bool { false }
 
     func addToAuditRecord(in fields: inout AuditFields, scope: ARNScope, resolvingIn store: StateStore?) {
-        fields.add(.resource, arn.description)
+        fields.addOnce(resource: arn.description)
     }
 }
 

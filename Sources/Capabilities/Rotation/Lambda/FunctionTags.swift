@@ -17,6 +17,7 @@ enum ListFunctionTags: FunctionQuery {
 
 enum TagFunction: FunctionOperation {
     static let name = "TagResource"
+    static let answersEarly = true
     static let route = RESTRoute("POST", tagsPath, status: 204)
     static let tagsShape = StringMapShape(key: Shapes.tagKey, value: Shapes.tagValue, count: 0...100)
 
@@ -40,6 +41,7 @@ enum TagFunction: FunctionOperation {
 
 enum UntagFunction: FunctionOperation {
     static let name = "UntagResource"
+    static let answersEarly = true
     static let route = RESTRoute("DELETE", tagsPath, status: 204)
 
     struct Input: FunctionInput {

@@ -53,6 +53,7 @@ enum RenewConsoleSession: Operation {
 /// revoked sessions instead.
 enum EndConsoleSession: Operation {
     static let name = "EndConsoleSession"
+    static let answersEarly = true
     static let cost = CostClass.light
     static let isSelfAuthorizing = true
     /// The maximum number of revoked sessions per access key. The call needs no permission, yet it writes to the log

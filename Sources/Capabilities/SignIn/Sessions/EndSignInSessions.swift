@@ -7,7 +7,7 @@ internal import State
 extension Service {
     static let endSignInSessions = Service(
         name: "conclave", format: .json(targetPrefix: "Conclave."), operations: [EndSignInSessions.self],
-        writeMode: .afterBarrier,
+        writeMode: .afterBarrier, answersWritesEarly: true,
         recordedParameters: RecordedParameters("Person Subject"), secretMembers: [], requiredComponents: [])
 }
 

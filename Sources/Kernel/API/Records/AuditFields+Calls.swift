@@ -1,5 +1,5 @@
 package import Access
-internal import AuditRecords
+package import AuditRecords
 internal import State
 
 /// Fills in the audit fields that describe an API call.
@@ -61,9 +61,13 @@ extension AuditFields {
     mutating func add(_ resource: Resource, in scope: ARNScope, resolvingIn store: StateStore?) {
         switch resource {
         case .any: break
-        case .identity(let arn, _), .renamed(let arn, _, _): add(.resource, arn)
+        case .identity(let arn, _), .renamed(let arn, _, _): addOnce(resource: arn)
         case .capability(let resource): resource.addToAuditRecord(in: &self, scope: scope, resolvingIn: store)
         }
+    }
+
+    package mutating func addOnce(resource arn: String) {
+        if !values(.resource).contains(arn) { add(.resource, arn) }
     }
 
     mutating func add(_ error: APIError, in format: ServiceProtocol) {
@@ -82,4 +86,9 @@ extension AuditFields {
         // Other error messages may quote the input, and the caller may have put a secret value in the wrong member.
         if outcome != .failed || error.code == .resourceNotFound { add(.errorMessage, error.message) }
     }
+}
+
+extension Call {
+    /// Adds a resource before the call proposes its change, so that the pending record names it.
+    package func record(resource arn: String) { state.audit?.add { $0.addOnce(resource: arn) } }
 }

@@ -95,8 +95,7 @@ package final class CallRecorder: Component {
             fields.add(exchange.resource, in: services.scope, resolvingIn: refusal == nil ? services.state.store : nil)
         }
         let canAnswerEarly =
-            refusal == nil && builder.isPendingInFull && exchange.endpoint?.service.answersWritesEarly == true
-            && exchange.endpoint?.operation.isReadOnly == false && trail.recording.isOn
+            refusal == nil && builder.isPendingInFull && exchange.endpoint?.answersEarly == true && trail.recording.isOn
         builder.add { fields in
             if case .refused(let error) = refusal {
                 fields.add(error, in: exchange.format)

@@ -66,6 +66,10 @@ package protocol Operation: SendableMetatype {
     /// Whether calls are audited as reads. By default this follows from the verb in the name, as in CloudTrail.
     static var isAuditedAsRead: Bool { get }
 
+    /// Like ``Service/answersWritesEarly``, for one write of another service. Only for a write that never returns a value
+    /// or a credential.
+    static var answersEarly: Bool { get }
+
     /// Makes final adjustments to the audit record of a finished call.
     static func finalizeAuditRecord(_ record: inout AuditFields)
 
@@ -90,6 +94,7 @@ extension Operation {
     package static var isAuditedAsRead: Bool {
         ["Get", "BatchGet", "Simulate", "List", "Describe", "Validate", "Lookup"].contains(where: name.hasPrefix)
     }
+    package static var answersEarly: Bool { false }
     package static func finalizeAuditRecord(_ record: inout AuditFields) {}
     package static func countsAgainstRefusalAuditQuota(_ record: AuditFields) -> Bool { false }
     package static func isEmptyPoll(_ answer: ByteBuffer) -> Bool { false }
@@ -122,6 +127,8 @@ extension Operation {
         if let error = members.problems.error { throw error }
         let resource = try resource(of: input, call)
         call.state.audit?.add { call.services.recordedParameters.add(members.taken ?? [], to: &$0) }
+        // Unlike other resources, an identity is not added to the pending record by the command that changes it.
+        if call.endpoint.answersEarly, case .identity(let arn, _) = resource { call.record(resource: arn) }
         return PreparedCall(
             resource: resource, condition: { condition($0, of: input) },
             additionalPermissions: additionalPermissions(input, call)

@@ -22,12 +22,14 @@ package final class Endpoint: Sendable {
     /// Whether the operation is a ``ReadOperation``.
     let isSynchronousRead: Bool
     let isRead: Bool
+    let answersEarly: Bool
     let pausesPipeline: Bool
     let cost: CostClass
 
     init(_ service: Service, _ operation: any Operation.Type, _ verifier: RequestVerifier, _ counts: RequestCounts) {
         isSynchronousRead = operation is any ReadOperation.Type
         isRead = operation.isRead
+        answersEarly = service.answersEarly(operation)
         pausesPipeline = operation.pausesPipeline
         cost = operation.cost
         self.service = service

@@ -53,6 +53,10 @@ package struct Service: Sendable {
         self.alternateTargetPrefix = alternateTargetPrefix
         self.quotesWholeValues = quotesWholeValues
     }
+
+    func answersEarly(_ operation: any Operation.Type) -> Bool {
+        !operation.isReadOnly && (answersWritesEarly || operation.answersEarly)
+    }
 }
 
 /// The protocol in which a service reads requests and writes responses.

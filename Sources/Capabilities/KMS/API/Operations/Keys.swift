@@ -1,3 +1,4 @@
+internal import AuditRecords
 internal import API
 internal import JSON
 internal import Keyring
@@ -65,10 +66,12 @@ extension KMS {
             record.tags = try KeyTagInput.adding(input.tags ?? [], to: [])
             let key = try LoadedKey(record, basis: basis, in: inventory)
             if input.policy != nil, !input.skipsLockoutCheck { try KeyPolicy.checkLockout(of: key, call) }
-            return try call.propose(try call.store.runQuery { try key.record.withNewMaterial($0.keyring) }, of: key).map
-            { _ in
-                call.record(key: .key(key.id))
-                return key.metadataOutput
+            let changes = try call.store.runQuery { try key.record.withNewMaterial($0.keyring) }
+            // The pending record must name the key, but the record of a failed attempt must not.
+            call.record(key: .key(key.id))
+            return try call.propose(changes, of: key, answer: key.metadataOutput).recover { error in
+                call.state.audit?.add { $0 = $0.without(.resource) }
+                throw error
             }
         }
 
