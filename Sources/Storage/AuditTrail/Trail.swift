@@ -88,7 +88,8 @@ package final class Trail: Sendable {
         atStartup = (head.count, clock())
         self.recording = recording
         // A directory that has lost all its records has lost the marker too.
-        let mayLackRecords = head.count > 0 ? directory.hasRecoveryMarker : recording.isOn && anchoredCount > 0
+        let hasMarker = directory.hasRecoveryMarker
+        let mayLackRecords = head.count > 0 ? hasMarker : recording.isOn && (anchoredCount > 0 || hasMarker)
         state = Mutex(State(head: head, earlyAnswers: EarlyAnswers(isAfterCrash: mayLackRecords)))
         if firstDamagedRecord != nil { reportDamage() }
         thread.withLock { $0 = WorkerThread("audit") { self.run() } }

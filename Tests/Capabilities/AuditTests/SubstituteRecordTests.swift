@@ -20,14 +20,16 @@ final class SubstituteRecordTests {
     private let folder = FileManager.default.temporaryDirectory.path + "/conclave-substitutes-" + UUID().uuidString
     private var trails = Trails()
 
-    /// Node 3 was removed, and nodes 1 and 2 have led in turn.
+    /// Node 3 was removed, and nodes 2 and 1 have led in turn.
     init() throws {
         try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true)
         let original = AuditFields(.write, operation: "PutSecretValue")
         var substitute = original.with(.ok)
-        substitute.markAsSubstitute(forRemovedNode: 3)
-        try write([(1, substitute), (2, substitute), (3, substitute), (3, substitute)], on: 1)
-        try write((1...4).map { ($0, substitute) }, on: 2)
+        substitute.markAsSubstitute(forRemovedNode: 3, term: 8)
+        var later = original.with(.ok)
+        later.markAsSubstitute(forRemovedNode: 3, term: 9)
+        try write([(1, substitute), (2, substitute), (3, substitute), (3, substitute)], on: 2)
+        try write((1...4).map { ($0, later) }, on: 1)
         try write([(1, original.with(.ok)), (2, original.with(.unknown))], on: 3)
     }
 
@@ -62,11 +64,11 @@ final class SubstituteRecordTests {
     func once(isNewestFirst: Bool) async throws {
         var query = AuditQuery()
         query.isNewestFirst = isNewestFirst
-        #expect(try await search(query) == ["1@3", "2@1", "2@3", "3@1", "4@2"])
+        #expect(try await search(query) == ["1@3", "2@2", "2@3", "3@2", "4@1"])
     }
 
     @Test func `a record that the search does not cover hides no substitute`() async throws {
-        let substitutes = ["1@1", "2@1", "3@1", "4@2"]
+        let substitutes = ["1@2", "2@2", "3@2", "4@1"]
         var query = AuditQuery()
         query.field = .detail
         #expect(try await search(query) == substitutes)

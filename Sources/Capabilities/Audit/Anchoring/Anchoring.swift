@@ -141,7 +141,8 @@ struct Anchoring: Sendable {
             keys.append(entry.key)
         }
         for index in records.indices where !isLocalNode {
-            records[index].fields.markAsSubstitute(forRemovedNode: node.raw)
+            records[index].fields.markAsSubstitute(
+                forRemovedNode: node.raw, term: clusterMember.node.board.facts.term.raw)
         }
         return (keys, records.sorted { $0.time < $1.time })
     }

@@ -87,7 +87,8 @@ package struct ClusterSearch {
                 let end = endRecordByNode[node] ?? .max
                 var entries = try page.entries(of: node).prefix { $0.head.count < end }
                 let duplicates = await trails.duplicates(
-                    among: entries.compactMap(SubstituteRecord.init), in: node, matching: query, before: endRecordByNode
+                    among: entries.compactMap(SubstituteRecord.init), in: node, matching: query,
+                    before: endRecordByNode, skipping: Set(failures.keys)
                 )
                 entries.removeAll { duplicates.contains($0.head.count) }
                 sources[index] = Source(

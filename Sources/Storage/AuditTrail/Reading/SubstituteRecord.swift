@@ -5,37 +5,44 @@ package import AuditRecords
 /// The leader cannot rule out that the removed node or an earlier leader has written it too, since their trails may be
 /// unreachable. So searches and tallies skip a substitute if they also cover the original or a preceding substitute.
 struct SubstituteRecord: Codable, Sendable {
-    fileprivate static let detailPrefix = "removedNode="
+    fileprivate static let termPrefix = "writtenInTerm="
 
+    /// The Raft term of the leader that wrote it.
+    let term: UInt64
     let number: UInt64
     let request: AuditID
     let time: Int64
 
     /// Returns nil for any other record.
     init?(_ frame: RecordFrame) {
-        guard Self.hasMark(frame.fields) else { return nil }
+        guard let term = Self.term(in: frame.fields) else { return nil }
+        self.term = term
         number = frame.head.count
         request = frame.requestID
         time = frame.time
     }
 
     init?(_ entry: AuditEntry) {
-        guard entry.record.fields.bytes.withUnsafeBytes({ Self.hasMark(FieldReader(remainingBytes: $0)) }) else {
+        guard let term = entry.record.fields.bytes.withUnsafeBytes({ Self.term(in: FieldReader(remainingBytes: $0)) })
+        else {
             return nil
         }
+        self.term = term
         number = entry.head.count
         request = entry.record.requestID
         time = entry.record.time
     }
 
-    private static func hasMark(_ fields: FieldReader) -> Bool {
-        fields.contains { $0.field == .detail && $0.text.starts(with: detailPrefix.utf8) }
+    private static func term(in fields: FieldReader) -> UInt64? {
+        fields.first { $0.field == .detail && $0.text.starts(with: termPrefix.utf8) }
+            .flatMap { UInt64($0.text.part(from: termPrefix.utf8.count).text) }
     }
 }
 
 extension AuditFields {
-    package mutating func markAsSubstitute(forRemovedNode node: UInt64) {
-        add(.detail, "\(SubstituteRecord.detailPrefix)\(node)")
+    package mutating func markAsSubstitute(forRemovedNode node: UInt64, term: UInt64) {
+        add(.detail, "removedNode=\(node)")
+        add(.detail, "\(SubstituteRecord.termPrefix)\(term)")
     }
 }
 
@@ -44,13 +51,15 @@ extension ClusterTrails {
     private static var requestsPerQueryMax: Int { 256 }
 
     /// Returns the numbers of the substitutes in `trail` that repeat another match of `query`. Of several substitutes,
-    /// the one with the lowest trail key and number is kept. A trail that cannot be read hides nothing.
+    /// the oldest is kept, since a search may have passed a newer one's trail before it was written.
     ///
     /// - Parameter ends: For each trail, the first record that the caller does not cover.
+    /// - Parameter failed: The trails that are not asked again, since each may cost a timeout.
     func duplicates(
         among substitutes: [SubstituteRecord], in trail: UInt64, matching query: AuditQuery,
-        before ends: [UInt64: UInt64] = [:]
+        before ends: [UInt64: UInt64] = [:], skipping failed: Set<UInt64> = []
     ) async -> Set<UInt64> {
+        var failed = failed
         var duplicates = Set<UInt64>()
         for start in stride(from: 0, to: substitutes.count, by: Self.requestsPerQueryMax) {
             let batch = substitutes[start...].prefix(Self.requestsPerQueryMax)
@@ -60,27 +69,34 @@ extension ClusterTrails {
             query.requests = Array(substitutesByRequest.keys)
             query.since = batch.map(\.time).reduce(.max, min)
             query.until = batch.map(\.time).reduce(.min, max)
-            for other in (try? chainKeys()) ?? [] {
-                try? await forEachMatch(of: query, in: other) { entry in
+            for other in (try? chainKeys()) ?? [] where !failed.contains(other) {
+                let isComplete = try? await forEachMatch(of: query, in: other) { entry in
                     guard entry.head.count < ends[other] ?? .max,
                         entry.record.fields[.outcome] != AuditOutcome.unknown.rawValue
                     else { return }
                     for substitute in substitutesByRequest[entry.record.requestID] ?? []
-                    where SubstituteRecord(entry) == nil || (other, entry.head.count) < (trail, substitute.number) {
+                    where SubstituteRecord(entry).map({
+                        ($0.term, other, $0.number) < (substitute.term, trail, substitute.number)
+                    }) ?? true {
                         duplicates.insert(substitute.number)
                     }
                 }
+                if isComplete != true { failed.insert(other) }
             }
         }
         return duplicates
     }
 
-    private func forEachMatch(of query: AuditQuery, in trail: UInt64, _ visit: (AuditEntry) -> Void) async throws {
+    /// - Returns: False if the trail has reported a failure.
+    private func forEachMatch(of query: AuditQuery, in trail: UInt64, _ visit: (AuditEntry) -> Void) async throws
+        -> Bool
+    {
         var start: UInt64 = 1
         while true {
             let page = try await search(query, on: trail, from: start, limit: 2 * Self.requestsPerQueryMax)
             for entry in try page.entries(of: trail) { visit(entry) }
-            if page.isLast { return }
+            if page.gap?.isFailure == true { return false }
+            if page.isLast { return true }
             start = page.next
         }
     }
