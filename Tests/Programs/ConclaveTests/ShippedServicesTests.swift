@@ -44,7 +44,7 @@ struct ShippedServicesTests {
             writes(answeredEarly: false).sorted() == [
                 "conclave:ReceiveInvocations", "conclave:RenewConsoleSession", "iam:CreateAccessKey",
                 "lambda:CreateFunction", "lambda:Invoke", "lambda:UpdateFunctionCode",
-                "lambda:UpdateFunctionConfiguration",
+                "lambda:UpdateFunctionConfiguration", "sts:AssumeRole", "sts:AssumeRoleWithWebIdentity",
             ])
     }
 
