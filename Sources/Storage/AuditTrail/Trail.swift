@@ -39,6 +39,8 @@ package final class Trail: Sendable {
 
     /// The write timeout, counted in calls of ``checkForStall()``.
     private static let stallTicksMax = 5
+    /// How long the records of concurrent, already answered writes wait for more records to share their sync.
+    private static let batchingMilliseconds = 25
     private static let pendingRecordsMax = 10_000
     /// A record must fit into a file, and into a message between nodes.
     static let recordByteCountMax = 512 << 10
@@ -214,6 +216,10 @@ package final class Trail: Sendable {
             if .now - lastFileCheck > .milliseconds(400) {
                 writer.closeFileIfStale()
                 lastFileCheck = .now
+            }
+            // A call that starts to wait, or the close, ends this delay.
+            if state.withLock({ $0.waiters.isEmpty && $0.earlyAnswers.queued.count > 1 }) {
+                _ = wakeup.takeAll(waiting: Self.batchingMilliseconds)
             }
             writeQueued(&writer, &records)
             records.removeAll()
