@@ -87,7 +87,7 @@ data-dir: /var/lib/conclave
 
 # ---- Limits and log
 
-# Threads that serve clients. Without it: the number of cores.
+# Threads that serve clients. Without it: three quarters of the cores.
 #event-loops: 4
 
 # Open connections of clients. The service's LimitNOFILE must be some 1,100 higher.

@@ -48,7 +48,7 @@ struct ServeSettings: Sendable {
     /// `tls-certificate-file`, `tls-key-file`: PEM files of a certificate of your own; without them the node's own CA
     /// issues one.
     var certificateFiles: (certificate: String, key: String)?
-    /// `event-loops`: threads that serve connections, 1 to 256. Default: the number of cores.
+    /// `event-loops`: threads that serve connections, 1 to 256. Default: three quarters of the cores.
     var eventLoopCount: Int
     /// `connections-max`: maximum open client connections; further ones are closed immediately. Default 10,000.
     var connectionsMax = 10_000
@@ -116,9 +116,10 @@ struct ServeSettings: Sendable {
         default:
             throw CommandFailure("tls-certificate-file and tls-key-file belong together: give both or neither")
         }
+        // Consensus, apply and the audit trail need the other cores, and fewer loops make larger batches.
         eventLoopCount =
             try source.read("event-loops", SettingParser.number(in: 1...256))
-            ?? max(1, sysconf(CInt(_SC_NPROCESSORS_ONLN)))
+            ?? max(1, sysconf(CInt(_SC_NPROCESSORS_ONLN)) * 3 / 4)
         if let number = try source.read("connections-max", SettingParser.number(in: 1...1_000_000)) {
             connectionsMax = number
         }
