@@ -11,6 +11,7 @@ import tempfile
 import time
 from pathlib import Path
 
+from harness.process import NodeProcess
 from harness.program import REPOSITORY, unpacked
 
 from .options import parse
@@ -32,6 +33,7 @@ def processor_ticks() -> tuple[int, int]:
 
 def run_rows(table: Table) -> None:
     chosen = parse()
+    NodeProcess.test_settings.clear()
     # /tmp may be in memory, and syncs must reach a disk.
     state = REPOSITORY / ".conclave"
     state.mkdir(mode=0o700, exist_ok=True)

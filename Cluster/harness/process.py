@@ -7,7 +7,7 @@ import signal
 import subprocess
 from collections.abc import Callable, Sequence
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any, ClassVar, TypeVar
 
 from .system import HarnessError, NodeEnded, NotInTime, plain_environment, wait_for
 
@@ -21,6 +21,9 @@ LOG_TAIL_BYTES = 64 * 1024
 
 class NodeProcess:
     """Starts, signals and ends `conclave serve`. Subclasses choose its arguments."""
+
+    # On two cores a node has one event loop by default, which would hide races between loops. Benchmarks clear this.
+    test_settings: ClassVar[dict[str, str]] = {"CONCLAVE_EVENT_LOOPS": "2"}
 
     def __init__(self, data: Path, log: Path, peer_address: str) -> None:
         self.data = data
@@ -40,7 +43,7 @@ class NodeProcess:
         with open(self.log, "ab") as log:
             self.process = subprocess.Popen(
                 command,
-                env=plain_environment(**environment),
+                env=plain_environment(**self.test_settings | environment),
                 cwd=self.log.parent,
                 stdin=subprocess.DEVNULL,
                 stdout=log,
