@@ -84,7 +84,7 @@ struct ServeFlags: ParsableArguments {
     @Option(help: "PEM file with the key of tls-certificate-file, without a passphrase.")
     var tlsKeyFile: String?
 
-    @Option(help: "Threads that serve connections, 1 to 256. (default: the number of cores)")
+    @Option(help: "Threads that serve connections, 1 to 256. (default: three quarters of the cores)")
     var eventLoops: String?
 
     @Option(
