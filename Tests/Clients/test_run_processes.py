@@ -192,7 +192,8 @@ def test_program_owns_the_terminal(node: Node, env_option: list, mode: list, wra
             os.write(controller, keys)
         # Signals are forwarded in order, so a duplicate SIGINT would arrive before this SIGUSR1.
         process.send_signal(signal.SIGUSR1)
-        expect(b"got SIGUSR1")
+        # The program writes the line end separately, which would fail after the hang-up.
+        expect(b"got SIGUSR1\r\n")
         assert shown.count(b"got SIGINT") == 1
     finally:
         os.close(controller)
