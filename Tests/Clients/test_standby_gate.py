@@ -83,6 +83,17 @@ def test_a_restarted_primary_waits_for_its_standby_or_the_operator(tmp_path: Pat
 
 
 @LONG
+def test_resume_right_after_a_start_waits_for_the_standbys_answer(regions: Regions) -> None:
+    home = regions.home
+    home.client().create_secret(Name="prod/db", SecretString="1")
+    regions.wait_until_delivered(home)
+    for option in ("--strict", "--without-standby"):
+        home.kill()
+        regions.start(home)
+        assert not {"awaited_regions", "skipped_regions"} & set(resume(home, option))
+
+
+@LONG
 def test_a_promoted_region_waits_for_the_former_primary_only_once_it_has_rejoined(regions: Regions) -> None:
     def restart() -> None:
         away.kill()

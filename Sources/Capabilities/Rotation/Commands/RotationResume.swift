@@ -116,7 +116,7 @@ enum RotationRequest: AdminRequest {
         if try store.areRotationsPaused() {
             try await node.capability((any SuccessionDeclarer).self).declareSuccession()
         }
-        let unconfirmedRegions = try await gate?.unconfirmedRegions() ?? []
+        let unconfirmedRegions = try await gate?.waitForConfirmations() ?? []
         if withoutStandby { try await gate?.open() }
         // Requests the checks before the pause ends, so that no rotation starts ahead of its check.
         var loginCheckCount = try await requestLoginChecks(on: node)

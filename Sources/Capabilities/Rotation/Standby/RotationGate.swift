@@ -15,8 +15,10 @@ package protocol RotationGate: Component {
     /// Returns the secret with this number, if it is or has a replica.
     func replicatedSecret(withNumber number: UInt64, in txn: borrowing ReadTransaction) throws -> SecretKey?
 
-    /// The regions for which any node waits.
-    func unconfirmedRegions() async throws -> [String]
+    /// Gives the standby regions a few seconds to answer, since a node may have only just asked them.
+    ///
+    /// - Returns: The regions for which any node still waits.
+    func waitForConfirmations() async throws -> [String]
 
     /// Stops waiting, on all running nodes. Throws if a region has answered that it has taken over.
     func open() async throws

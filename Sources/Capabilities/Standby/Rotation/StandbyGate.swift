@@ -43,6 +43,8 @@ package final class StandbyGate: RotationGate {
         }
     }
 
+    private static let answerTimeout = Duration.seconds(5)
+
     private let handle: StateHandle
     private let refreshTask: PeriodicTask
     private let progress = Mutex(Progress())
@@ -94,16 +96,20 @@ package final class StandbyGate: RotationGate {
         try store.replicas.replicationRow(of: number, in: txn)?.resource.secret?.key
     }
 
-    func unconfirmedRegions() async throws -> [String] {
+    func waitForConfirmations() async throws -> [String] {
         try await refresh()
-        return try standbyRegions().filter(needsConfirmation).filter { region in
-            let check = try store.standby.takeoverCheck(with: region)
-            return check.confirmedIndex < check.requestedIndex
+        let deadline = ContinuousClock.now + Self.answerTimeout
+        while true {
+            let regions = try unconfirmedRegions()
+            let haveAllAnswered = try regions.allSatisfy { try store.standby.takeoverCheck(with: $0).hasTakenOver }
+            if haveAllAnswered || .now >= deadline { return regions }
+            try await Task.sleep(for: .milliseconds(50))
         }
     }
 
     func open() async throws {
-        let regions = try await unconfirmedRegions()
+        try await refresh()
+        let regions = try unconfirmedRegions()
         if let region = try regions.first(where: { try store.standby.takeoverCheck(with: $0).hasTakenOver }) {
             throw CommandFailure(
                 "region \(region) has answered that it has taken over, so both regions would change the same passwords; "
@@ -112,6 +118,13 @@ package final class StandbyGate: RotationGate {
         for region in regions {
             let index = try store.standby.takeoverCheck(with: region).requestedIndex
             try await propose(.confirmNoTakeover(region: region, upToIndex: index))
+        }
+    }
+
+    private func unconfirmedRegions() throws -> [String] {
+        try standbyRegions().filter(needsConfirmation).filter { region in
+            let check = try store.standby.takeoverCheck(with: region)
+            return check.confirmedIndex < check.requestedIndex
         }
     }
 
