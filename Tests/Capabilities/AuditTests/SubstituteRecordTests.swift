@@ -9,11 +9,14 @@ import Testing
 final class SubstituteRecordTests {
     private struct Trails: ClusterTrails {
         var readers: [UInt64: ChainReader] = [:]
+        var nodeReadFromCopy: UInt64?
 
         func chainKeys() -> [UInt64] { [1, 2, 3] }
         func search(_ query: AuditQuery, on node: UInt64, from start: UInt64, limit: Int) throws -> AuditPage {
             guard let reader = readers[node] else { throw CancellationError() }
-            return try reader.search(query, from: start, limit: limit)
+            var page = try reader.search(query, from: start, limit: limit)
+            if node == nodeReadFromCopy { page.gap = TrailGap(node: node, text: "it is down", isFailure: true) }
+            return page
         }
     }
 
@@ -65,6 +68,12 @@ final class SubstituteRecordTests {
         var query = AuditQuery()
         query.isNewestFirst = isNewestFirst
         #expect(try await search(query) == ["1@3", "2@2", "2@3", "3@2", "4@1"])
+    }
+
+    @Test("a search shows each write once while any node is down", arguments: [1, 2, 3] as [UInt64])
+    func onceWithCopy(node: UInt64) async throws {
+        trails.nodeReadFromCopy = node
+        #expect(try await search(AuditQuery()) == ["1@3", "2@2", "2@3", "3@2", "4@1"])
     }
 
     @Test func `a record that the search does not cover hides no substitute`() async throws {

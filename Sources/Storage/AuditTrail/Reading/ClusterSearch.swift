@@ -20,6 +20,8 @@ package struct ClusterSearch {
     private let query: AuditQuery
     private let pageSize: Int
     private var sources: [Source]
+    /// Unlike ``failures``, this leaves out the trails that are read from a copy.
+    private var unreadableTrails: Set<UInt64> = []
     /// For each node, the number of the first record to exclude as too new.
     package var endRecordByNode: [UInt64: UInt64] = [:]
     /// The nodes whose records are omitted, with the reason.
@@ -88,13 +90,14 @@ package struct ClusterSearch {
                 var entries = try page.entries(of: node).prefix { $0.head.count < end }
                 let duplicates = await trails.duplicates(
                     among: entries.compactMap(SubstituteRecord.init), in: node, matching: query,
-                    before: endRecordByNode, skipping: Set(failures.keys)
+                    before: endRecordByNode, skipping: unreadableTrails
                 )
                 entries.removeAll { duplicates.contains($0.head.count) }
                 sources[index] = Source(
                     node: node, cursor: page.next, entries: entries, isExhausted: page.isLast || page.next >= end)
             } catch {
                 failures[node] = "\(error)"
+                unreadableTrails.insert(node)
                 sources[index].isExhausted = true
             }
         }

@@ -54,12 +54,12 @@ extension ClusterTrails {
     /// the oldest is kept, since a search may have passed a newer one's trail before it was written.
     ///
     /// - Parameter ends: For each trail, the first record that the caller does not cover.
-    /// - Parameter failed: The trails that are not asked again, since each may cost a timeout.
+    /// - Parameter unreadable: The trails that are not asked again, since each may cost a timeout.
     func duplicates(
         among substitutes: [SubstituteRecord], in trail: UInt64, matching query: AuditQuery,
-        before ends: [UInt64: UInt64] = [:], skipping failed: Set<UInt64> = []
+        before ends: [UInt64: UInt64] = [:], skipping unreadable: Set<UInt64> = []
     ) async -> Set<UInt64> {
-        var failed = failed
+        var unreadable = unreadable
         var duplicates = Set<UInt64>()
         for start in stride(from: 0, to: substitutes.count, by: Self.requestsPerQueryMax) {
             let batch = substitutes[start...].prefix(Self.requestsPerQueryMax)
@@ -69,8 +69,8 @@ extension ClusterTrails {
             query.requests = Array(substitutesByRequest.keys)
             query.since = batch.map(\.time).reduce(.max, min)
             query.until = batch.map(\.time).reduce(.min, max)
-            for other in (try? chainKeys()) ?? [] where !failed.contains(other) {
-                let isComplete = try? await forEachMatch(of: query, in: other) { entry in
+            for other in (try? chainKeys()) ?? [] where !unreadable.contains(other) {
+                let isReadable = await forEachMatch(of: query, in: other) { entry in
                     guard entry.head.count < ends[other] ?? .max,
                         entry.record.fields[.outcome] != AuditOutcome.unknown.rawValue
                     else { return }
@@ -81,23 +81,22 @@ extension ClusterTrails {
                         duplicates.insert(substitute.number)
                     }
                 }
-                if isComplete != true { failed.insert(other) }
+                if !isReadable { unreadable.insert(other) }
             }
         }
         return duplicates
     }
 
-    /// - Returns: False if the trail has reported a failure.
-    private func forEachMatch(of query: AuditQuery, in trail: UInt64, _ visit: (AuditEntry) -> Void) async throws
-        -> Bool
-    {
+    /// - Returns: False if neither the trail nor a copy of it can be read.
+    private func forEachMatch(of query: AuditQuery, in trail: UInt64, _ visit: (AuditEntry) -> Void) async -> Bool {
         var start: UInt64 = 1
-        while true {
-            let page = try await search(query, on: trail, from: start, limit: 2 * Self.requestsPerQueryMax)
-            for entry in try page.entries(of: trail) { visit(entry) }
-            if page.gap?.isFailure == true { return false }
+        while let page = try? await search(query, on: trail, from: start, limit: 2 * Self.requestsPerQueryMax),
+            let entries = try? page.entries(of: trail)
+        {
+            for entry in entries { visit(entry) }
             if page.isLast { return true }
             start = page.next
         }
+        return false
     }
 }
