@@ -22,13 +22,17 @@ final class TrailCopyTests {
     private func openCopies() -> TrailCopies { TrailCopies(path: folder + "/copies") { [key] _ in key } }
 
     /// Adds a file with `count` records to the original trail.
-    private func write(_ count: Int, after head: ChainHead, byteCount: Int = 10) throws -> ChainReader {
+    private func write(_ count: Int, after head: ChainHead, byteCount: Int = 10, filler: String = "x") throws
+        -> ChainReader
+    {
         var writer = ChainWriter(original, after: head)
         for _ in 0..<count {
             var record: [UInt8] = []
-            AuditRecord(AuditFields(.read, operation: "X", ["text": String(repeating: "x", count: byteCount)]), at: 5)
-                .write(
-                    to: &record)
+            AuditRecord(
+                AuditFields(.read, operation: "X", ["text": String(repeating: filler, count: byteCount)]), at: 5
+            )
+            .write(
+                to: &record)
             try record.withUnsafeBytes { try writer.write([$0.part(from: 4)]) }
         }
         return ChainReader(directory: original, firstRecord: 1, head: writer.head)
@@ -67,6 +71,13 @@ final class TrailCopyTests {
         #expect(try original.content(of: file).bytes.starts(with: try copy.directory.content(of: file).bytes))
         #expect(copy.reader.head == source.head)
         #expect(try openCopies().open(chain, anchoredCount: 0).reader.head == source.head)
+    }
+
+    @Test func `zeros in a record do not end a copy`() throws {
+        let source = try write(8, after: .empty, byteCount: 200_000, filler: "\0")
+        let copy = try openCopies().open(chain, anchoredCount: 0)
+        #expect(try fetch(copy, from: source).count == 3)
+        #expect(try copy.reader.head == source.head && findings(in: copy, anchor: source.head) == [])
     }
 
     @Test("a compressed file is copied as is, and replaces a partial copy")

@@ -95,11 +95,8 @@ extension ChainReader {
             let handle = try TrailFileHandle(directory.path(file.firstRecord, "records"))
         else { return nil }
         handle.seek(to: sourcePosition.offset - chainHashByteCount)
-        // Avoids reading the preallocated zeros after the newest record.
-        let byteCountMax = chainHashByteCount + CopyBatch.byteCountMax
-        let recordCount = Int(min(file.lastRecord - position.head.count, UInt64(byteCountMax)))
-        var tail = try handle.read(min(recordCount * 640 + 16_384, byteCountMax))
-        if tail.suffix(64).contains(where: { $0 != 0 }) { tail += try handle.read(byteCountMax - tail.count) }
+        let tail = try handle.readFrames(
+            count: file.lastRecord - position.head.count, byteCountMax: chainHashByteCount + CopyBatch.byteCountMax)
         return tail.withUnsafeBytes { read in
             guard read.count > chainHashByteCount, AuditID(read) == position.head.link else { return nil }
             let bytes = read.part(from: chainHashByteCount)
@@ -143,5 +140,20 @@ extension ChainReader {
                 return (part, Array(bytes[offset..<range.upperBound]))
             }
         }
+    }
+}
+
+extension TrailFileHandle {
+    /// Reads about `count` frames, and avoids most of the preallocated zeros after them.
+    ///
+    /// A record with many zeros may be cut off. The batch then ends before it, or is taken from the whole file.
+    fileprivate func readFrames(count: UInt64, byteCountMax: Int) throws -> [UInt8] {
+        let typicalFrameByteCount = 640
+        let spareByteCount = 16 << 10
+        let trailingZerosMin = 64
+        let estimate = Int(min(count, UInt64(byteCountMax))) * typicalFrameByteCount + spareByteCount
+        let bytes = try read(min(estimate, byteCountMax))
+        if bytes.suffix(trailingZerosMin).allSatisfy({ $0 == 0 }) { return bytes }
+        return try bytes + read(byteCountMax - bytes.count)
     }
 }
