@@ -76,6 +76,13 @@ def test_variables_of_project_scripts_cause_no_warning(make_node):
     assert log_lines(node, WARNING) == []
 
 
+def test_event_loops_default_to_three_quarters_of_the_cores(make_node, monkeypatch):
+    monkeypatch.setattr(Node, "test_settings", {})
+    node = make_node().start()
+    (line,) = wait_for(lambda: log_lines(node, "serving the Secrets Manager API"), 20, "the start to be logged")
+    assert int(line["event_loops"]) == max(1, os.cpu_count() * 3 // 4)
+
+
 def test_commands_read_the_data_directory_from_the_environment(own_node):
     wait_for(
         lambda: conclave("cluster", "status", CONCLAVE_DATA_DIR=str(own_node.data)).returncode == 0,
