@@ -75,6 +75,7 @@ def measure_writes(table: Table, place: Path, *, loops: int, seconds: int) -> No
 def measure_refusals(table: Table, place: Path, loops: int) -> None:
     """Whether the time of a refusal tells an access key that exists from one that does not (threat model N31)."""
     with single_node(place / "refusals", loops) as node:
+        node.client().create_secret(Name="read", SecretString="value")
         body = {"SecretId": "read"}
         good = node.sign("GetSecretValue", body).render()
 
@@ -95,13 +96,13 @@ def measure_refusals(table: Table, place: Path, loops: int) -> None:
         with node.connect() as connection:
             for number in range(REFUSAL_ROUNDS):
                 # A right one first: a row of wrong ones would be slowed down.
-                assert connection.exchange(good).json["__type"] == "ResourceNotFoundException"
+                assert connection.exchange(good).status == 200
                 names = list(kinds)
                 for name in names[number % 3:] + names[:number % 3]:
                     began = time.perf_counter_ns()
                     answer = connection.exchange(kinds[name])
                     times[name].append(time.perf_counter_ns() - began)
-                    assert answer.status == 400
+                    assert answer.status == 400 and b"Throttling" not in answer.body
     medians = {name: statistics.median(taken) / 1e3 for name, taken in times.items()}
     spread = (max(medians.values()) - min(medians.values())) / min(medians.values()) * 100
     table.add(
