@@ -32,7 +32,6 @@ COPIES_RATIO_MAX = 1.15
 # The number of connections under valgrind.
 SLOW_CONNECTIONS = 16
 # Enough reads to fill several trail files, so that the cost of compressing them is included.
-COUNTED_READS = 30_000
 TIMEOUT_SECONDS = 600
 
 
@@ -133,10 +132,11 @@ def measure_copy_time(table: Table, place: Path, *, rounds: int, seconds: int) -
     add_ratio(table, what, ours, theirs, COPIES_RATIO_MAX)
 
 
-def measure_copy_instructions(table: Table, place: Path) -> None:
+def measure_copy_instructions(table: Table, place: Path, *, reads: int) -> None:
+    """Needs a quiet machine, or the nodes under valgrind keep losing their leader."""
     tool = Valgrind(place)
     program = tool.prepare(executable(), 0)
-    ours, theirs = ([instructions_per_read(tool, place, program, COUNTED_READS, it)] for it in (True, False))
+    ours, theirs = ([instructions_per_read(tool, place, program, reads, it)] for it in (True, False))
     what = f"a read with copies of the trail: instructions of {NODES} nodes; peer without"
     add_ratio(table, what, ours, theirs, COPIES_RATIO_MAX)
 
