@@ -52,6 +52,8 @@ KNOWN_FAULTS = {
     "orphan-fix-overwrites-newer-region": [
         Symptom(Check.VALUE_REVERTED, "no-primary"),
         Symptom(Check.DENY_REVERTED, "no-primary"),
+        # The script's restore cannot list the changes after the switch-over.
+        Symptom(Check.RESTORE_OMITS_REVOCATION, None, "the table 'functions' .* contradicts the rest"),
     ],
     "accounts-without-home-stay-green": [Symptom(Check.REGIONS_DIFFER, "no-primary", "^key-")],
     "promotion-gives-contradictory-fixes": [Symptom(Check.FIXES_CONTRADICT, "promote")],

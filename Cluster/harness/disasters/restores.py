@@ -156,7 +156,7 @@ def _check(
         original.name,
         moment.states.get(original.name, {}) if moment else latest,
         restored,
-        output=result.summary,
+        output=result.summary if result.status else result.stderr.strip(),
         is_promised=promise is not None and promise.covers(time_asked),
         latest={} if is_list_excused else latest,
         named=frozenset(named_losses(result.json)),

@@ -67,4 +67,4 @@ def check_restore(history: History, restore: Restore) -> Iterator[Violation]:
             details += f", in place of {restore.expected[fact]}"
             yield Violation(Check.RESTORE_DIFFERS, fact.item, details, frozenset(causes))
         elif (value, restore.latest.get(fact)) == (ALLOWED, DENIED) and fact not in restore.named:
-            yield Violation(Check.RESTORE_OMITS_REVOCATION, fact.item, details, lost_file)
+            yield Violation(Check.RESTORE_OMITS_REVOCATION, fact.item, f"{details}. {restore.output}", lost_file)
