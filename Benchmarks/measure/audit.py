@@ -31,7 +31,6 @@ NO_COPIES = ("--audit-copy-keep-bytes", "0")
 COPIES_RATIO_MAX = 1.15
 # The number of connections under valgrind.
 SLOW_CONNECTIONS = 16
-# Enough reads to fill several trail files, so that the cost of compressing them is included.
 TIMEOUT_SECONDS = 600
 
 
@@ -133,7 +132,10 @@ def measure_copy_time(table: Table, place: Path, *, rounds: int, seconds: int) -
 
 
 def measure_copy_instructions(table: Table, place: Path, *, reads: int) -> None:
-    """Needs a quiet machine, or the nodes under valgrind keep losing their leader."""
+    """Needs a quiet machine, or the nodes under valgrind keep losing their leader.
+
+    The default number of reads fills several trail files, so that the cost of compressing them is included.
+    """
     tool = Valgrind(place)
     program = tool.prepare(executable(), 0)
     ours, theirs = ([instructions_per_read(tool, place, program, reads, it)] for it in (True, False))
@@ -196,8 +198,8 @@ def read_with_retries(node: Node, times: int) -> None:
     """Reads `times` times on each connection. Retries, since nodes under valgrind occasionally lose their leader."""
 
     def read(_: int) -> None:
-        for _time in range(times):
-            wait_for(lambda: node.call("GetSecretValue", {"SecretId": "read"}).status == 200, TIMEOUT_SECONDS, "a read")
+        wait_for(lambda: node.call("GetSecretValue", {"SecretId": "read"}).status == 200, TIMEOUT_SECONDS, "a read")
 
     with ThreadPoolExecutor(SLOW_CONNECTIONS) as pool:
-        list(pool.map(read, range(SLOW_CONNECTIONS)))
+        # One task for each read, so that an interruption cancels the rest.
+        list(pool.map(read, range(times * SLOW_CONNECTIONS)))
