@@ -151,7 +151,7 @@ ROWS = [
     Row("copies", "processor time of a read with and without copies", "audit.measure_copy_time",
         "--copies", {"rounds": 7, "seconds": 3}, {"rounds": 3}),
     Row("copies-instructions", "instructions of a read with and without copies", "audit.measure_copy_instructions",
-        "--copies", {"reads": 30_000}, {"reads": 3_000}),
+        "--copies", {"reads": 30_000}),
     Row("console", "the first page and searches in Chromium, at the largest size", "console.measure_console",
         "--console", {"sizes": SIZES[-1:]}, {"sizes": [10_000]}),
     Row("watch", "a watcher's lag, idle watchers (the largest size), and 'secret get'", "watch.measure_watch",
