@@ -35,7 +35,7 @@ let strict: [SwiftSetting] = forFuzzer + warnings + [
 /// Targets that hand out spans over memory they own (`@_lifetime`).
 let spans: [SwiftSetting] = [.enableExperimentalFeature("Lifetimes")]
 
-/// Lets tests plant a mistake in the consensus core or the region protocol, which they must then notice. `Tests/modules.py` checks that no shipped code can.
+/// Lets tests plant a mistake in the consensus core or the region protocol, which they must then notice. `Tests/Checks/modules.py` checks that no shipped code can.
 let plantedFaults: [SwiftSetting] = [.define("CONCLAVE_MUTANTS", inTestBuilds)]
 
 /// Makes the executable of a test build say that it is one.
@@ -74,7 +74,7 @@ let onlyPinned: [Target.Dependency] = [
     .product(name: "SystemPackage", package: "swift-system", condition: .when(platforms: [.windows])),
 ]
 
-// A target names what it stands on directly, and gets what those stand on. `Tests/modules.py` checks the imports against docs/develop/architecture.md.
+// A target names what it stands on directly, and gets what those stand on. `Tests/Checks/modules.py` checks the imports against docs/develop/architecture.md.
 
 func module(_ name: String, on dependencies: [Target.Dependency] = [], _ settings: [SwiftSetting] = []) -> Target {
     .target(name: name, dependencies: dependencies, swiftSettings: strict + settings)

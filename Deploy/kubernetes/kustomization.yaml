@@ -1,5 +1,5 @@
 # kubectl apply -k Deploy/kubernetes, after the steps of README.md in this folder.
-# Deploy/helm/conclave is the source: Tests/Clients/test_chart.py checks these manifests against that chart.
+# Deploy/helm/conclave is the source: Tests/Clients/kubernetes/test_chart.py checks these manifests against that chart.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 # Add runner.yaml to rotate secrets, and outside.yaml for a KMS seal, audit forwarding, other regions or a proxy.

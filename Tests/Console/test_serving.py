@@ -16,7 +16,7 @@ def test_every_file_is_served_unchanged_with_a_strict_csp(node):
     assert files
     for file in files:
         answer = get(node, f"/console/{file.relative_to(PAGES)}")
-        assert answer.body == file.read_bytes(), f"{file.name} is not embedded: run Tests/embed_console.py"
+        assert answer.body == file.read_bytes(), f"{file.name} is not embedded: run Tests/Checks/embed_console.py"
         assert (answer.headers["x-content-type-options"], answer.headers["cache-control"]) == ("nosniff", "no-store")
     rules = dict(rule.split(" ", 1) for rule in get(node, "/console").headers["content-security-policy"].split("; "))
     assert (

@@ -119,7 +119,7 @@ def node(tmp_path: Path, request: pytest.FixtureRequest) -> Node:
 
 
 def test_the_tutorial_works(binaries: dict[str, str]) -> None:
-    test = (sys.executable, "-m", "pytest", "test_readme.py::test_the_tutorial_works_as_printed")
+    test = (sys.executable, "-m", "pytest", "manual/test_readme.py::test_the_tutorial_works_as_printed")
     run("env", f"CONCLAVE_BINARY={binaries['arm64']}", *test, cwd=REPOSITORY / "Tests/Clients")
 
 

@@ -4,7 +4,7 @@ internal import CommandLine
 internal import EntryPoint
 internal import Operator
 
-/// Prints the declarations that Tests/reference.py cannot get from the help or from a node's metrics.
+/// Prints the declarations that Tests/Checks/reference.py cannot get from the help or from a node's metrics.
 struct DumpReferenceCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "dump-reference", abstract: "Print the data for the manual's reference pages, as JSON.",

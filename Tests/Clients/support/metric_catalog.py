@@ -1,4 +1,4 @@
-"""Collects the help text, type and labels of every metric from a temporary cluster, for Tests/reference.py."""
+"""Collects the help text, type and labels of every metric from a temporary cluster, for Tests/Checks/reference.py."""
 
 from __future__ import annotations
 

@@ -1,0 +1,206 @@
+"""Walks all commands and options, and checks docs/reference/conventions.md and values.md.
+
+The walk reads declarations, and runs no command. It makes each option declare its kind, by which
+test_option_values.py tries its spellings. CommandConventionTests.swift repeats each option.
+"""
+
+# As list literals, the names of options would take one line each.
+# ruff: noqa: SIM905
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+
+from support.marks import LONG
+from support.operator import conclave
+from support.regions import AWAY, HOME
+from support.standby import standby  # noqa: F401
+from support.waiting import wait_for
+
+pytestmark = pytest.mark.about("entrypoint", "kernel")
+
+ROOT = Path(__file__).parents[3]
+
+# Every option belongs to one of the following kinds. Choose the kind of a new one here.
+TIMES = {"at", "since", "until"}
+DURATIONS = {"every", "for", "max-duration", "restart-jitter", "session-limit", "valid-for"}
+# Released as a bare number of seconds or days. A new option is a duration instead.
+UNIT_COUNTS = set(
+    """audit-keep-days days recovery-days refresh-seconds restart-delay-seconds shutdown-grace-seconds timeout
+    timeout-seconds""".split()
+)
+# Selections of names, and search filters.
+ADDITIVE = set(
+    "access-request account action folder outcome prefix principal read read-secret request-id secret write".split()
+)
+PLAIN_ENDINGS = tuple(
+    """-advertise -arn -bundle -bytes -claim -dir -directory -file -host -id -listen -mib -profile -region -signal
+    -url""".split()
+)
+PLAIN = set(
+    """accept-timeline admin-secret approver-person approvers as audit audit-on-failure audit-sink audit-syslog branch
+    ca-path concurrency config connection-variables connections-max context count dialect directory disable domain email
+    endpoint env environment event-loops exec file format from from-address from-namespace function github gitlab group
+    handler helper host issuer join keep kind kms-key label length limit listen log-level memory-size mfa-acr mfa-amr
+    mode mount name names next node nodes nulls only-node output own-endpoint owner person plan processes-max profile
+    proxy-protocol-from python reason region reload-command repair-from requests-per-second-max resource role
+    role-session-name s3-addressing-style s3-server-side-encryption scope seal seal-secret share-count share-threshold
+    short-schedules team template threshold tls-names to token-owner user watchers-max with""".split()
+)
+# Where an additive option names one thing: a destination, the root of a source, or the subject of a question.
+SINGLE = re.compile(
+    r"import \w+ --(prefix|secret)|import vault --folder|access explain --(action|principal|request-id)"
+    r"|(apply|dev|setup|operator init|region standby \w+) --account"
+)
+
+CONSENT_FLAGS = {"dry-run", "yes", "accept-data-loss"}
+OTHER_CONSENT = re.compile(r"^[yn]$|yes|accept|confirm|consent|approve|prompt|interactive|preview|apply|execute|dry")
+
+
+def commands(command: dict, path: tuple[str, ...] = ()) -> Iterator[tuple[str, dict]]:
+    yield " ".join(path), command
+    for child in command.get("subcommands", []):
+        yield from commands(child, (*path, child["commandName"]))
+
+
+def declared(command: dict, kind: str) -> dict[str, dict]:
+    return {one["preferredName"]["name"]: one for one in command.get("arguments", []) if one["kind"] == kind}
+
+
+def option_problem(path: str, name: str, option: dict) -> str | None:
+    if option["parsingStrategy"] != "default":
+        return "has a parsing strategy that RepeatedOptions does not know"
+    if name in TIMES | DURATIONS:
+        kind = "time" if name in TIMES else "schedule" if (path, name) == ("secret rotate", "every") else "duration"
+        return None if option["valueName"] == kind else f"needs the value name '{kind}'"
+    if name in ADDITIVE:
+        return None if option["isRepeating"] or SINGLE.fullmatch(f"{path} --{name}") else "must add up when repeated"
+    return None if name in PLAIN | UNIT_COUNTS or name.endswith(PLAIN_ENDINGS) else "needs a kind in this test"
+
+
+def problems(path: str, command: dict) -> Iterator[str]:
+    options, flags = declared(command, "option"), declared(command, "flag")
+    if options and command.get("subcommands"):
+        yield "is a group with options, which RepeatedOptions does not check"
+    for name, option in options.items():
+        if problem := option_problem(path, name, option):
+            yield f"--{name} {problem}"
+    for name in flags.keys() - CONSENT_FLAGS:
+        if OTHER_CONSENT.search(name):
+            yield f"--{name} is another word of consent"
+    if flags.keys() & {"yes", "accept-data-loss"}:
+        if CONSENT_FLAGS - flags.keys():
+            yield "must use Confirmation"
+        if f"`{path}" not in (ROOT / "docs/reference/conventions.md").read_text():
+            yield "is missing from the table in conventions.md"
+
+
+@pytest.fixture(scope="module")
+def program() -> dict[str, dict]:
+    return dict(commands(json.loads(conclave("--experimental-dump-help").stdout)["command"]))
+
+
+def test_every_command_and_option_follows_the_conventions(program):
+    assert len(program) > 146
+    found = [f"{path}: {problem}" for path, command in program.items() for problem in problems(path, command)]
+    assert not found, "\n".join(found)
+
+
+def test_only_confirmation_asks_for_consent():
+    sources = [(file.stem, file.read_text()) for file in (ROOT / "Sources").rglob("*.swift")]
+
+    def files_with(pattern: str) -> set[str]:
+        return {name for name, text in sources if re.search(pattern, text)} - {"Confirmation"}
+
+    assert not files_with(r"var (yes|acceptDataLoss)\b") | files_with(r'customLong\("(yes|accept-data-loss)"')
+    # These read a value, a setting, a sign-in code or a socket, or ask about a mistake in the input.
+    assert files_with(r"readLine\((\)|stripping)") == {
+        "HiddenPrompt",
+        "AuthorizationCodeFlow",
+        "ValkeyConnection",
+        "SetupQuestions",
+    }
+    assert files_with(r"YesNoQuestion\.ask") == {"SecretEdit", "AssignmentLikeName"}
+    # Only the five released previews exit with status 0 without consent. Never extend this list.
+    previews = [name for name, text in sources for _ in re.findall(r"\.(runOrPreview|warnIfImplicitPreview)\(", text)]
+    assert sorted(previews) == sorted(
+        ["ClusterRecover", "ClusterVerify", "RegionAccountsCommands", *2 * ["RegionCommands"], "PlanConfirmation"]
+    )
+
+
+@LONG
+def test_yes_never_replaces_accept_data_loss(program):
+    accepting = set()
+    for path, command in program.items():
+        if "yes" in declared(command, "flag"):
+            words = path.split()
+            for one in command["arguments"]:
+                if not one["isOptional"]:
+                    words.append("1h" if one["kind"] == "positional" else f"--{one['preferredName']['name']}=1h")
+            # The parser reports the unknown option after validating the others, so no command runs.
+            done = conclave(*words, "--yes", "--no-such-option")
+            assert done.returncode == 64
+            if "does not take --yes" not in done.stderr:
+                accepting.add(path)
+    assert accepting == {"apply", "operator undo", "operator resume"}
+
+
+def test_a_repeated_option_keeps_its_last_value_with_a_warning(node, secret, name, value):
+    done = conclave("secret", "get", name, "--label=other", "--label", "AWSCURRENT", **node.client_environment())
+    assert done.stdout == value
+    assert done.stderr == "Warning: --label is given more than once, and only its last value is used.\n"
+
+
+def test_a_service_logs_the_warning_as_json(tmp_path):
+    done = conclave("serve", "--data-dir", tmp_path, "--log-level=info", "--log-level=invalid")
+    assert "--log-level is given more than once" in json.loads(done.stderr.splitlines()[0])["message"]
+
+
+def test_differing_approvers_of_a_request_are_refused(node):
+    words = "access request a --reason r --approvers x --approvers y".split()
+    done = conclave(*words, **node.client_environment())
+    assert done.returncode == 64 and "--approvers once" in done.stderr
+
+
+@pytest.mark.parametrize(
+    "flags, status, text",
+    [
+        ("--dry-run", 0, "could be restored for 30 days"),
+        ("--force --dry-run", 0, "right to delete was not checked"),
+        ("--force --accept-data-loss --dry-run --format json", 0, '"recovery_days":0'),
+        ("--force", 1, "nothing was changed; add --accept-data-loss"),
+        ("--force --yes", 64, "use --accept-data-loss instead"),
+    ],
+)
+def test_nothing_is_deleted_in_a_dry_run_or_without_consent(node, sm, secret, name, value, flags, status, text):
+    done = conclave("secret", "delete", name, *flags.split(), **node.client_environment())
+    assert done.returncode == status and text in (done.stderr if status else done.stdout), done.stderr
+    assert sm.get_secret_value(SecretId=name)["SecretString"] == value
+
+
+@LONG
+def test_released_previews_exit_with_0_and_say_that_nothing_was_changed(standby):  # noqa: F811
+    def check_previews(node, *words):
+        for output in ("text", "json"):
+            for flags in (["--dry-run", "--accept-data-loss"], ["--dry-run"], []):
+                done = conclave("region", *words, *flags, "--format", output, "--data-dir", node.data)
+                assert done.returncode == 0 and done.stdout, done.stderr
+                assert ("nothing was changed" in done.stderr) == (not flags), (words, flags, done.stderr)
+
+    def primary(node):
+        return node.client().describe_secret(SecretId="db").get("PrimaryRegion")
+
+    home, away = standby.home, standby.away
+    standby.create_replicated("db", "value")
+    check_previews(away, "accounts", "replace", away.account)
+    check_previews(away, "promote", "--from", HOME)
+    assert primary(away) == HOME
+    standby.region_command(away, "promote", "--from", HOME, "--accept-data-loss")
+    wait_for(lambda: primary(home) == AWAY, 60, "the former primary to learn of the promotion")
+    check_previews(home, "rejoin", AWAY)
+    assert standby.region_json(home, "rejoin", AWAY)["secrets"]

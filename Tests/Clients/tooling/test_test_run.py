@@ -1,0 +1,185 @@
+"""./Tests/run selects the right tests and reports every skipped test."""
+
+from __future__ import annotations
+
+import importlib
+import shutil
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+from support import tally
+from support.marks import sample
+from support.node import REPOSITORY, plain_environment
+from support.selection import SUBJECTS
+
+pytestmark = pytest.mark.about("kernel")
+
+SUITE = """
+import pytest
+def test_quick(): pass
+@pytest.mark.long
+@pytest.mark.about("kms")
+def test_slow(): pass
+def test_tool(): pytest.skip("swtpm is missing")
+def test_input(): pytest.skip("on request: set CORPUS")
+"""
+
+
+@pytest.fixture
+def suite(tmp_path: Path) -> Path:
+    folder = tmp_path / "Tests/Suite"
+    folder.mkdir(parents=True)
+    (folder / "pytest.ini").write_text(
+        f"[pytest]\npythonpath = '{Path(__file__).parents[1]}'\naddopts = -p support.selection\nabout = kernel\n"
+    )
+    (folder / "test_a.py").write_text(SUITE)
+    return folder
+
+
+def run(suite: Path, *options: str, **variables: str) -> tuple:
+    """Runs the suite, and returns the numbers of passed, failed and skipped tests."""
+    environment = plain_environment(PYTEST_DISABLE_PLUGIN_AUTOLOAD="1", **variables)
+    subprocess.run(
+        [sys.executable, "-m", "pytest", "--junitxml=report", *options], cwd=suite, env=environment, timeout=60
+    )
+    return tally.main("pytest", suite / "report", suite)
+
+
+def test_slow_tests_run_only_when_asked_for(suite: Path) -> None:
+    assert run(suite) == (1, 0, 2)
+    assert run(suite, "--about=kms", CONCLAVE_LONG="1") == run(suite, "test_a.py::test_slow") == (1, 0, 0)
+    assert sorted(run(suite, f"--shard={number}/2", CONCLAVE_LONG="1") for number in (1, 2)) == [(0, 0, 0), (2, 0, 2)]
+
+
+def test_a_missing_tool_is_reported_and_fails_a_strict_run(suite: Path) -> None:
+    run(suite)
+    assert "swtpm is missing\n    test_a.py\n" in (suite / "skips").read_text()
+    assert tally.main("pytest", suite / "report", suite, "--strict") == (1, 1, 1)
+    assert (suite / "failures").read_text() == "swtpm is missing\n    test_a.py\n"
+
+
+def test_skipping_a_promised_test_fails_in_ci(suite: Path) -> None:
+    (suite / "test_readme.py").write_text(SUITE.replace("test_tool", "test_the_readme_works_from_top_to_bottom"))
+    assert [run(suite, "test_readme.py", CI=value) for value in ("", "true")] == [(1, 0, 2), (1, 1, 1)]
+
+
+def test_sample_covers_every_row_and_column_but_not_every_pair() -> None:
+    cases = sample([pytest.param(row, column) for row in "abcdef" for column in range(6)], lambda *traits: set(traits))
+    kept = [case.values for case in cases if not case.marks]
+    assert (
+        len(cases) == 36 and len(kept) < 12 and {trait for values in kept for trait in values} == {*"abcdef", *range(6)}
+    )
+
+
+def test_lint_finds_promises_without_a_default_test(
+    suite: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.syspath_prepend(REPOSITORY / "Tests/Checks")
+    import promises
+
+    rows = "".join(f"| {name} | `Suite/test_a.py::test_{name}` |\n" for name in ("quick", "slow", "gone"))
+    files = {
+        promises.PAGE: f"\n## Promises\n| promise | test |\n| --- | --- |\n{rows}| empty | |\n",
+        "docs/run/emergencies.md": "# Emergencies\n## A fire\n",
+        "Sources/Capabilities/Mail/Mail.swift": "",
+    }
+    for name, text in files.items():
+        (tmp_path / name).parent.mkdir(parents=True)
+        (tmp_path / name).write_text(text)
+    assert list(promises.problems(tmp_path)) == [
+        "no row names emergencies.md#a-fire",
+        "no row names `mail`",
+        "the default run has no Suite/test_a.py::test_slow",
+        "the default run has no Suite/test_a.py::test_gone",
+        "'empty' names no test",
+    ]
+    monkeypatch.setattr(promises, "LIVE_TESTS_MAX", 1)
+    monkeypatch.setattr(promises, "LIVE_CASES_MAX", 2)
+    two_cases = "@pytest.mark.parametrize('case', [1, 2])\ndef test_gone(case): pass\n"
+    (suite / "test_a.py").write_text(SUITE + two_cases)
+    assert [problem.partition(",")[0] for problem in promises.problems(tmp_path) if "limit" in problem] == [
+        "the default run has 2 live tests",
+        "the default run has 3 live cases",
+    ]
+
+
+def test_a_new_test_does_not_join_the_default_run(suite: Path) -> None:
+    (suite / "test_readme.py").write_text(SUITE + "def test_the_readme_works_from_top_to_bottom(): pass")
+    assert run(suite, "--promises") == run(suite, "--promises", "--also=kms") == (1, 0, 0)
+    assert run(suite, "--promises", "--also=Suite/test_a.py") == (2, 0, 2)
+    assert run(suite, "--promises", "--also=kernel") == (3, 0, 4)
+    assert run(suite, "--promises", "test_a.py") == (1, 0, 2)
+
+
+@pytest.fixture
+def changed(monkeypatch: pytest.MonkeyPatch):
+    monkeypatch.syspath_prepend(REPOSITORY / "Tests/Checks")
+    return importlib.import_module("changed")
+
+
+def test_the_modules_select_every_subject_and_no_unknown_one(changed) -> None:
+    files = [module.relative_to(REPOSITORY) / "A.swift" for module in REPOSITORY.glob("Sources/*/*")]
+    assert set(changed.subjects_of_sources(REPOSITORY, files)) == SUBJECTS
+
+
+def test_changes_select_their_tests(changed, tmp_path: Path) -> None:
+    # Each file with its text, and what a change to it selects.
+    files = {
+        "Sources/Capabilities/Standby/A.swift": ("", "replicas"),
+        "Sources/Capabilities/Backups/A.swift": ("import S3", "backups"),
+        "Sources/Clients/S3/A.swift": ("", "backups kernel"),
+        "Tests/Clients/support/low.py": ("", "Console/test_a.py"),
+        "Tests/Clients/support/high.py": ("from .low import thing", "Console/test_a.py"),
+        "Tests/Console/test_a.py": ("from support import high", "Console/test_a.py"),
+        "Tests/Clients/test_c.py": ("from support.costs import Meter", "Clients/test_c.py kernel"),
+        "Tests/Chaos/conftest.py": ("", "Chaos/test_b.py"),
+        "Tests/Chaos/test_b.py": ("page = 'docs/a b.md'", "Chaos/test_b.py"),
+        "docs/a b.md": ("", "Chaos/test_b.py Clients/manual/test_readme.py"),
+        "Tests/Base/FilesTests/A.swift": ("", ""),
+        "unknown": ("", "kernel"),
+    }
+
+    def selected(commit):
+        return " ".join(sorted(changed.additions(tmp_path, changed.changed_files(tmp_path, commit))))
+
+    def commit():
+        changed.git(tmp_path, "add", ".")
+        changed.git(tmp_path, "-c", "user.name=test", "-c", "user.email=test@example.org", "commit", "--message=test")
+
+    for name, (text, _) in files.items():
+        (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
+        (tmp_path / name).write_text(text)
+    with pytest.raises(SystemExit, match="needs a git checkout"):
+        selected("HEAD")
+    changed.git(tmp_path, "init")
+    commit()
+    for name, (text, expected) in files.items():
+        (tmp_path / name).write_text(f"{text}\n")
+        assert selected("HEAD") == expected
+        commit()
+        assert (selected("HEAD"), selected("HEAD~")) == ("", expected)
+    (tmp_path / "untracked").touch()
+    assert selected("HEAD") == selected("") == "kernel"
+    with pytest.raises(SystemExit, match="no commit 'nothing'"):
+        selected("nothing")
+
+
+@pytest.mark.parametrize(
+    "first_run, total",
+    [
+        ("echo 1 passed, 0 failed", "11 passed, 0 failed"),
+        ("echo 1 passed, 2 failed; exit 1", "11 passed, 2 failed"),
+        ("echo 0 passed, 0 failed; exit 1", "10 passed, 1 failed"),
+        ("echo no summary", "10 passed, 1 failed"),
+    ],
+)
+def test_ci_counts_both_runs(suite: Path, tmp_path: Path, first_run: str, total: str) -> None:
+    shutil.copytree(REPOSITORY / ".ci", tmp_path / ".ci")
+    script = tmp_path / "Tests/run"
+    script.write_text(f'#!/bin/sh\nif [ "$1" = --full ]; then echo 10 passed, 0 failed; else {first_run}; fi\n')
+    script.chmod(0o755)
+    done = subprocess.run([tmp_path / ".ci/run"], capture_output=True, text=True)
+    assert (done.stdout.splitlines()[-1], done.returncode == 0) == (total, total.endswith(" 0 failed"))
