@@ -23,7 +23,7 @@ package struct FeatureLevel: RawRepresentable, Comparable, Hashable, Sendable {
 
     /// The release that introduced each level, indexed by raw value.
     private static let releases = [
-        "0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0", "0.8.0", "0.9.0", "0.10.0", "0.11.0",
+        "0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0", "0.8.0", "0.9.0", "0.10.0", "0.11.0", "0.12.0",
     ]
 
     /// The level of the first release.
@@ -51,12 +51,14 @@ package struct FeatureLevel: RawRepresentable, Comparable, Hashable, Sendable {
     /// Every node keeps checksums of its state, so a state without them is damaged.
     package static let v0_10 = Self(rawValue: 9)
     /// Every leader refuses a forwarded write that arrives late.
+    package static let v0_11 = Self(rawValue: 10)
+    /// Has the formats and rules of ``v0_11``.
     ///
     /// This level is not released, so its formats may change. All earlier levels are frozen.
-    package static let v0_11 = Self(rawValue: 10)
+    package static let v0_12 = Self(rawValue: 11)
 
     /// The highest level that this program supports.
-    package static let newest = v0_11
+    package static let newest = v0_12
 
     // MARK: Releases
 
