@@ -61,9 +61,9 @@ def test_script_passes(script):
 
 @LONG
 @pytest.mark.parametrize("fault", KNOWN_FAULTS)
-def test_script_shows_its_fault_in_the_last_release(fault):
+def test_script_shows_its_fault_in_0_10_0(fault):
     (script,) = (script for script in SCRIPTS if script.stem == fault)
-    output = run_disasters("--replay", script, CONCLAVE_BINARY=str(previous_executable("--last")))
+    output = run_disasters("--replay", script, CONCLAVE_BINARY=str(previous_executable("--0.10")))
     assert f"Expected failure {fault}:" in output, output
 
 
@@ -71,6 +71,12 @@ def test_script_shows_its_fault_in_the_last_release(fault):
 @pytest.mark.parametrize("role", ["primary", "standby"])
 def test_region_of_the_last_release_causes_only_its_known_faults(role):
     run_disasters("--seed", SHORT_SEED, "--previous", previous_executable("--last"), "--previous-in", role)
+
+
+@LONG
+@pytest.mark.parametrize("role", ["primary", "standby"])
+def test_region_of_0_10_0_causes_only_its_known_faults(role):
+    run_disasters("--seed", SHORT_SEED, "--previous", previous_executable("--0.10"), "--previous-in", role)
 
 
 def test_every_known_fault_has_a_valid_script():

@@ -23,7 +23,7 @@ from pathlib import Path
 import pytest
 
 REPOSITORY = Path(__file__).resolve().parents[2]
-LAST_RELEASE = "03b94e6"
+LAST_RELEASE = "0b11a56"
 DIFFERENCES = pytest.StashKey[dict[str, str]]()
 HAS_FAILED = pytest.StashKey[bool]()
 
@@ -62,9 +62,10 @@ def replace_unknown_curve() -> None:
 def pytest_configure(config: pytest.Config) -> None:
     replace_unknown_curve()
     config.stash[DIFFERENCES] = read_differences(config.option.differences)
+    files = {str(file.relative_to(config.rootpath)) for file in config.rootpath.rglob("*.py")}
     for test in config.stash[DIFFERENCES]:
         file, _, name = test.partition("::")
-        if not name or file not in os.listdir(config.rootpath):
+        if not name or file not in files:
             raise pytest.UsageError(f"{config.option.differences.name} lists {test}, which does not exist")
 
 

@@ -82,7 +82,8 @@ def test_outage_and_seal_block_no_start_but_a_port_conflict_fails_it(machine: Ma
 
 
 def test_units_start_an_executable_that_was_rolled_back(machine: Machine) -> None:
-    shutil.copy(previous_executable("--last"), machine.root / "usr/bin/conclave")
+    """Release 0.10.0 is the last that cannot report its readiness to systemd."""
+    shutil.copy(previous_executable("--0.10"), machine.root / "usr/bin/conclave")
     initialize(machine)
     for unit in ("conclave", "conclave-runner"):
         machine.run("timeout", START_SECONDS, "systemctl", "start", unit)

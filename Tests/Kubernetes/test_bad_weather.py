@@ -201,5 +201,9 @@ class TestAdoption:
         log_progress(f"from release {versions[0]} to {versions[1]}, with the same nodes, seal key and CA")
 
 
+class TestAdoptionOfRelease010(TestAdoption):
+    previous = "--0.10"
+
+
 class TestAdoptionOfRelease09(TestAdoption):
     previous = "--0.9"

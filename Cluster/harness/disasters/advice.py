@@ -95,7 +95,7 @@ class Operator:
         rows = [(site, finding) for site in sites if site.live_nodes for finding in site.findings()]
         if all(site.has_succession for site in self._world.production):
             return rows
-        # This finding's fix is the upgrade, which a run with the last release never makes.
+        # This finding's fix is the upgrade, which a run with release 0.10.0 never makes.
         return [row for row in rows if row[1].code != "standby-key-policy-unenforced"]
 
     def fix(self, findings: list[tuple[Site, Finding]], interrupt: int = 0) -> None:

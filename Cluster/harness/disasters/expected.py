@@ -1,4 +1,4 @@
-"""The faults of the last release. Each has a script of its name in Tests/Chaos/disasters, which fails only there."""
+"""The faults of release 0.10.0. Each has a script of its name in Tests/Chaos/disasters, which fails only there."""
 
 from __future__ import annotations
 

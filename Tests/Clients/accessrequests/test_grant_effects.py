@@ -205,7 +205,7 @@ def test_sessions_end_with_the_approval_that_allowed_them(node, provider, cause)
 
 @LONG
 def test_previous_release_can_read_everything_until_the_upgrade_is_complete(make_node, provider, team):
-    previous = previous_executable("--last")
+    previous = previous_executable("--0.10")
     node = make_node(binary=previous).start()
     enable(node, provider)
     grant = ("access", "grant", "--team", team, "--read", "a", "--approver-person", "a@example.org")

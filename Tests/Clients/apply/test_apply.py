@@ -351,7 +351,7 @@ def test_ownership_survives_new_keys_and_a_restore(own_node, provider, secrets, 
 
 @LONG
 def test_nothing_is_applied_during_an_upgrade(make_node, provider, write):
-    node = make_node(binary=previous_executable("--last")).start()
+    node = make_node(binary=previous_executable("--0.10")).start()
     enable(node, provider)
     file = write(grants=[{"team": "ops", "read": "a"}])
     assert "0.11.0" in apply(node, file, "--yes", status=2)

@@ -65,7 +65,7 @@ def node(tmp_path_factory, issuer):
 
 @pytest.fixture
 def old_node(tmp_path, issuer):
-    yield from serve(Node(tmp_path / "old", binary=previous_executable("--last")), issuer)
+    yield from serve(Node(tmp_path / "old", binary=previous_executable("--0.10")), issuer)
 
 
 class Repository:
@@ -383,7 +383,7 @@ def test_the_job_takes_no_room_from_a_session_policy(node, issuer):
 
 
 @LONG
-def test_a_node_of_the_last_release_enforces_the_grant(old_node, issuer, tmp_path):
+def test_a_node_of_0_10_0_enforces_the_grant(old_node, issuer, tmp_path):
     repository = Repository(old_node, issuer)
     assert "could not check" in repository.granted["warnings"][-1]
     runner, script = repository.job(tmp_path)
@@ -418,7 +418,7 @@ def test_a_job_runs_in_a_checkout_that_others_own_and_can_write(node, issuer, tm
 @LONG
 @pytest.mark.parametrize("is_old", [False, True])
 def test_a_standby_admits_the_same_jobs(issuer, tmp_path, is_old):
-    regions = Regions(tmp_path, away_binary=previous_executable("--last") if is_old else None)
+    regions = Regions(tmp_path, away_binary=previous_executable("--0.10") if is_old else None)
     try:
         home, away = regions.home, regions.away
         share_accounts(regions)
@@ -448,7 +448,7 @@ def test_a_standby_admits_the_same_jobs(issuer, tmp_path, is_old):
 
 @LONG
 def test_a_session_works_on_every_node_during_an_upgrade(issuer, tmp_path):
-    cluster = Cluster(tmp_path, binary=previous_executable("--last"))
+    cluster = Cluster(tmp_path, binary=previous_executable("--0.10"))
     try:
         old, (new, _) = cluster.start().leader_and_others()
         allow_issuer(old, issuer)

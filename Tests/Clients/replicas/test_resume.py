@@ -313,7 +313,7 @@ def test_the_commands_of_0_10_0_work_unattended_unless_they_lose_something(regio
 
 
 def test_a_region_on_0_10_0_is_resumed_with_a_warning(tmp_path: Path) -> None:
-    with standbys(tmp_path, away_binary=previous_executable("--last")) as regions:
+    with standbys(tmp_path, away_binary=previous_executable("--0.10")) as regions:
         with missing_from_backup(regions):
             pass
         assert resume(regions.home, "--dry-run")["regions"][0]["state"] == "older_release"
@@ -366,7 +366,7 @@ def test_a_second_loss_keeps_the_writes_of_the_first_successor(regions: Regions,
 
 
 def test_a_replica_from_before_the_upgrade_is_taken_only_if_it_is_newer(tmp_path: Path) -> None:
-    with standbys(tmp_path, away_binary=previous_executable("--last")) as regions:
+    with standbys(tmp_path, away_binary=previous_executable("--0.10")) as regions:
         home, away = regions.home, regions.away
         for name in ("ahead", "behind", "removed", "tagged"):
             write(home, name, "1")

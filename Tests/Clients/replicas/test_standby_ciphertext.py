@@ -148,8 +148,8 @@ def test_kept_ciphertext_stays_bound_to_the_primarys_key(standby: Regions, chang
 
 
 @pytest.mark.parametrize("old_region", ["primary", "standby"])
-def test_key_states_replicate_with_a_region_of_the_last_release(tmp_path: Path, old_region: str) -> None:
-    regions = Regions(tmp_path, away_binary=previous_executable("--last"))
+def test_key_states_replicate_with_a_region_of_0_10_0(tmp_path: Path, old_region: str) -> None:
+    regions = Regions(tmp_path, away_binary=previous_executable("--0.10"))
     try:
         share_accounts(regions)
         primary, replica = regions.nodes if old_region == "standby" else reversed(regions.nodes)

@@ -237,7 +237,7 @@ def test_the_current_primarys_key_decides_through_changes_of_role(standby: Regio
 @LONG
 @pytest.mark.parametrize("old_region", ["home", "away"])
 def test_an_upgrade_starts_the_enforcement_without_interrupting_reads(tmp_path: Path, old_region: str) -> None:
-    regions = Regions(tmp_path, **{f"{old_region}_binary": previous_executable("--last")})
+    regions = Regions(tmp_path, **{f"{old_region}_binary": previous_executable("--0.10")})
     try:
         share_accounts(regions)
         home, away = regions.nodes

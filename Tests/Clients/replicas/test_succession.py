@@ -361,7 +361,7 @@ def test_node_without_a_quorum_does_not_block_a_recovered_cluster(scene: Scene) 
 
 @LONG
 def test_copy_of_the_previous_release_stays_a_copy_after_an_upgrade(scene: Scene) -> None:
-    current, scene.home.binary = scene.home.binary, previous_executable("--last")
+    current, scene.home.binary = scene.home.binary, previous_executable("--0.10")
     scene.start()
     copy = scene.restore(scene.home, binary=scene.home.binary)
     copy.kill()

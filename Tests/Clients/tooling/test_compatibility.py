@@ -77,6 +77,19 @@ def test_exactly_the_listed_tests_must_fail(checkout: Path, case: str) -> None:
     assert tally.main("pytest", checkout / "report", checkout) == counts
 
 
+@pytest.mark.parametrize("gone", ["", *long_cases("test_a.py::test_gone", "test_b.py::test_gone")])
+def test_listed_tests_may_be_in_a_subfolder(checkout: Path, gone: str) -> None:
+    (checkout / "Tests/Clients/kms").mkdir()
+    shutil.move(checkout / "Tests/Clients/test_a.py", checkout / "Tests/Clients/kms")
+    commit = commit_all(checkout)
+    (checkout / f"Tests/Checks/compatibility-{commit}.txt").write_text(
+        (LISTED + gone).replace("\ntest_", "\nkms/test_")
+    )
+    done = run(checkout, "--release", commit)
+    assert (done.returncode != 0) == bool(gone)
+    assert ("does not exist" if gone else "3 passed") in done.stdout + done.stderr
+
+
 def test_missing_history_is_reported_in_one_line(checkout: Path) -> None:
     done = run(checkout)
     assert done.returncode == 1 and "full clone" in done.stderr and done.stderr.count("\n") == 1

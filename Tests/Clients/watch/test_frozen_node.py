@@ -93,9 +93,9 @@ def role_variables(node, folder) -> dict:
 
 
 @LONG
-@pytest.mark.parametrize(("release", "role"), [("current", "leader"), ("last", "follower")])
+@pytest.mark.parametrize(("release", "role"), [("current", "leader"), ("0.10.0", "follower")])
 def test_clients_leave_a_frozen_node(release, role, watch, tmp_path, request) -> None:
-    cluster = Cluster(tmp_path, previous_executable("--last") if release == "last" else None, OPTIONS)
+    cluster = Cluster(tmp_path, previous_executable("--0.10") if release == "0.10.0" else None, OPTIONS)
     request.addfinalizer(cluster.end)
     leader, (follower, healthy) = cluster.start().leader_and_others()
     frozen = leader if role == "leader" else follower
