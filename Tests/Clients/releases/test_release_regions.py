@@ -1,11 +1,10 @@
-"""This build opens a release's two regions, continuous backup and restored cluster, which have every type of row."""
+"""This build opens a release's two regions, continuous backup and restored cluster."""
 
 from __future__ import annotations
 
 import base64
 import hmac
 import json
-import shutil
 import time
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
@@ -15,8 +14,7 @@ from pathlib import Path
 import pytest
 
 from harness.clock import LIBRARY
-from harness.program import read_status
-from support.admin import admin_output
+from support.admin import admin_output, run_admin
 from support.findings import findings_with_code
 from support.grants import DENIED
 from support.keys import outcome
@@ -25,8 +23,16 @@ from support.node import START_SECONDS, Node
 from support.notifications import running_receiver
 from support.regions import ARRIVES_SECONDS
 from support.release import FIXTURES, RELEASED_LEVEL, unpack
-from support.samples.nodes import RECEIVER_PORT, restore, sample_nodes
-from support.samples.reports import expiring, read_as, resources, settings, without_new_members
+from support.samples.nodes import RECEIVER_PORT, check_replay, restore, sample_nodes
+from support.samples.reports import (
+    expiring,
+    is_unrotated,
+    read_as,
+    resources,
+    restricted_reads,
+    settings,
+    without_new_members,
+)
 from support.samples.row_types import check_coverage
 from support.standby import secret_value, wait_for_value
 from support.switch_over import write_error
@@ -36,6 +42,7 @@ pytestmark = pytest.mark.about("kernel", "replicas", "backups")
 
 # Samples have regions from level 9 on.
 VERSIONS = [f"0.{level + 1}.0" for level in range(9, RELEASED_LEVEL + 1)]
+SINCE_LEVEL_10 = pytest.mark.parametrize("sample", VERSIONS[1:], indirect=True)
 NEEDS_FAKETIME = pytest.mark.skipif(LIBRARY is None, reason="libfaketime is missing: apt-get install faketime")
 
 
@@ -58,7 +65,7 @@ class Sample:
         return self.nodes[role].start(environment=environment, skew=timedelta(seconds=seconds), through=["env"])
 
 
-@pytest.fixture(params=VERSIONS)
+@pytest.fixture(params=[*long_cases(*VERSIONS[:-1]), VERSIONS[-1]])
 def sample(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[Sample]:
     unpack(FIXTURES / f"{request.param}.tar.xz", tmp_path)
     folder = tmp_path / "regions"
@@ -107,19 +114,9 @@ def test_old_continuous_backup_restores_the_latest_state_and_an_earlier_moment(s
 
 
 @pytest.mark.parametrize("role", ["primary", "standby"])
+@pytest.mark.parametrize("sample", VERSIONS, indirect=True)
 def test_replaying_an_old_region_log_gives_the_same_state_hash(sample: Sample, role: str) -> None:
-    """If this fails, a rule of `apply` or the encoding of a row was changed for a frozen level."""
-    node, recorded = sample.nodes[role], sample.recorded[role]
-    shutil.rmtree(node.data / "state")
-    (node.data / "state").mkdir(mode=0o700)
-    admin_output(node, "cluster", "upgrade", "--hold")
-    node.start()
-
-    def state_hash() -> str | None:
-        row = read_status(node.data)["nodes"][0]
-        return row["state_hash"] if row.get("state_hash_index") == recorded["state_hash_index"] else None
-
-    assert wait_for(state_hash, START_SECONDS, "the log to be applied") == recorded["state_hash"]
+    check_replay(sample.nodes[role], sample.recorded[role])
 
 
 @NEEDS_FAKETIME
@@ -149,6 +146,38 @@ def test_old_approval_sessions_and_receiver_work_at_the_date_of_the_sample(sampl
     signed = f"{post.headers['webhook-id']}.{post.headers['webhook-timestamp']}.".encode() + post.body
     assert post.headers["webhook-signature"] == "v1," + base64.b64encode(hmac.digest(key, signed, "sha256")).decode()
     assert post.path == recorded["receiver"]["path"]
+
+
+@SINCE_LEVEL_10
+def test_old_standby_enforces_its_copies_of_the_primarys_keys(sample: Sample) -> None:
+    node = sample.nodes["standby"].start()
+    assert restricted_reads(node, sample.recorded["key_users"]) == ["allowed reads restricted"]
+
+
+@LONG
+@SINCE_LEVEL_10
+def test_old_file_still_manages_its_grants_provider_and_receiver(sample: Sample, tmp_path: Path) -> None:
+    node, file = sample.nodes["primary"].start(), tmp_path / "access.yaml"
+
+    def plan(**declared: object) -> dict:
+        file.write_text(json.dumps(declared))
+        return json.loads(run_admin(node, "apply", file, "--account", node.account, "--prune", "--dry-run").stdout)
+
+    removed = [change["item"] for change in plan(name="sample", grants=[], receivers=[])["changes"]]
+    assert removed == ["team managed: read managed/*", "user allowed: read managed/*", "receiver ops"]
+    assert "only a file named 'sample' can remove provider" in plan(name="other", providers=[])["notes"][0]
+
+
+@LONG
+@NEEDS_FAKETIME
+@SINCE_LEVEL_10
+def test_old_replaced_value_is_a_finding_when_it_returns(sample: Sample) -> None:
+    node, name = sample.start_at_its_date("primary"), sample.recorded["replaced_value"]
+    assert not is_unrotated(node, name)
+    known = node.call("GetSecretValue", {"SecretId": name, "VersionStage": "AWSPREVIOUS"}).json["SecretString"]
+    members = {"SecretId": name, "SecretString": known, "ClientRequestToken": "0" * 32}
+    assert node.call("PutSecretValue", members).status == 200
+    wait_for(lambda: is_unrotated(node, name), START_SECONDS, "the finding", every=0.5)
 
 
 @LONG

@@ -1,3 +1,4 @@
+import ByteCodec
 import Operator
 import Testing
 
@@ -69,6 +70,16 @@ struct AccountsHomeTests {
         try send(1, isFirst: false)
         #expect(try here.store.sharedAccounts.findings().isEmpty)
         #expect(try rows().keys == [[2, 1]])
+    }
+
+    /// No release's sample has this row, since IAM's quotas keep an account below the limit.
+    @Test("the bytes of an oversized account's row are fixed")
+    func oversizedAccountBytes() throws {
+        let account = try #require(AccountID("000000000258"))
+        let row: [UInt8] = [1, 0, 0, 0, 0, 0, 0, 1, 2]
+        let decoded = try OversizedAccount(decoding: row.span.bytes)
+        #expect(decoded.value == account && decoded.encoded == row)
+        #expect(OversizedAccount.key(of: account).bytes == [59, 7, 0, 0, 0, 0, 0, 0, 1, 2])
     }
 
     @Test("accounts are read-only except for last-use data, until the pairing ends")

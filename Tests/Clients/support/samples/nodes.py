@@ -1,15 +1,16 @@
-"""The nodes in a sample's folder `regions`, and the addresses that their states contain."""
+"""The nodes in a sample's folders `regions` and `recoveries`, and the addresses that their states contain."""
 
 from __future__ import annotations
 
 import shutil
 import socket
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
+from harness.program import read_status
 from support.admin import admin_output
-from support.node import Node
+from support.node import START_SECONDS, Node
 from support.regions import AWAY, HOME
 from support.waiting import wait_for
 
@@ -19,6 +20,8 @@ PROVIDER_PORT = 9984
 RECEIVER_PORT = 9985
 SECRET_ACCESS_KEY = "SampleOfARelease".ljust(40, "0")
 PORT_TIMEOUT_SECONDS = 150
+# A copy of a restored node's folder `state`, from which its log can be replayed.
+INITIAL_STATE = "initial-state"
 
 
 def try_bind(holder: socket.socket, address: str | tuple[str, int]) -> bool:
@@ -46,24 +49,51 @@ def reserved_ports() -> Iterator[None]:
 
 
 @contextmanager
-def sample_nodes(folder: Path) -> Iterator[dict[str, Node]]:
-    """Yields the nodes, not yet started, by their roles after the switch-over. `restored` is a copy of `primary`."""
+def region_nodes(folder: Path, regions: Sequence[str], names: Sequence[str] = ()) -> Iterator[list[Node]]:
+    """Yields a node for each region, not yet started. Their folders have the regions' names, or `names`."""
     with reserved_ports(), ExitStack() as stack:
-        nodes = {}
-        for role, port in PEER_PORTS.items():
-            region = HOME if role == "standby" else AWAY
-            node = nodes[role] = Node(folder / role, region=region, peer_address=f"127.0.0.1:{port}", log_level="info")
+        nodes = []
+        for name, region, port in zip(names or regions, regions, PEER_PORTS.values()):
+            node = Node(folder / name, region=region, peer_address=f"127.0.0.1:{port}", log_level="info")
             node.secret_access_key = SECRET_ACCESS_KEY
             stack.callback(node.end)
             # A node under libfaketime does not stop gracefully.
             stack.callback(lambda node=node: node.is_running and node.kill())
+            nodes.append(node)
+        yield nodes
+
+
+@contextmanager
+def sample_nodes(folder: Path) -> Iterator[dict[str, Node]]:
+    """Yields the nodes, not yet started, by their roles after the switch-over. `restored` is a copy of `primary`."""
+    with region_nodes(folder, (HOME, AWAY, AWAY), list(PEER_PORTS)) as ordered:
+        nodes = dict(zip(PEER_PORTS, ordered))
         nodes["primary"].options += ["--snapshot-directory", str(folder / "backup")]
         yield nodes
 
 
 def restore(node: Node, original: Node, source: Path, *options: str) -> None:
-    """Replaces the data of a stopped node with a snapshot or backup of `original`."""
+    """Replaces the data of a stopped node with a snapshot or backup of `original`, which may be the same node."""
+    key = shutil.copy(original.data / "seal.key", node.directory)
     shutil.rmtree(node.data, ignore_errors=True)
     node.data.mkdir(mode=0o700)
-    shutil.copy(original.data / "seal.key", node.data)
+    shutil.move(key, node.data)
     admin_output(node, "operator", "snapshot", "restore", source, "--peer-listen", node.peer_address, *options)
+
+
+def check_replay(node: Node, recorded: dict) -> None:
+    """Starts the node, and asserts that a replay of its whole log gives the recorded state hash.
+
+    If this fails, a rule of `apply` or the encoding of a row was changed for a frozen level.
+    """
+    shutil.rmtree(node.data / "state")
+    (node.directory / INITIAL_STATE).mkdir(mode=0o700, exist_ok=True)
+    (node.directory / INITIAL_STATE).rename(node.data / "state")
+    admin_output(node, "cluster", "upgrade", "--hold")
+    node.start()
+
+    def state_hash() -> str | None:
+        row = read_status(node.data)["nodes"][0]
+        return row["state_hash"] if row.get("state_hash_index") == recorded["state_hash_index"] else None
+
+    assert wait_for(state_hash, START_SECONDS, "the log to be applied") == recorded["state_hash"]

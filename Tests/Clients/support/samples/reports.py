@@ -6,6 +6,7 @@ from typing import Any
 
 from support.admin import admin_json
 from support.contents import all_secrets, as_json
+from support.findings import findings_with_code
 from support.functions import call
 from support.identities import dump_identities
 from support.node import Node, with_options
@@ -14,6 +15,8 @@ from support.snapshots import schedule
 
 # The prefix of secrets that change by themselves, because their rotation or deletion becomes due.
 SCHEDULED = "prod/scheduled/"
+# The prefix of secrets whose KMS keys refuse some or all readers.
+RESTRICTED = "prod/keys/"
 # Members that change when a node runs or a client reads.
 VOLATILE = {"ResponseMetadata", "LastAccessedDate", "progress", "stale"}
 
@@ -45,7 +48,7 @@ def resources(node: Node) -> dict:
     """Returns what clients have stored, which neither time nor a restore changes."""
     kms = node.client(service="kms")
     keys = [key["KeyId"] for key in kms.list_keys()["Keys"]]
-    secrets = all_secrets(node.client(), excluded=("noise/", SCHEDULED))
+    secrets = all_secrets(node.client(), excluded=("noise/", SCHEDULED, RESTRICTED))
     found = {
         "secrets": sorted(secrets.items()),
         "parameters": all_parameters(node),
@@ -88,11 +91,37 @@ def expiring(node: Node) -> dict:
     return without_volatile(found)
 
 
+def recovery(node: Node) -> dict:
+    """Returns how far a region's recovery has come, which does not change while the other regions are down."""
+    regions = admin_json(node, "region", "list")[0]["regions"]
+    found = run_commands(node, "region accounts show") | {
+        "regions": [select(region, "region", "cluster_id", "promotion", "needs_rejoin") for region in regions],
+        "paused": [region["region"] for region in regions if region["state"] == "paused"],
+        "secrets": sorted(all_secrets(node.client(), excluded=("noise/",)).items()),
+        "identities": dump_identities(node),
+    }
+    return without_volatile(as_json(found))
+
+
 def read_as(node: Node, session: dict, name: str) -> str:
-    """Reads a secret with temporary credentials, signing by the node's clock. Returns "ok" or the error code."""
+    """Reads a secret with an access key or a session, signing by the node's clock. Returns "ok" or the error."""
     signer = with_options(
         node.signer, access_key_id=session["AccessKeyId"], secret_access_key=session["SecretAccessKey"]
     )
-    token = [("X-Amz-Security-Token", session["SessionToken"])]
+    token = [("X-Amz-Security-Token", session["SessionToken"])] if "SessionToken" in session else []
     answer = node.call("GetSecretValue", {"SecretId": name}, by=signer, signed=token)
     return "ok" if answer.status == 200 else answer.code
+
+
+def restricted_reads(node: Node, users: dict[str, dict]) -> list[str]:
+    """Returns the reads of the secrets under `RESTRICTED` that succeed."""
+    return [
+        f"{user} reads {name}"
+        for user, key in users.items()
+        for name in ("restricted", "disabled")
+        if read_as(node, key, RESTRICTED + name) == "ok"
+    ]
+
+
+def is_unrotated(node: Node, name: str) -> bool:
+    return any(name in finding["subject"] for finding in findings_with_code(node, "value-not-rotated"))

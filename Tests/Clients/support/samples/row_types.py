@@ -24,7 +24,7 @@ KEY_PATTERNS = {
     "audit": {"AuditAnchor": rb"\x00", "PendingAuditRecords": rb"\x01"},
     "cluster": named(
         "account audit backups backupsBeforeRestore cluster history pods provider-keys provider-rule rekeying "
-        "resumedAt rotationsPaused seals sessionKeys"
+        "resumedAt rotationsPaused seals sessionKeys timeline"
     ),
     "identities": numbered(
         "account user group role policy instanceProfile openIDProvider lastUse providerKeys grant", offset=8
@@ -53,6 +53,30 @@ KEY_PATTERNS = {
         "facts, remote": rb"\x1a\x02",
         "TakeoverCheck": rb"\x1b.*\d\Z",
         "FunctionUpload": rb"\x1b.*\x01\Z",
+        "CompleteKeyCopies": rb"\x17\x01",
+        "KeyCopyPart": rb"\x17\x02",
+        "AliasLoss": rb"\x17\x03",
+        "RegionSuccession": rb"\x32",
+        "ComparisonRecord": rb"\x34.[\w-]+[\x01-\x04]\Z",
+        "StoredComparisonPage": rb"\x34.[\w-]+[\x01-\x04].{4}\Z",
+        "DeliveryCheckpoint, sent": rb"\x34.[\w-]+\x80\Z",
+        "DeliveryCheckpoint, received": rb"\x34.[\w-]+\x81\Z",
+        "ResumeHold": rb"\x36",
+        "RecoveryMark": rb"\x37",
+        "StoredRevocation": rb"\x3a",
+        "LastRevocation": rb"\x3b\x01",
+        "SharedRootKey": rb"\x3b\x02",
+        "CurrentAccountVersion": rb"\x3b\x03",
+        "ReceivedAccountVersion": rb"\x3b\x04",
+        "UnfinishedRejoin": rb"\x3b\x05",
+        "ReportedHome": rb"\x3b\x06",
+        "OversizedAccount": rb"\x3b\x07",
+        "HeldResource": rb"\x3b\x08",
+        "LastFetch": rb"\x3b\x0a",
+        "Tombstone": rb"\x3b\x0b",
+        "SharingStopped": rb"\x3b\x0c",
+        "LocalRevocation": rb"\x3b\x0d",
+        "KeyCreatedDuringHold": rb"\x3b\x0e",
     },
     "removals": {"header": rb".{8}\Z", "tombstone": rb".{9}"},
     "signIn": numbered("settings session lastEnded revocation lastEndedInAccount"),
@@ -63,6 +87,7 @@ ABSENT = {
     ("alarms", "upload"): "exists only during an upload of code; the sample's logs have one",
     ("meta", "migration"): "exists only during an upgrade; opening the samples of 0.1.0 and 0.2.0 writes it",
     ("regions", "IncomingSwitchOver"): "exists only during a switch-over; the sample's logs have one",
+    ("regions", "OversizedAccount"): "needs an account beyond IAM's quotas; AccountsHomeTests spells out its bytes",
     ("regions", "ReplacedSecret, unindexed"): "is written only below level 9",
     ("regions", "stagedRow"): "exists only until the last part of a large account has arrived",
 }

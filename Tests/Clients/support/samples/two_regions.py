@@ -14,7 +14,7 @@ from support.continuous import now
 from support.denials import session
 from support.identity_provider import IdentityProvider
 from support.node import Node
-from support.notifications import running_receiver
+from support.notifications import Receiver, running_receiver
 from support.parameters import parameter_policy
 from support.samples import reports
 from support.samples.nodes import PROVIDER_PORT, RECEIVER_PORT, restore, sample_nodes
@@ -22,7 +22,7 @@ from support.samples.single_node import store_parameters
 from support.sign_in import ScriptedProvider, enable
 from support.snapshots import schedule, wait_until_shipped
 from support.standby import wait_for_value
-from support.standby_access import create_key, wait_for_decryption
+from support.standby_access import create_key, policy, wait_for_decryption, wait_for_read
 from support.standby_rotation import rotated_secret
 from support.waiting import wait_for
 
@@ -37,12 +37,22 @@ def private_file(path: Path, text: str) -> Path:
 
 def wait_until_delivered(node: Node) -> None:
     def is_delivered() -> bool:
-        return not admin_json(node, "region", "list")[0]["regions"][0]["pending_changes"]
+        return not any(row["pending_changes"] for row in admin_json(node, "region", "list")[0]["regions"])
 
     wait_for(is_delivered, TIMEOUT_SECONDS, "all changes to be delivered", every=0.5)
 
 
-def add_standby(source: Node, target: Node) -> None:
+def create_access_key(node: Node, user: str) -> dict:
+    """Creates a user who may read all secrets, and returns its key."""
+    iam = node.client(service="iam")
+    iam.create_user(UserName=user)
+    document = policy({"Effect": "Allow", "Action": ["secretsmanager:GetSecretValue", "kms:Decrypt"], "Resource": "*"})
+    iam.put_user_policy(UserName=user, PolicyName="read", PolicyDocument=document)
+    return reports.select(iam.create_access_key(UserName=user)["AccessKey"], "AccessKeyId", "SecretAccessKey")
+
+
+def pair_regions(source: Node, target: Node) -> None:
+    """Pairs the regions, and shares the accounts of `source`."""
     token = private_file(source.directory / "token", admin_output(target, "region", "token", "create"))
     admin_output(source, "region", "add", target.region, "--endpoint", target.peer_address, "--token-file", token)
     admin_output(source, "region", "accounts", "share", target.region)
@@ -55,6 +65,10 @@ def add_standby(source: Node, target: Node) -> None:
         "the accounts to follow",
         every=0.5,
     )
+
+
+def add_standby(source: Node, target: Node) -> None:
+    pair_regions(source, target)
     for node in (source, target):
         key = create_key(node, "alias/prod")
         grantee = f"arn:aws:iam::{node.account}:root"
@@ -90,6 +104,74 @@ def delete_replicated(source: Node, target: Node) -> None:
     ssm.delete_parameter(Name="/app/removed")
     wait_for_value(target, "prod/removed", None)
     wait_until_delivered(source)
+
+
+def revoke_access_keys(node: Node) -> None:
+    """Leaves a revocation of each status."""
+    iam = node.client(service="iam")
+    keys = {
+        user: {"UserName": user, "AccessKeyId": create_access_key(node, user)["AccessKeyId"]}
+        for user in ("deactivated", "reactivated", "deleted")
+    }
+    for key in keys.values():
+        iam.update_access_key(**key, Status="Inactive")
+    iam.update_access_key(**keys["reactivated"], Status="Active")
+    iam.delete_access_key(**keys["deleted"])
+
+
+def restrict_kms_keys(source: Node, target: Node) -> dict:
+    """Leaves the standby with copies of a disabled key, and of one that denies a user and has lost an alias.
+
+    Returns the access keys of that user and another.
+    """
+    users = {user: create_access_key(source, user) for user in ("allowed", "denied")}
+    kms = source.client(service="kms")
+    key, _ = (create_key(node, "alias/restricted") for node in (source, target))
+    disabled, _ = (create_key(node, "alias/disabled") for node in (source, target))
+    kms.create_alias(AliasName="alias/lost", TargetKeyId=key)
+    for name in ("restricted", "disabled"):
+        source.client().create_secret(Name=f"{reports.RESTRICTED}{name}", SecretString="a", KmsKeyId=f"alias/{name}")
+        wait_for_read(target, f"{reports.RESTRICTED}{name}", None)
+    kms.delete_alias(AliasName="alias/lost")
+    kms.disable_key(KeyId=disabled)
+    statements = json.loads(kms.get_key_policy(KeyId=key)["Policy"])["Statement"]
+    principal = {"AWS": f"arn:aws:iam::{source.account}:user/denied"}
+    denial = {"Effect": "Deny", "Principal": principal, "Action": "kms:Decrypt", "Resource": "*"}
+    kms.put_key_policy(KeyId=key, Policy=policy(*statements, denial))
+    wait_for(
+        lambda: reports.restricted_reads(target, users) == ["allowed reads restricted"],
+        TIMEOUT_SECONDS,
+        "the standby to enforce the keys",
+        every=0.5,
+    )
+    return users
+
+
+def apply_file(node: Node, provider: ScriptedProvider, receiver: Receiver) -> None:
+    """Has a file manage a team's grant, a user's grant, a provider and the receiver."""
+    declared = {
+        "name": "sample",
+        "grants": [{"team": "managed", "read": "managed/*"}, {"user": "allowed", "read": "managed/*"}],
+        "providers": [{"issuer": provider.url, "ca": provider.ca_file.read_text()}],
+        "receivers": [{"name": "ops", "kind": "webhook", "ca": receiver.ca_file.read_text()}],
+    }
+    file = private_file(node.directory / "access.yaml", json.dumps(declared))
+    admin_output(node, "apply", file, "--account", node.account, "--yes")
+
+
+def replace_read_value(node: Node, provider: ScriptedProvider) -> str:
+    """Has a named approver approve a read, and replaces the value after the access. Returns the secret's name."""
+    name = f"{grants.new_folder(node, 'db')}/db"
+    person, approver = (grants.Person(node, provider, signs_in=False) for _ in range(2))
+    terms = ("--approver-person", approver.email, "--approvers", "security", "--show-names", "--rotate-after")
+    grants.access(node, "grant", "--person", person.email, "--read", name, *terms)
+    request = approver.sign_in().approve(person.sign_in().request(name))["RequestId"]
+    assert person.read(name) == "ok"
+    functions.call(node, "EndAccessRequest", RequestId=request)
+    wait_for(lambda: reports.is_unrotated(node, name), TIMEOUT_SECONDS, "the finding", every=1)
+    node.client().put_secret_value(SecretId=name, SecretString="replaced")
+    wait_for(lambda: not reports.is_unrotated(node, name), TIMEOUT_SECONDS, "the finding to end", every=1)
+    return name
 
 
 def store_local(node: Node) -> None:
@@ -201,6 +283,10 @@ def make_two_regions(folder: Path) -> list[Path]:
         store_local(primary)
         told = {"receiver": receiver.add_to(primary) | {"path": receiver.path}}
         told |= grant_access(primary, provider)
+        told["replaced_value"] = replace_read_value(primary, provider)
+        told["key_users"] = restrict_kms_keys(primary, standby)
+        revoke_access_keys(primary)
+        apply_file(primary, provider, receiver)
         wait_for(lambda: receiver.posts, TIMEOUT_SECONDS, "a notification")
         wait_until_delivered(primary)
         told["standby"] = report(standby) | hash_state(standby)
