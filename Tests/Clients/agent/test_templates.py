@@ -174,6 +174,26 @@ def test_empty_template_that_erases_nothing_renders_with_a_warning(conclave, tmp
     assert (tmp_path / "out").read_bytes() == text
 
 
+@pytest.mark.parametrize(
+    "text",
+    [
+        'password: {{ with secret "prod/db" }}{{ .Data.password }}{{ end }}',
+        "url: postgres://app:{{secret:NAME|yaml}}@db",
+        'echo "a {{secret:NAME|shell}}"',
+        "\n",
+    ],
+    ids=["vault", "yaml", "shell", "empty"],
+)
+def test_strict_writes_nothing_after_a_warning(conclave, make_secret, tmp_path, text):
+    template = fill_template(text, make_secret(MARKER))
+    (tmp_path / "out").write_text("good")
+    warning = conclave("render", "-", input=template).stderr
+    for options in ([], ["-o", "out"]):
+        message = conclave("render", "-", "--strict", *options, input=template, status=1).stderr
+        assert warning in message and b"nothing was written" in message
+    assert (tmp_path / "out").read_text() == "good"
+
+
 def test_control_characters_are_escaped_on_a_terminal(conclave, make_secret):
     controller, terminal = pty.openpty()
     try:

@@ -109,6 +109,52 @@ struct TemplateTests {
         for text in texts { #expect(diagnostics(text, filter: filter).isEmpty, "\(text)") }
     }
 
+    private func refusesVariables(_ text: String, after filter: TemplateFilter? = nil) -> Bool {
+        let outline = text.replacing("VALUE", with: "\0").utf8.map { $0 == 0 ? Placement.marker : $0 }
+        return Placement.scan(outline[...], for: .shell, after: filter).values.contains { $0.forbidden.contains("$a") }
+    }
+
+    private static let expandingPositions: [String] = [
+        #"a="b VALUE""#, #"echo Password: "a VALUE""#, #"echo a = "b VALUE""#, #"echo a, "b VALUE""#,
+        #"[ "a VALUE" ]"#, #"[ a = "b VALUE" ]"#, #"[[ "a VALUE" == b ]]"#, #"{ "app" "a VALUE"; }"#,
+        #": "a VALUE""#, #"f() { app "a VALUE"; }"#, #"if(app "a VALUE")"#, #"<in app a="b VALUE" >out"#,
+        #"run: echo "a VALUE""#, #"- A="b VALUE""#, #"web: "app" "a VALUE""#, #"RUN echo "a VALUE""#,
+        #"run: "echo \"a VALUE\"""#, #"{"run": "echo 'a VALUE'"}"#, #"{run: echo "a VALUE"}"#,
+        "a=(\n\"b VALUE\"\n)", "app a: \\\n \"b VALUE\"", "run: |\n  echo \"a\n  b: VALUE\"",
+        "cat <<EOF\na: \"b VALUE\"\nEOF", "name: 5\" disk\nrun: echo \"a VALUE\"", "#!/bin/sh\na: \"b VALUE\"",
+        String(repeating: "sh <<'EOF'\n", count: 100) + "VALUE",
+    ]
+
+    @Test("a shell's quotes refuse a variable, also if they resemble data", arguments: expandingPositions)
+    func expandingPosition(text: String) {
+        #expect(refusesVariables(text))
+        #expect(diagnostics(text, filter: "shell").hasSuffix("a later value may be refused\n"))
+    }
+
+    private static let literalPositions: [String] = [
+        #"a: "app VALUE" # b"#, #"- "app VALUE""#, #"- a: &b !!str "app VALUE""#, #"a: [sh, -c, "app VALUE"]"#,
+        #"a: {b: my job, c: "app VALUE"}"#, #"{"a":1,"b":[true,"app VALUE"]}"#, #"["app VALUE"]"#,
+        #"  "a b": "app VALUE","#, #"CMD [ "sh", "-c", "app VALUE" ]"#, #"a.b = "app VALUE""#,
+        #"const a = "app VALUE";"#, #"os.system("app VALUE")"#, #"<a b="c" d="app VALUE"/>"#,
+        "a:\n  \"app VALUE\"", "a: \"app\n  VALUE\"\r\n", "[\n \"a\",\n \"app VALUE\"\n]",
+        "a = \"\"\"\napp VALUE\n\"\"\"",
+        "a = f({\n b = \"app VALUE\"\n})", "a = <<-EOF\n  app VALUE\n  EOF", "RUN <<EOF\napp VALUE\nEOF",
+        "CMD [\"a\", \\\n \"app VALUE\"]", "name: 5\" disk\nrun: app VALUE", "a: |\n  b: \"app VALUE\"",
+        "#!/bin/sh\ncat <<'EOF'\na: \"app VALUE\"\nEOF", "sh -c VALUE", "eval VALUE", "eval app <<< VALUE",
+        #"app "${a//b/VALUE}""#,
+    ]
+
+    @Test("a value may have a variable where no shell expands it by mistake", arguments: literalPositions)
+    func literalPosition(text: String) {
+        #expect(!refusesVariables(text))
+        #expect(!diagnostics(text, filter: "shell").hasPrefix("Error"))
+    }
+
+    @Test("only a second shell filter protects a value from a second evaluation", arguments: TemplateFilter.allCases)
+    func quotedTwice(filter: TemplateFilter) {
+        #expect(refusesVariables("eval app VALUE", after: filter) == (filter != .shell))
+    }
+
     private static let nearMisses: [String] = [
         "secret db#p", " secret db | yaml ", "secretsmanager:db", "secert:db", "secret/db",
         "ssm /a/b", "\nsecret:db", "arn:aws:secretsmanager:r:1:secret:db", " with secret \"db\" ",

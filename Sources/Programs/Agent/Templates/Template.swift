@@ -116,6 +116,15 @@ package struct Template: Sendable {
 
 extension SecretBytes {
     fileprivate func contains(anyOf texts: [String]) -> Bool {
-        withUnsafeBytes { bytes in texts.contains { bytes.contains($0.utf8) } }
+        withUnsafeBytes { bytes in
+            texts.contains { text in
+                var rest = bytes[...]
+                for part in text.split(separator: Placement.anyText) {
+                    guard let range = rest.firstRange(of: part.utf8) else { return false }
+                    rest = rest[range.upperBound...]
+                }
+                return true
+            }
+        }
     }
 }

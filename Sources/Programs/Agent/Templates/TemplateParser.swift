@@ -46,8 +46,8 @@ struct TemplateParser {
         return parts + [.text(text)]
     }
 
-    /// Gives each placeholder its ``Placement``, rejects the invalid ones, and warns of the suspect ones. Only the last
-    /// filter counts, since its output is what the program reads.
+    /// Gives each placeholder its ``Placement``, rejects the invalid ones, and warns of the suspect ones. The last
+    /// filter decides, since its output is what the program reads.
     private mutating func checkingPlacements(of parts: [Template.Part]) throws(InvalidValue) -> [Template.Part] {
         var outline: [UInt8] = []
         var markers: [(part: Int, offset: Int, placeholder: Template.Placeholder)] = []
@@ -60,22 +60,26 @@ struct TemplateParser {
             }
         }
         var parts = parts
-        var placements: [TemplateFilter: [Int: Placement]] = [:]
+        var placements: [[TemplateFilter]: [Int: Placement]] = [:]
         for (index, offset, var placeholder) in markers {
             guard let filter = placeholder.filters.last else { continue }
-            if placements[filter] == nil { placements[filter] = Placement.scan(outline[...], for: filter) }
-            placeholder.placement = placements[filter]?[offset]
+            let lastFilters = Array(placeholder.filters.suffix(2))
+            if placements[lastFilters] == nil {
+                placements[lastFilters] = Placement.scan(outline[...], for: filter, after: lastFilters.dropLast().last)
+            }
+            placeholder.placement = placements[lastFilters]?[offset]
             line = placeholder.line
             switch placeholder.placement {
             case .invalid(let reason): throw InvalidValue("|\(filter.rawValue) \(reason)")
-            case .suspect(let reason, _):
+            case .suspect(let reason, let forbidden):
                 if filter.addsQuotes, let quote = outline[..<offset].last, quote.isOne(of: "\"'"),
                     outline[(offset + 1)...].first == quote
                 {
                     throw InvalidValue(
                         "|\(filter.rawValue) adds the quotes itself; remove those around the placeholder")
                 }
-                warnings.append((line, "|\(filter.rawValue) \(reason)"))
+                let consequence = forbidden.isEmpty ? "" : "; otherwise a later value may be refused"
+                warnings.append((line, "|\(filter.rawValue) \(reason)\(consequence)"))
             case .forbids, nil: break
             }
             parts[index] = .placeholder(placeholder)

@@ -23,6 +23,8 @@ enum Placement: Sendable {
 
     /// Never occurs in UTF-8.
     static let marker: UInt8 = 0xFF
+    /// Stands for any text inside a forbidden text.
+    static let anyText: Character = "\0"
 
     static let insideQuotes = suspect(
         reason: "adds the quotes itself, but seems to stand inside quotes; " + partAdvice)
@@ -32,10 +34,28 @@ enum Placement: Sendable {
         "use |json-unquoted inside the double quotes of JSON, YAML or TOML, or |url for a part of a URL"
     static let afterBackslash = invalid(reason: "cannot follow a backslash, which would change the value; remove it")
 
-    /// - Returns: The placements by index in the outline, supposing that every placeholder ends with this filter.
-    static func scan(_ outline: Outline, for filter: TemplateFilter) -> [Int: Placement] {
+    /// The texts for which a value is refused.
+    var forbidden: [String] {
+        switch self {
+        case .invalid: []
+        case .suspect(_, let texts), .forbids(let texts, _): texts
+        }
+    }
+
+    func alsoForbidding(_ texts: [String]) -> Placement {
+        switch self {
+        case .invalid: self
+        case .suspect(let reason, _): .suspect(reason: reason, forbidden: forbidden + texts)
+        case .forbids(_, let reason): .forbids(forbidden + texts, reason: reason)
+        }
+    }
+
+    /// - Returns: The placements by index in the outline, supposing that every placeholder ends with these filters.
+    static func scan(_ outline: Outline, for filter: TemplateFilter, after previousFilter: TemplateFilter? = nil)
+        -> [Int: Placement]
+    {
         switch filter {
-        case .shell: ShellScanner.scan(outline)
+        case .shell: ShellScanner.scan(outline, after: previousFilter)
         case .yaml: YAMLScanner.scan(outline)
         case .json: JSONStringScanner.scan(outline)
         case .xml: XMLScanner.scan(outline)
@@ -45,7 +65,7 @@ enum Placement: Sendable {
         }
     }
 
-    private static func escapedMarkers(in outline: Outline) -> [Int: Placement] {
+    static func escapedMarkers(in outline: Outline) -> [Int: Placement] {
         var placements: [Int: Placement] = [:]
         var isEscaped = false
         for index in outline.indices {

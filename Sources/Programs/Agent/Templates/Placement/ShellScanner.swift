@@ -1,9 +1,15 @@
 /// Follows the quoting of a POSIX shell or Bash, to find the placeholders where a single-quoted word is not read as one.
+///
+/// `|shell` says that a shell reads the text, so all quotes count as the shell's, except those of a ``ConfigLine``.
 struct ShellScanner {
     private enum Context: Equatable {
         /// The script itself, `$(...)` or `(...)`. In an open `case`, a `)` ends a pattern.
         case commands(openCases: Int)
-        case singleQuotes, doubleQuotes, dollarQuotes, backticks
+        case singleQuotes, dollarQuotes
+        /// The text may have single quotes for a second shell, as in `ssh host "echo 'a b'"`.
+        case doubleQuotes(isInInnerQuotes: Bool)
+        /// The body of a here-document whose delimiter is not quoted.
+        case hereDocument
         /// `${...}`. It takes a word if it is unquoted and has an operator like `:-`; offsets are arithmetic.
         case expansion(isQuoted: Bool, takesWord: Bool)
         case arithmetic(end: Unicode.Scalar)
@@ -13,9 +19,21 @@ struct ShellScanner {
         let delimiter: [UInt8]
         let isQuoted: Bool
         let stripsTabs: Bool
+        /// Whether it belongs to HCL or a Dockerfile, where no shell expands the body before it runs.
+        let isConfig: Bool
     }
 
+    /// Limits the recursion into here-documents, backticks and strings.
+    private static let depthMax = 4
+
     private let text: Placement.Outline
+    /// The filter before `shell`, whose output a second evaluation reads.
+    private let previousFilter: TemplateFilter?
+    private let depth: Int
+    /// Whether the whole text is known to be for a shell.
+    private let isScript: Bool
+    /// The column of the open YAML key or dash. A stray quote in its value ends with that value.
+    private var entryColumn: Int?
     /// Whether a `'` after a letter is an apostrophe, unless its line has another. A file without `#!` may have prose.
     private let allowsApostrophes: Bool
     private var rest: Placement.Outline
@@ -34,16 +52,8 @@ struct ShellScanner {
         _modify { yield &wordLists[wordLists.count - 1] }
     }
 
-    static func scan(_ outline: Placement.Outline) -> [Int: Placement] {
-        var placements = ShellScanner(scanning: outline).placements
-        guard !hasShellShebang(outline) else { return placements }
-        // The quotes may belong to another format, such as YAML, which passes the value on intact.
-        for line in outline.lines where !isQuotedAssignment(line) {
-            for index in line.indices where line[index] == Placement.marker {
-                if case .suspect(let reason, _) = placements[index] { placements[index] = .suspect(reason: reason) }
-            }
-        }
-        return placements
+    static func scan(_ outline: Placement.Outline, after previousFilter: TemplateFilter?) -> [Int: Placement] {
+        ShellScanner(scanning: outline, after: previousFilter, depth: 0, in: nil).placements
     }
 
     /// For a filter that escapes nothing for a shell: in lines that a shell reads, the value must not expand.
@@ -75,11 +85,62 @@ struct ShellScanner {
         return ["=\"", "='"].contains { afterName.starts(with: $0.utf8) }
     }
 
-    private init(scanning outline: Placement.Outline) {
+    private init(scanning outline: Placement.Outline, after filter: TemplateFilter?, depth: Int, in start: Context?) {
         allowsApostrophes = !outline.starts(with: "#!".utf8)
+        isScript = start != nil || Self.hasShellShebang(outline)
+        previousFilter = filter
+        self.depth = depth
         text = outline
         rest = outline
-        while let context = contexts.last, let byte = rest.popFirst() { read(byte, in: context) }
+        if let start { contexts.append(start) }
+        startLine()
+        while let context = contexts.last, let byte = rest.popFirst() {
+            read(byte, in: context)
+            if byte == "\n" { startLine() }
+        }
+    }
+
+    /// Scans a text that a shell reads separately from the text around it.
+    private func scanNested(_ part: Placement.Outline, in start: Context? = nil) -> [Int: Placement] {
+        guard part.contains(Placement.marker) else { return [:] }
+        guard depth < Self.depthMax else {
+            let placement = Placement.suspect(
+                reason: "is nested too deeply to be checked; move it to a separate script",
+                forbidden: ShellSyntax.unquoted)
+            return Dictionary(uniqueKeysWithValues: part.markers.map { ($0, placement) })
+        }
+        return ShellScanner(scanning: part, after: previousFilter, depth: depth + 1, in: start).placements
+    }
+
+    /// Consumes the start of the line if it has strings of another format, such as YAML.
+    private mutating func startLine() {
+        let content = rest.drop(while: \.isBlank)
+        guard !isScript, content.first?.isWhitespace == false else { return }
+        if let column = entryColumn, rest.count - content.count <= column {
+            entryColumn = nil
+            contexts = [.commands(openCases: 0)]
+            wordLists = [ShellWords()]
+            isAtWordStart = true
+            isAtCommandStart = true
+        }
+        guard contexts == [.commands(openCases: 0)] else { return }
+        let line = ConfigLine(in: text, at: rest.startIndex)
+        entryColumn = line.entryColumn ?? entryColumn
+        for string in line.strings {
+            let command = string.unescaped
+            let inner = scanNested(command)
+            for (index, innerIndex) in zip(string.content.markers, command.markers) {
+                placements[index] = Self.nest(inner[innerIndex], in: string.placement)
+            }
+            if string.hasEscapes { placements.merge(Placement.escapedMarkers(in: string.content)) { $1 } }
+        }
+        rest = text[line.endIndex...]
+    }
+
+    /// Forbids what either reader interprets. The inner reader's advice comes first.
+    private static func nest(_ inner: Placement?, in outer: Placement) -> Placement {
+        if let inner, case .suspect = inner { return inner.alsoForbidding(outer.forbidden) }
+        return outer.alsoForbidding(inner?.forbidden ?? [])
     }
 
     private mutating func read(_ byte: UInt8, in context: Context) {
@@ -96,8 +157,16 @@ struct ShellScanner {
         }
         switch context {
         case .singleQuotes, .dollarQuotes: if byte == "'" { close() }
-        case .backticks: if byte == "`" { close() }
-        case .doubleQuotes: if byte == "\"" { close() } else { openNested(byte, isQuoted: true) }
+        case .hereDocument: if byte != "\"" { openNested(byte, isQuoted: true) }
+        case .doubleQuotes(let isInInnerQuotes):
+            if byte == "\"" {
+                close()
+            } else if byte == "'" {
+                let isInWord = previousByte?.isLetter == true && !(words.isInScript && hasQuoteLaterInLine)
+                contexts[contexts.count - 1] = .doubleQuotes(isInInnerQuotes: !isInInnerQuotes && !isInWord)
+            } else {
+                openNested(byte, isQuoted: true)
+            }
         case .expansion(let isQuoted, _): if byte == "}" { close() } else { openNested(byte, isQuoted: isQuoted) }
         case .arithmetic(let end):
             if byte == end {
@@ -115,7 +184,8 @@ struct ShellScanner {
         if byte.isOne(of: "\n;&|") { return words.endCommand() }
         guard isAtWordStart, !byte.endsShellWord, byte != "\\" || !rest.starts(with: "\n") else { return }
         let word = text[(rest.startIndex - 1)...].prefix { !$0.endsShellWord }
-        for index in words.startWord(word) { placements[index] = ShellWords.arithmetic }
+        let isRedirection = textBefore.last { !$0.isBlank }?.isOne(of: "<>") == true
+        for index in words.startWord(word, isRedirection: isRedirection) { placements[index] = ShellWords.arithmetic }
     }
 
     private mutating func placement(in context: Context) -> Placement? {
@@ -126,21 +196,47 @@ struct ShellScanner {
                     reason:
                         "ends a line with CRLF, and a shell would add the CR to the value; save the template with LF")
             }
-            return words.placeMarker(at: rest.startIndex - 1)
-        case .singleQuotes, .doubleQuotes, .dollarQuotes, .expansion(isQuoted: true, _):
-            let advice =
-                words.isInScript
-                ? ShellWords.scriptAdvice : #"assign it to a variable, like A={{secret:NAME|shell}}, and use "$A""#
-            // Inside single quotes, the filter's own quotes leave the value unquoted.
-            let terminators =
-                [.singleQuotes, .dollarQuotes].contains(context) ? " \t\n;&|<>()\\".map { String($0) } : ["\""]
+            let syntax = scriptSyntax
+            return words.placeMarker(at: rest.startIndex - 1, scriptSyntax: syntax)
+        case .singleQuotes, .dollarQuotes:
+            // The filter's own quotes leave the value unquoted, and turn a final $ into $'...'.
+            return insideQuotes("'", forbidden: words.unquotedSyntax + ["$'"] + scriptSyntax)
+        case .doubleQuotes(let isInInnerQuotes):
+            return insideQuotes(
+                "\"", forbidden: isInInnerQuotes ? words.unquotedSyntax + ["$'"] : ShellSyntax.inDoubleQuotes)
+        case .expansion(isQuoted: true, _):
             return .suspect(
-                reason: "adds the quotes itself, and inside other quotes a shell could run the value; " + advice,
-                forbidden: ShellWords.substitutions + terminators)
-        case .backticks:
-            return .suspect(reason: "cannot protect a value inside backticks; use $(...)", forbidden: ["`"])
+                reason: "is inside a quoted ${...}, where a shell could run the value; "
+                    + #"assign it to a variable: A={{secret:NAME|shell}}; app "${B:-$A}""#,
+                forbidden: ShellSyntax.inDoubleQuotes + ["}"])
+        case .hereDocument:
+            return .suspect(
+                reason: "cannot protect a value in a here-document, where a shell could run it; "
+                    + "if the text is a script, quote the delimiter, like <<'EOF', "
+                    + "or else assign A={{secret:NAME|shell}} above it and write ${A}",
+                forbidden: ShellSyntax.inHereDocument)
         case .arithmetic, .expansion: return ShellWords.arithmetic
         }
+    }
+
+    private func insideQuotes(_ quote: String, forbidden: [String]) -> Placement {
+        let advice =
+            words.isInScript
+            ? words.scriptAdvice
+            : "close the quotes around it, like \(quote)a \(quote){{secret:NAME|shell}}\(quote) b\(quote), "
+                + "with |shell|shell in a command for ssh or su"
+        return .suspect(
+            reason: "adds the quotes itself, and inside other quotes a shell could run the value; " + advice,
+            forbidden: forbidden)
+    }
+
+    /// What `eval` or `sh -c` interprets at this placeholder, after the first shell has removed the filter's quotes.
+    private var scriptSyntax: [String] {
+        guard words.isInScript, previousFilter != .shell else { return [] }
+        if previousFilter?.addsQuotes == true { return ShellSyntax.expansions }
+        let previous = textBefore.last { !$0.isOne(of: "'\"") }
+        if previous?.isBlank == true { return words.unquotedSyntax + ShellSyntax.atWordStart }
+        return words.unquotedSyntax + (previous == UInt8(ascii: "=") ? ShellSyntax.homeDirectories : [])
     }
 
     private mutating func readCommand(_ byte: UInt8, openCases: Int) {
@@ -172,20 +268,18 @@ struct ShellScanner {
         }
     }
 
-    /// The byte before the one that is being read.
-    private var previousByte: UInt8? { text[..<(rest.startIndex - 1)].last }
-
-    private var isApostrophe: Bool {
-        allowsApostrophes && previousByte?.isLetter == true
-            && rest.first { $0.isOne(of: "'\n") } != UInt8(ascii: "'")
-    }
+    /// The text before the byte that is being read.
+    private var textBefore: Placement.Outline { text[..<(rest.startIndex - 1)] }
+    private var previousByte: UInt8? { textBefore.last }
+    private var hasQuoteLaterInLine: Bool { rest.first { $0.isOne(of: "'\n") } == UInt8(ascii: "'") }
+    private var isApostrophe: Bool { allowsApostrophes && previousByte?.isLetter == true && !hasQuoteLaterInLine }
 
     /// Enters the quotes or the substitution that this byte opens, if any.
     private mutating func openNested(_ byte: UInt8, isQuoted: Bool) {
         switch byte {
-        case "\"": contexts.append(.doubleQuotes)
+        case "\"": contexts.append(.doubleQuotes(isInInnerQuotes: false))
         case "'" where !isQuoted: contexts.append(.singleQuotes)
-        case "`": contexts.append(.backticks)
+        case "`": readBackticks(isQuoted: isQuoted)
         case "$" where skip("$"): break
         case "$" where skip("("): openParenthesis(ShellWords())
         case "$" where skip("["): contexts.append(.arithmetic(end: "]"))
@@ -195,13 +289,31 @@ struct ShellScanner {
             let takesWord =
                 afterName.starts(with: ":")
                 ? afterName.dropFirst().first?.isOne(of: "-=+?") : afterName.first?.isOne(of: "-=+?#%/")
-            contexts.append(.expansion(isQuoted: isQuoted, takesWord: takesWord == true))
+            // Double quotes around the expansion do not apply to a pattern or its replacement.
+            let takesPattern = afterName.count < rest.count && afterName.first?.isOne(of: "#%/") == true
+            contexts.append(.expansion(isQuoted: isQuoted && !takesPattern, takesWord: takesWord == true))
         case "$" where !isQuoted && rest.first == Placement.marker:
             placements[rest.startIndex] = .suspect(
                 reason: "follows a $, which can change the value; write \\$", forbidden: ["\\"])
             rest.removeFirst()
         default: break
         }
+    }
+
+    private mutating func readBackticks(isQuoted: Bool) {
+        let start = rest.startIndex
+        while let byte = rest.first, byte != "`" { rest = rest.dropFirst(byte == "\\" ? 2 : 1) }
+        let body = text[start..<rest.startIndex]
+        rest = rest.dropFirst()
+        // The scan does not follow escaped quotes and backticks, inside which a value may expand.
+        let hasEscapedQuotes = body.contains("\\`".utf8) || (isQuoted && body.contains("\\\"".utf8))
+        let outer = Placement.suspect(
+            reason: "cannot protect a value inside backticks; use $(...)",
+            forbidden: hasEscapedQuotes
+                ? ShellSyntax.inDoubleQuotes : ShellSyntax.inBackticks + (isQuoted ? ["\\\""] : []))
+        let inner = scanNested(body)
+        for index in body.markers { placements[index] = Self.nest(inner[index], in: outer) }
+        placements.merge(Placement.escapedMarkers(in: body)) { $1 }
     }
 
     private mutating func openParenthesis(_ innerWords: ShellWords) {
@@ -239,6 +351,7 @@ struct ShellScanner {
     private mutating func readDelimiter() {
         // `<<:` is YAML's merge key.
         guard !rest.starts(with: ":") else { return }
+        let isConfig = !isScript && [" = <", "RUN <"].contains { textBefore.suffix($0.count).elementsEqual($0.utf8) }
         let stripsTabs = skip("-")
         rest = rest.drop(while: \.isBlank)
         var quote: UInt8?
@@ -251,7 +364,9 @@ struct ShellScanner {
         let delimiter = Array(word.filter { !$0.isOne(of: "'\"\\") })
         if !word.isEmpty {
             pendingDocuments.append(
-                HereDocument(delimiter: delimiter, isQuoted: delimiter.count < word.count, stripsTabs: stripsTabs))
+                HereDocument(
+                    delimiter: delimiter, isQuoted: delimiter.count < word.count, stripsTabs: stripsTabs,
+                    isConfig: isConfig))
         }
     }
 
@@ -259,40 +374,50 @@ struct ShellScanner {
         for document in pendingDocuments {
             // In a script that is embedded in YAML, the delimiter is indented like every line.
             let isEmbedded = !lines.contains(document.delimiter[...])
+            var body = rest.prefix(0)
             while !rest.isEmpty {
                 let line = rest.prefix { $0 != "\n" }
                 rest = rest[line.endIndex...].dropFirst()
                 let unindented = line.drop { $0 == " " ? isEmbedded : $0 == "\t" && document.stripsTabs }
                 if unindented.elementsEqual(document.delimiter) { break }
-                readLine(line, of: document, isEmbedded: isEmbedded)
+                body = text[body.startIndex..<rest.startIndex]
             }
+            readBody(body, of: document, isEmbedded: isEmbedded)
         }
         pendingDocuments = []
     }
 
-    /// A quoted here-document is copied unchanged, so it may hold a script for another shell.
-    private mutating func readLine(_ line: Placement.Outline, of document: HereDocument, isEmbedded: Bool) {
-        guard line.contains(Placement.marker) else { return }
-        let endLine = isEmbedded ? "\n" : "\n\(String(decoding: document.delimiter, as: UTF8.self))\n"
-        let terminators = [endLine] + (document.stripsTabs ? ["\n\t"] : [])
-        guard document.isQuoted else {
-            let reason =
-                "cannot protect a value in a here-document, where a shell could run it; quote the delimiter, like <<'EOF'"
-            // A line continuation could join two halves of the delimiter.
-            let forbidden = ShellWords.substitutions + terminators + ["\\\n"]
-            return place(.suspect(reason: reason, forbidden: forbidden), in: line)
-        }
-        let reason = "has a line that would end the here-document, or lose its tabs there; use |base64"
-        place(.forbids(terminators, reason: reason), in: line)
-        placements.merge(Self.scan(line)) { _, inner in
-            guard case .suspect(let reason, let forbidden) = inner else { return inner }
-            return .suspect(reason: reason, forbidden: forbidden + terminators)
+    /// The body of a here-document may be a script for another shell, so its own quotes count too.
+    private mutating func readBody(_ body: Placement.Outline, of document: HereDocument, isEmbedded: Bool) {
+        let delimiter = String(decoding: document.delimiter, as: UTF8.self)
+        let isExpanded = !document.isQuoted && !document.isConfig
+        var terminators = ["\n\(delimiter)\n"]
+        if isEmbedded { terminators.append(document.isConfig ? " \(delimiter)\n" : "\n") }
+        if document.stripsTabs { terminators.append("\n\t") }
+        // A line continuation could join two halves of the delimiter.
+        if isExpanded { terminators.append(ShellSyntax.lineContinuation) }
+        let outer = Placement.forbids(
+            terminators, reason: "has a line that would end the here-document, or lose its tabs there; use |base64")
+        let expanded = isExpanded ? scanNested(body, in: .hereDocument) : [:]
+        let inner = scanNested(body)
+        for index in body.markers {
+            if isExpanded {
+                placements[index] =
+                    expanded[index]?.alsoForbidding(terminators + (inner[index]?.forbidden ?? [])) ?? outer
+            } else {
+                placements[index] = inner[index]?.alsoForbidding(terminators) ?? outer
+            }
         }
     }
 
     private mutating func place(_ placement: Placement, in part: Placement.Outline) {
-        for index in part.indices where part[index] == Placement.marker { placements[index] = placement }
+        for index in part.markers { placements[index] = placement }
     }
+}
+
+extension Placement.Outline {
+    /// The indices of the placeholders.
+    fileprivate var markers: [Int] { indices.filter { self[$0] == Placement.marker } }
 }
 
 extension UInt8 {

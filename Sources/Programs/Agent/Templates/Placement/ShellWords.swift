@@ -12,22 +12,37 @@ struct ShellWords {
         case array
     }
 
-    static let substitutions = ["$(", "`"]
     static let arithmetic = Placement.suspect(
-        reason: "cannot protect a value that a shell evaluates as arithmetic", forbidden: substitutions)
-    static let scriptAdvice = #"assign it to a variable, or pass it as "$1": sh -c 'app "$1"' sh {{secret:NAME|shell}}"#
+        reason: "cannot protect a value that a shell evaluates as arithmetic; "
+            + "write [ {{secret:NAME|shell}} -eq 1 ] or $(expr {{secret:NAME|shell}} + 1)",
+        forbidden: ShellSyntax.substitutions)
 
     static let shells: Set = ["sh", "ash", "bash", "dash", "ksh", "zsh"]
-    private static let keywords: Set = ["if", "then", "elif", "else", "while", "until", "do", "!", "{", "-"]
+    static let keywords: Set = ["if", "then", "elif", "else", "while", "until", "do", "!", "{", "-"]
     private static let arithmeticOperators: Set = ["-eq", "-ne", "-lt", "-le", "-gt", "-ge", "-v"]
 
     private var state = State.commandStart
     /// The placeholders in the current word, without those in its command substitutions.
     private var markers: [Int] = []
+    private var previousWord = ""
+    private var isInAssignment = false
+    /// Whether the current word follows a `<` or `>`, so that it is no argument.
+    private var isInRedirection = false
+    /// Whether the current word is a placeholder that holds the script itself, as in `sh -c VALUE`.
+    private var isWholeScript = false
 
     var isInArray: Bool { state == .array }
-    var isInScript: Bool { state == .script || state == .eval }
+    var isInScript: Bool { !isInRedirection && (state == .script || state == .eval) }
     private var isInTest: Bool { [.test, .beforeOperand, .operand].contains(state) }
+
+    var scriptAdvice: String {
+        state == .eval
+            ? #"assign it to a variable: A={{secret:NAME|shell}}; eval 'app "$A"'"#
+            : #"pass it as "$1": sh -c 'app "$1"' sh {{secret:NAME|shell}}"#
+    }
+
+    /// What the shell interprets in an unquoted part of the current word.
+    var unquotedSyntax: [String] { ShellSyntax.unquoted + (isInAssignment ? [] : ShellSyntax.braceExpansions) }
 
     /// Returns the state inside a `(` that is no command substitution.
     func parenthesized(isAssigned: Bool) -> ShellWords {
@@ -42,22 +57,32 @@ struct ShellWords {
 
     /// - Parameter bytes: The word, up to its first blank or operator.
     /// - Returns: The placeholders of the previous word, if this one makes it an arithmetic operand.
-    mutating func startWord(_ bytes: Placement.Outline) -> [Int] {
+    mutating func startWord(_ bytes: Placement.Outline, isRedirection: Bool) -> [Int] {
         let word = String(decoding: bytes, as: UTF8.self)
-        defer { markers = [] }
+        defer {
+            markers = []
+            previousWord = word
+        }
         if isInTest, Self.arithmeticOperators.contains(word) {
             state = .beforeOperand
             return markers
         }
-        state = state(in: word, isAssignment: bytes.drop { $0.isWordCharacter }.starts(with: "="))
+        let isAssignment = bytes.drop { $0.isWordCharacter }.starts(with: "=")
+        isInAssignment = isAssignment && (state == .commandStart || previousWord == "eval")
+        isInRedirection = isRedirection
+        isWholeScript = bytes.elementsEqual([Placement.marker]) && (state == .beforeScript || previousWord == "eval")
+        state = state(in: word, isAssignment: isAssignment)
         return []
     }
 
-    mutating func placeMarker(at index: Int) -> Placement? {
+    /// - Parameter scriptSyntax: What takes effect if the word is evaluated a second time.
+    mutating func placeMarker(at index: Int, scriptSyntax: [String]) -> Placement? {
         markers.append(index)
         return switch state {
-        case .script, .eval:
-            .suspect(reason: "cannot protect a value that eval or sh -c reads a second time; " + Self.scriptAdvice)
+        case _ where isInScript:
+            .suspect(
+                reason: "cannot protect a value that eval or sh -c reads a second time; " + scriptAdvice,
+                forbidden: isWholeScript ? [] : scriptSyntax)
         case .operand, .letArguments: Self.arithmetic
         default: nil
         }
