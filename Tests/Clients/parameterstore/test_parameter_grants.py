@@ -9,12 +9,14 @@ import hashlib
 import json
 
 import pytest
+from botocore.exceptions import ClientError
 
 from support.explain import explain
 from support.functions import policy
 from support.grants import DENIED, Person, access, node_with_sign_in, put_grant
 from support.identities import client_with_credentials
 from support.keys import outcome, user
+from support.manual import Terminal, blocks
 from support.marks import LONG
 from support.node import ACCOUNT, new_name
 from support.regions import AWAY
@@ -133,6 +135,48 @@ def test_policy_without_the_condition_may_remove_a_key(node):
     for ssm in (own, node.client(service="ssm")):
         assert overwrite(ssm, new_parameter(node, KeyId=key), Type="String") == "ok"
         assert deletion_outcomes(node, ssm, KeyId=key) == {"ok"}
+
+
+@pytest.mark.parametrize("is_batch", [False, True])
+def test_policy_in_the_error_allows_the_deletion(node, is_batch):
+    writer = user(node)
+    user_name = writer.credentials["UserName"]
+    access(node, "grant", "--user", user_name, "--write", "ssm:/w/*")
+    ssm, iam = client_with_credentials(node, writer.credentials, "ssm"), node.client(service="iam")
+    key = create_key(node)
+    name, other = new_parameter(node, KeyId=key), new_parameter(node, KeyId=key)
+
+    def delete(name):
+        return ssm.delete_parameters(Names=[name]) if is_batch else ssm.delete_parameter(Name=name)
+
+    with pytest.raises(ClientError, match="A --write grant cannot delete .* would drop the KMS key") as refusal:
+        delete(name)
+    document = str(refusal.value).partition("add this policy to the user: ")[2]
+    iam.put_user_policy(UserName=user_name, PolicyName="delete", PolicyDocument=document)
+    assert [outcome(delete, name=name), outcome(delete, name=other)] == ["ok", DENIED]
+
+    condition = {"Bool": {"conclave:RemovesProtection": "true"}}
+    deny = policy({"Effect": "Deny", "Action": "ssm:*", "Resource": "*", "Condition": condition})
+    iam.put_user_policy(UserName=user_name, PolicyName="deny", PolicyDocument=deny)
+    with pytest.raises(ClientError, match=r"explicit deny.* ask an administrator\.$"):
+        delete(other)
+
+
+def test_policy_on_the_upgrade_page_allows_the_deletion(node, tmp_path):
+    iam = node.client(service="iam")
+    iam.create_user(UserName="ci")
+    access(node, "grant", "--user", "ci", "--write", "ssm:/shop/*")
+    ssm = client_with_credentials(node, iam.create_access_key(UserName="ci")["AccessKey"], "ssm")
+    key = create_key(node)
+    for name in ("/shop/a", "/shop/b"):
+        ssm.put_parameter(Name=name, Value="1", Type="SecureString", KeyId=key)
+    assert outcome(ssm.delete_parameter, Name="/shop/a") == DENIED
+
+    (block,) = blocks("docs/run/upgrade.md", "From 0.10.0")
+    settings = {name: text for name, text in node.client_environment().items() if name.startswith("AWS_")}
+    Terminal(tmp_path, **settings).run(block)
+    ssm.delete_parameter(Name="/shop/a")
+    assert ssm.delete_parameters(Names=["/shop/b"])["DeletedParameters"] == ["/shop/b"]
 
 
 @LONG

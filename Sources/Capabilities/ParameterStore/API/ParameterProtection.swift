@@ -75,11 +75,27 @@ extension Call {
     {
         let resource = ParameterResource([record.id], tags: record.tags, removesProtection: true)
         let check = try services.authorizer.check(.capability(resource), self, condition: condition)
-        guard let refusal = try check.refusal(of: Action(endpoint.action)) else { return }
+        let action = Action(endpoint.action)
+        guard let refusal = try check.refusal(of: action) else { return }
+        let protection = "the \(record.hasCustomerKey ? "KMS key" : "tag") that limits who may read"
+        // No policy overrides a Deny.
+        guard Action.deletions.contains(action), try !check.isDenied(action) else {
+            throw APIError(
+                .accessDenied,
+                "\(refusal). The call would remove \(protection) this parameter (conclave:RemovesProtection); "
+                    + "change only the value, or ask an administrator.")
+        }
+        let policy =
+            #"{"Version":"2012-10-17","Statement":{"Effect":"Allow","#
+            + #""Action":["ssm:DeleteParameter","ssm:DeleteParameters"],"#
+            + #""Resource":"\#(record.id.arn(in: store.scope))"}}"#
+        let holder =
+            principal.isRoleSession ? "your role (never to conclave-people, which all people share)" : "the user"
         throw APIError(
             .accessDenied,
-            "\(refusal). The call would remove the \(record.hasCustomerKey ? "KMS key" : "tag") that limits who may "
-                + "read this parameter (conclave:RemovesProtection); change only the value, or ask an administrator.")
+            "\(refusal). A --write grant cannot delete this parameter (conclave:RemovesProtection), since creating it "
+                + "again would drop \(protection) it. Ask an administrator to delete it, or to add this policy to "
+                + "\(holder): \(policy)")
     }
 }
 
