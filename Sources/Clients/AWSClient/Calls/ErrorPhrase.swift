@@ -1,5 +1,6 @@
 /// The words that identify an error which shares its code with other causes, where no field tells them apart. AWS or a
-/// released node may have written them, so they must not change; `Tests/Checks/text_parsing.py` checks that each has a source.
+/// released node may have written them, so they must not change; `Tests/Checks/text_parsing.py` checks that each has a
+/// source.
 package enum ErrorPhrase: String {
     // AWS's own messages, for callers who may lack the right to read metadata.
     case secretDeleted = "marked for deletion"
