@@ -24,7 +24,7 @@ from support.standby import secret_value, standby, wait_for_value  # noqa: F401
 from support.switch_over import save_snapshot, switch_over
 from support.waiting import wait_for
 
-pytestmark = [pytest.mark.about("replicas"), LONG]
+pytestmark = pytest.mark.about("replicas")
 
 
 @pytest.fixture
@@ -65,6 +65,7 @@ def compare(regions: Regions, *options: str) -> tuple[int, dict]:
     return done.returncode, json.loads(done.stdout)
 
 
+@LONG
 def test_stale_standby_is_repaired_over_several_pages(regions: Regions) -> None:
     secrets = regions.home.client()
     count = 1_100
@@ -115,6 +116,7 @@ def test_repair_that_loses_a_value_or_a_deny_waits_for_the_operator(regions: Reg
     wait_for(lambda: not findings_with_code(home, "region-differs"), ARRIVES_SECONDS, "the finding's end", every=0.5)
 
 
+@LONG
 def test_rolled_back_primary_delivers_neither_writes_nor_identities_without_consent(regions: Regions) -> None:
     home, away = regions.home, regions.away
     home.client(service="iam").create_user(UserName="leaver")
@@ -133,6 +135,7 @@ def test_rolled_back_primary_delivers_neither_writes_nor_identities_without_cons
     assert away.client().get_secret_value(SecretId="app/db", VersionId=version)["SecretString"] == "lost"
 
 
+@LONG
 def test_rollback_of_a_kms_key_alone_needs_consent(regions: Regions) -> None:
     home = regions.home
     key = home.client(service="kms").create_key()["KeyMetadata"]["KeyId"]
@@ -145,6 +148,7 @@ def test_rollback_of_a_kms_key_alone_needs_consent(regions: Regions) -> None:
     assert [item["effects"] for item in report["differences"]] == [["cluster-rolled-back", "access-may-widen"]]
 
 
+@LONG
 def test_replica_that_missed_its_removal_is_a_finding_until_it_is_detached(regions: Regions) -> None:
     def findings() -> list[dict]:
         return findings_with_code(regions.home, "region-replica-orphaned")
@@ -158,6 +162,7 @@ def test_replica_that_missed_its_removal_is_a_finding_until_it_is_detached(regio
     wait_for(lambda: not findings(), 2 * ARRIVES_SECONDS, "the finding's end", every=0.5)
 
 
+@LONG
 @pytest.mark.parametrize("lags", [False, True])
 def test_recovered_primary_resumes_by_itself_unless_it_lags(tmp_path: Path, request, lags: bool) -> None:
     cluster = Cluster(tmp_path)
@@ -198,6 +203,7 @@ def test_recovered_primary_resumes_by_itself_unless_it_lags(tmp_path: Path, requ
     wait_for_value(away, "db", "newest")
 
 
+@LONG
 def test_plan_of_a_resume_says_if_no_root_key_remains(regions: Regions) -> None:
     home = regions.home
     account = "000000000042"
@@ -214,6 +220,7 @@ def test_plan_of_a_resume_says_if_no_root_key_remains(regions: Regions) -> None:
     assert "keep no root key" not in plan and created["access_key_id"] in plan
 
 
+@LONG
 def test_former_primary_is_no_difference_before_its_rejoin(regions: Regions) -> None:
     home, away = regions.home, regions.away
     regions.wait_until_delivered(home)

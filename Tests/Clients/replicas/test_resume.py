@@ -25,7 +25,7 @@ from support.runner import running_runner
 from support.standby import secret_value, share_accounts, wait_for_value
 from support.waiting import wait_for
 
-pytestmark = [pytest.mark.about("replicas", "backups"), LONG]
+pytestmark = pytest.mark.about("replicas", "backups")
 
 DENY = policy({"Effect": "Deny", "Principal": "*", "Action": "secretsmanager:RotateSecret", "Resource": "*"})
 TAGS = [{"Key": "team", "Value": "shop"}]
@@ -191,6 +191,7 @@ def test_a_write_after_the_dry_run_voids_its_plan(regions: Regions) -> None:
     assert name in done.stdout.split("NOT taken")[1] and "repeat the revocations" in done.stderr
 
 
+@LONG
 def test_a_resume_after_a_promotion_advises_the_rejoin(regions: Regions) -> None:
     write(regions.home, "db", "1")
     with missing_from_backup(regions):
@@ -200,6 +201,7 @@ def test_a_resume_after_a_promotion_advises_the_rejoin(regions: Regions) -> None
     assert f"conclave region rejoin {AWAY}" in plan and "Nothing is lost" not in plan
 
 
+@LONG
 def test_names_a_deletion_whose_name_the_standby_has_reused(regions: Regions) -> None:
     home, away = regions.nodes
     write(home, "db", "1")
@@ -217,6 +219,7 @@ def test_names_a_deletion_whose_name_the_standby_has_reused(regions: Regions) ->
     assert values(away, "db") == {"1"}
 
 
+@LONG
 def test_takes_items_that_exceed_one_message(regions: Regions) -> None:
     home = regions.home
     secrets = {f"label{number}": str(number).ljust(65_000, "x") for number in range(18)}
@@ -239,6 +242,7 @@ def test_takes_items_that_exceed_one_message(regions: Regions) -> None:
     assert len(list(ssm.get_paginator("describe_parameters").paginate().search("Parameters[]"))) == 301
 
 
+@LONG
 def test_an_item_without_its_key_holds_the_region_until_the_key_exists(regions: Regions) -> None:
     def create_key(node: Node) -> None:
         kms = node.client(service="kms")
@@ -293,6 +297,7 @@ def test_an_unreachable_region_is_held_until_it_is_compared(regions: Regions, ha
     wait_for_values(away, "later", "3")
 
 
+@LONG
 @pytest.mark.parametrize("has_newer", [False, True])
 def test_the_commands_of_0_10_0_work_unattended_unless_they_lose_something(regions: Regions, has_newer: bool) -> None:
     home, away = regions.home, regions.away
@@ -312,6 +317,7 @@ def test_the_commands_of_0_10_0_work_unattended_unless_they_lose_something(regio
         wait_until_green(regions)
 
 
+@LONG
 def test_a_region_on_0_10_0_is_resumed_with_a_warning(tmp_path: Path) -> None:
     with standbys(tmp_path, away_binary=previous_executable("--0.10")) as regions:
         with missing_from_backup(regions):
@@ -323,6 +329,7 @@ def test_a_region_on_0_10_0_is_resumed_with_a_warning(tmp_path: Path) -> None:
         wait_for_values(regions.away, "db", "1")
 
 
+@LONG
 @pytest.mark.parametrize("lagging", [AWAY, THIRD])
 def test_the_newest_of_two_standbys_wins(tmp_path: Path, lagging: str) -> None:
     with standbys(tmp_path, names=(HOME, AWAY, THIRD)) as regions:
@@ -343,6 +350,7 @@ def test_the_newest_of_two_standbys_wins(tmp_path: Path, lagging: str) -> None:
             wait_for_values(node, "new", "3")
 
 
+@LONG
 @pytest.mark.parametrize("has_backup", [True, False])
 def test_a_second_loss_keeps_the_writes_of_the_first_successor(regions: Regions, has_backup: bool) -> None:
     """Those writes are either only in its backup, or only in the standby."""
@@ -365,6 +373,7 @@ def test_a_second_loss_keeps_the_writes_of_the_first_successor(regions: Regions,
         wait_for_values(node, "db", "3")
 
 
+@LONG
 def test_a_replica_from_before_the_upgrade_is_taken_only_if_it_is_newer(tmp_path: Path) -> None:
     with standbys(tmp_path, away_binary=previous_executable("--0.10")) as regions:
         home, away = regions.home, regions.away
@@ -390,6 +399,7 @@ def test_a_replica_from_before_the_upgrade_is_taken_only_if_it_is_newer(tmp_path
         assert item_names(resume(home, "--yes")["regions"][0]["taken"]) == ["ahead", "tagged"]
 
 
+@LONG
 def test_a_job_does_not_repeat_a_refused_succession(regions: Regions, tmp_path: Path) -> None:
     home = regions.home
     command_output(home, "operator", "snapshot", "save", tmp_path / "snapshot")
@@ -407,6 +417,7 @@ def test_a_job_does_not_repeat_a_refused_succession(regions: Regions, tmp_path: 
     assert resume(copy, "--dry-run")["is_copy"]
 
 
+@LONG
 def test_two_total_losses_take_three_commands_each(regions: Regions, tmp_path: Path) -> None:
     def rotate(**members: str) -> None:
         version = home.client().rotate_secret(SecretId="db", **members)["VersionId"]

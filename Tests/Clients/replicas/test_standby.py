@@ -82,7 +82,6 @@ def test_a_replica_waits_for_the_key_with_the_same_alias(standby: Regions) -> No
     assert standby.away.client().describe_secret(SecretId="db")["KmsKeyId"] == "alias/prod"
 
 
-@LONG
 def test_a_promotion_reverses_the_rule(standby: Regions) -> None:  # noqa: F811
     standby.region_command(standby.home, "standby", "add", AWAY)
     standby.home.client().create_secret(Name="old", SecretString="1")
@@ -135,7 +134,6 @@ def test_a_scheduled_deletion_follows(standby: Regions, is_key_disabled: bool) -
     wait_for_deleted_date(standby.away, "db", None)
 
 
-@LONG
 def test_a_forced_deletion_frees_the_name_and_stays_recoverable(standby: Regions) -> None:  # noqa: F811
     home = standby.home.client()
     standby.region_command(standby.home, "standby", "add", AWAY)

@@ -66,7 +66,6 @@ def restart(regions: Regions, node: Node, *options: str) -> None:
     regions.start(node)
 
 
-@LONG
 def test_check_and_plan_name_what_a_lost_primary_takes_with_it(regions: Regions) -> None:
     home, away = regions.home, regions.away
     for name in ("prod/db", "forgotten/a", "forgotten/b"):

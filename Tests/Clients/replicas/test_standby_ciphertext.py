@@ -28,7 +28,7 @@ from support.standby_access import (
 )
 from support.waiting import wait_for
 
-pytestmark = [pytest.mark.about("replicas"), LONG]
+pytestmark = pytest.mark.about("replicas")
 
 DENIED = "AccessDeniedException"
 WITHHELD = "KMSInvalidStateException"
@@ -114,6 +114,7 @@ def test_kms_refuses_a_replicas_ciphertext_as_the_primary_does(standby: Regions)
     assert kms_errors(away, denied, *copies) == {None}
 
 
+@LONG
 @pytest.mark.parametrize("change", ["primary-alias-moves", "both-aliases-move", "alias-deleted", "rule-removed"])
 def test_kept_ciphertext_stays_bound_to_the_primarys_key(standby: Regions, change: str) -> None:
     home, away = standby.home, standby.away
@@ -147,6 +148,7 @@ def test_kept_ciphertext_stays_bound_to_the_primarys_key(standby: Regions, chang
     wait_for(lambda: decrypt(user) == WITHHELD, ARRIVES_SECONDS, "the disabled key", every=0.5)
 
 
+@LONG
 @pytest.mark.parametrize("old_region", ["primary", "standby"])
 def test_key_states_replicate_with_a_region_of_0_10_0(tmp_path: Path, old_region: str) -> None:
     regions = Regions(tmp_path, away_binary=previous_executable("--0.10"))
@@ -179,6 +181,7 @@ def test_key_states_replicate_with_a_region_of_0_10_0(tmp_path: Path, old_region
         regions.end()
 
 
+@LONG
 def test_detaching_a_rules_replica_needs_the_right_to_read_every_version(standby: Regions) -> None:
     home, away = standby.home, standby.away
     sm = home.client()

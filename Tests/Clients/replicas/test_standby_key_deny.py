@@ -66,7 +66,6 @@ def test_a_deny_that_misses_the_standbys_key_is_reported(standby: Regions) -> No
     assert "different tags" in wait_for_finding(standby.home, "standby-key-policy-differs")["text"]
 
 
-@LONG
 def test_a_deny_on_the_primarys_key_holds_until_a_promotion(standby: Regions) -> None:  # noqa: F811
     home, away = standby.home, standby.away
     key = create_key(home, "alias/prod")

@@ -209,7 +209,6 @@ def test_a_replica_expires_only_after_a_promotion(regions: Regions) -> None:
     wait_for_value(away, "/trial", None)
 
 
-@LONG
 @pytest.mark.parametrize("discards_history", [False, True])
 def test_promotion_and_rejoin(regions: Regions, discards_history: bool) -> None:
     home, away = regions.home, regions.away

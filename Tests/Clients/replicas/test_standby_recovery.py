@@ -17,7 +17,7 @@ from support.regions import ARRIVES_SECONDS, AWAY, HOME, Regions
 from support.standby import secret_value, standby  # noqa: F401
 from support.waiting import wait_for
 
-pytestmark = [pytest.mark.about("replicas"), LONG]
+pytestmark = pytest.mark.about("replicas")
 
 
 @pytest.fixture
@@ -98,6 +98,7 @@ def test_deletions_after_a_promotion_reach_the_former_primary(regions: Regions) 
     assert values(away, "early") == (None, None)
 
 
+@LONG
 def test_a_promotion_shows_the_rules_and_exports_nothing_that_existed(regions: Regions) -> None:
     home = regions.home
     away = regions.away
@@ -120,6 +121,7 @@ def test_a_promotion_shows_the_rules_and_exports_nothing_that_existed(regions: R
     wait_for_values(home, "own", "1")
 
 
+@LONG
 def test_a_rule_creates_no_replica_in_an_account_that_the_sender_does_not_share(regions: Regions) -> None:
     home = regions.home
     away = regions.away
@@ -136,6 +138,7 @@ def test_a_rule_creates_no_replica_in_an_account_that_the_sender_does_not_share(
     assert values(home, "new") == (None, None)
 
 
+@LONG
 @pytest.mark.parametrize("side", ["home", "away"])
 def test_a_restore_reports_replicas_without_a_primary(regions: Regions, side: str) -> None:
     home = regions.home
@@ -162,6 +165,7 @@ def test_a_restore_reports_replicas_without_a_primary(regions: Regions, side: st
     wait_for_findings(away, "standby-replica-orphaned", 0)
 
 
+@LONG
 def test_the_advice_for_a_taken_name_loses_nothing(regions: Regions) -> None:
     home = regions.home
     away = regions.away
@@ -191,6 +195,7 @@ def test_the_advice_for_a_taken_name_loses_nothing(regions: Regions) -> None:
     assert secret_value(away, "db") == "old"
 
 
+@LONG
 def test_retries_of_a_failed_parameter_are_not_audited(regions: Regions) -> None:
     home = regions.home
     away = regions.away
@@ -209,6 +214,7 @@ def test_retries_of_a_failed_parameter_are_not_audited(regions: Regions) -> None
     assert "taken" not in received()
 
 
+@LONG
 @pytest.mark.parametrize("blocked", ["current version", "older version"])
 def test_retries_of_an_existing_parameter_replica_are_audited_only_if_they_change_it(
     regions: Regions, blocked: str
@@ -252,6 +258,7 @@ def refusal(node: Node, *arguments: str) -> str:
     return done.stderr
 
 
+@LONG
 def test_commands_in_the_wrong_region_name_the_right_one(regions: Regions) -> None:
     away = regions.away
     wait_for(lambda: regions.region_json(away, "standby", "list")["rules"], ARRIVES_SECONDS, "the rule")
@@ -263,6 +270,7 @@ def test_commands_in_the_wrong_region_name_the_right_one(regions: Regions) -> No
     assert f"on a node there: conclave region rejoin {AWAY}" in regions.region_command(away, "rejoin", HOME)
 
 
+@LONG
 def test_advice_follows_the_steps_of_a_failover(regions: Regions) -> None:
     home = regions.home
     away = regions.away
@@ -294,6 +302,7 @@ def test_advice_follows_the_steps_of_a_failover(regions: Regions) -> None:
     wait_for(lambda: secret_value(home, "db") == "2", ARRIVES_SECONDS, "the former primary to follow")
 
 
+@LONG
 def test_no_switch_over_is_suggested_from_a_paused_or_restored_primary(regions: Regions, tmp_path: Path) -> None:
     home = regions.home
     away = regions.away

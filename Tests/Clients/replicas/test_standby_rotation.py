@@ -340,7 +340,6 @@ def test_a_copys_variables_follow_the_standbys_alias(regions: Regions) -> None:
     assert resume(away)["dormant"] == []
 
 
-@LONG
 def test_resume_finishes_an_interrupted_rotation(regions: Regions) -> None:
     home, away = regions.home, regions.away
     function = register(home, "conclave.postgresql-single-user", FunctionName="f")

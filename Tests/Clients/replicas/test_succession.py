@@ -154,7 +154,6 @@ def test_copy_advises_only_the_command_that_asks_and_changes_no_region(scene: Sc
     scene.assert_replicates(scene.home)
 
 
-@LONG
 def test_copy_of_a_standby_receives_nothing_until_it_succeeds(scene: Scene) -> None:
     scene.start()
     snapshot = scene.save(scene.away)
@@ -169,7 +168,6 @@ def test_copy_of_a_standby_receives_nothing_until_it_succeeds(scene: Scene) -> N
     wait_for_value(copy, "db", "2")
 
 
-@LONG
 @ANY_DIALER
 def test_returning_original_is_fenced_and_can_take_over_again(scene: Scene, dialer: str) -> None:
     scene.start(dialer)
