@@ -11,6 +11,7 @@ count() {
     fi
     echo "$passed $failed $skipped" >>"$scratch/counts"
     echo "$name: $passed passed, $failed failed, $skipped skipped"
+    ((failed == 0)) || show_failure "$name"
 }
 
 # count_report NAME STATUS swift|pytest FILE: records the results in a test report file.
@@ -25,7 +26,7 @@ count_report() {
 # count_command NAME COMMAND...: runs the command as one test.
 count_command() {
     local status=0
-    "${@:2}" || status=$?
+    logged "$@" || status=$?
     count "$1" "$status" "$((status == 0))" 0 0
 }
 
@@ -58,14 +59,23 @@ show_minutes() {
         END { if (seconds) row(seconds, busy, "in all, on " cores " cores") }' "$scratch/minutes"
 }
 
+# show_list skips|failures: prints the start of that list, and keeps all of it with the logs.
+show_list() {
+    local lines_max=30
+    cp "$scratch/$1" "$logs"
+    sed -n "1,${lines_max}s/^/    /p" "$logs/$1"
+    (($(wc -l <"$logs/$1") <= lines_max)) || echo "    The rest is in ${logs#"$root"/}/$1"
+}
+
 # Prints the summary, including skipped and failed tests, and exits.
 conclude() {
     local passed failed skipped
     touch "$scratch/counts"
     read -r passed failed skipped < <(awk '{ a += $1; b += $2; c += $3 } END { print a + 0, b + 0, c + 0 }' "$scratch/counts")
     show_minutes
-    ((skipped == 0)) || { echo "$skipped skipped:" && sed 's/^/    /' "$scratch/skips"; }
-    ((failed == 0)) || { echo "failed:" && sed 's/^/    /' "$scratch/failures"; }
+    ((skipped == 0)) || { echo "$skipped skipped:" && show_list skips; }
+    ((failed == 0)) || { echo "failed:" && show_list failures; }
+    [[ -z "$slice" ]] || echo "To repeat the slow tests of this run: ./Tests/run --slice $slice"
     ((passed + failed > 0)) || echo "No test ran."
     echo "$passed passed, $failed failed"
     exit $((failed > 0 || passed == 0))

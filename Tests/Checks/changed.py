@@ -86,8 +86,12 @@ def affected_test_files(root: Path, paths: list[Path]) -> Iterator[str]:
     while found:
         affected |= found
         names = {".".join(file.with_suffix("").parts[2:]) for file in found}
+        # A test file imports another one without its folder.
+        names |= {file.stem for file in found if file.name.startswith("test_")}
         suites = {file.parent for file in found if file.name == "conftest.py"}
-        found = {file for file in texts if imports[file] & names or file.parent in suites} - affected
+        found = {file for file in texts if imports[file] & names}
+        found |= {file for file in texts if file.name.startswith("test_") and suites.intersection(file.parents)}
+        found -= affected
     yield from (str(file.relative_to("Tests")) for file in affected if file.name.startswith("test_"))
 
 
@@ -98,7 +102,8 @@ def additions(root: Path, paths: list[Path]) -> set[str]:
     if any("support.costs" in imported_names((root / "Tests" / file).read_text()) for file in files):
         found.add("kernel")
     for path in paths:
-        is_test_code = path.parts[0] == "Tests" and len(path.parts) > 2 and path.suffix in (".py", ".swift")
+        is_in_suite = path.parts[0] == "Tests" and len(path.parts) > 2 and path.parts[1] != "Checks"
+        is_test_code = is_in_suite and path.suffix in (".py", ".swift")
         if path.suffix == ".md":
             # It compares all pages with the executable.
             found.add("Clients/manual/test_readme.py")

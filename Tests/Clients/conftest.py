@@ -17,6 +17,7 @@ from support.cluster import Cluster, Crashes
 from support.marks import IS_LONG
 from support.node import MARKER, Node, new_name, new_token, new_value
 from support.programs import programs_folder
+from support.selection import shard_of_name
 
 # The folder of the node that outlives a file.
 SHARED = "session-node"
@@ -33,7 +34,7 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 
 def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool | None:
     """pytest does not ask about a file that is named on the command line, so that runs even if it is slow."""
-    files = API if IS_LONG else QUICK_API
+    files = API if IS_LONG or shard_of_name(collection_path.name) == config.option.slice else QUICK_API
     return True if config.getoption("--cluster") and collection_path.is_file() and collection_path.name not in files else None
 
 

@@ -15,7 +15,7 @@ import pytest
 from support.admin import admin_output
 from support.cluster import Cluster
 from support.findings import WATCHED, wait_for_finding
-from support.marks import IS_LONG
+from support.marks import IS_LONG, LONG
 from support.node import Node, new_token, new_value
 from support.operator import conclave
 from support.s3 import SeaweedFS
@@ -107,6 +107,7 @@ def test_audit_archive_of_three_nodes_is_read_without_them(seaweed: SeaweedFS, t
     assert "Earlier records are not in the archive" in conclave("audit", "verify", *archive).stdout
 
 
+@LONG
 @pytest.mark.skipif(not IS_LONG, reason="./Tests/run --real --long has it")
 @pytest.mark.real
 @pytest.mark.timeout(7_200)

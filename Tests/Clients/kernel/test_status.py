@@ -25,7 +25,7 @@ from support.disk import small_file_system
 from support.findings import WATCHED, run_advice, wait_for_finding, wait_for_no_finding
 from support.keys import SHORT
 from support.load import Load
-from support.marks import IS_LONG, LONG
+from support.marks import LONG
 from support.node import Node
 from support.operator import conclave
 from support.parameters import User, statement
@@ -41,16 +41,27 @@ LOAD_SECONDS = 16
 
 
 @pytest.fixture(scope="module")
-def cluster(tmp_path_factory):
-    """Uses shortened grace periods, except in a long run."""
-    made = Cluster(tmp_path_factory.mktemp("cluster"), options=WATCHED if IS_LONG else WATCHED + SHORT)
+def has_slow_tests(request):
+    return any(test.path == request.path and test.get_closest_marker("long") for test in request.session.items)
+
+
+@pytest.fixture(scope="module")
+def cluster(tmp_path_factory, has_slow_tests):
+    """Uses shortened grace periods, unless the slow tests run too."""
+    made = Cluster(tmp_path_factory.mktemp("cluster"), options=WATCHED if has_slow_tests else WATCHED + SHORT)
     try:
         yield made.start()
     finally:
         made.end()
 
 
-@pytest.fixture(scope="module", autouse=IS_LONG)
+@pytest.fixture(scope="module", autouse=True)
+def start_unreachable_node_early(request, has_slow_tests):
+    if has_slow_tests:
+        request.getfixturevalue("unreachable_node")
+
+
+@pytest.fixture(scope="module")
 def unreachable_node(tmp_path_factory):
     """Yields a node that has joined a separate cluster whose leader cannot reach it, that cluster, and a list.
 

@@ -13,9 +13,14 @@ import pytest
 from support.marks import IS_LONG
 
 SOURCES = Path(__file__).resolve().parents[3] / "Sources"
-PROMISES = SOURCES.with_name("docs") / "develop/testing.md"
-# The file and the function of each live test in the table of promises.
-PROMISED = set(re.findall(r"`\w+/(\w+\.py)::(\w+)`", PROMISES.read_text().partition("\n## Promises\n")[2]))
+PROMISES = (SOURCES.with_name("docs") / "develop/testing.md").read_text().partition("\n## Promises\n")[2]
+LIVE_TEST = re.compile(r"`[\w/]+/(\w+\.py)::([^`]+)`")
+# The file and the function or case of each live test in the table of promises, and in its column for the default run.
+REQUIRED = set(LIVE_TEST.findall(PROMISES))
+PROMISED = set(LIVE_TEST.findall(" ".join(re.findall(r"^\|.*?\|(.*?)\|", PROMISES, re.MULTILINE))))
+SLICES = 8
+# A test's index in its suite, with the slow tests first.
+POSITION = pytest.StashKey[int]()
 # Valid arguments of the mark `about`: a capability, a program, or "kernel" for behaviour that all capabilities share.
 SUBJECTS = {"kernel"} | {
     module.name.lower()
@@ -43,18 +48,33 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     parser.addoption(
         "--shard", type=shard, default=(1, 1), metavar="K/N", help="only the K-th of N shards of the files"
     )
+    parser.addoption(
+        "--slice", type=int, choices=range(1, SLICES + 1), help=f"add the slow tests of this one of {SLICES} shards"
+    )
+    parser.addoption("--list", action="store_true", help="run nothing; print each test and the run that has it")
     parser.addoption("--promises", action="store_true", help="only the tests in the table of promises")
     parser.addoption(
         "--also", action="append", default=[], help="add a subject or a SUITE/FILE to --promises; can be repeated"
     )
     parser.addini("about", "what every test of this suite is about", type="args")
+    parser.addini("part", "the option of ./Tests/run for a suite that CI leaves out")
+    parser.addini("shard_by_test", "deal the tests out to the shards in turn, instead of by file", type="bool")
+
+
+def with_folder(argument: str, suite: Path) -> str:
+    """Completes FILE or FILE::TEST if the file is in one of the suite's folders."""
+    file = argument.partition("::")[0]
+    if Path(file).exists() or not re.fullmatch(r"\w+\.py", file):
+        return argument
+    return next((f"{path.parent}/{argument}" for path in suite.glob(f"*/{file}")), argument)
 
 
 def pytest_configure(config: pytest.Config) -> None:
+    config.args[:] = [with_folder(argument, config.rootpath) for argument in config.args]
     config.addinivalue_line(
         "markers", "about(*names): the capabilities or programs that a file tests; ./Tests/run NAME runs it"
     )
-    config.addinivalue_line("markers", "long: too slow for CI; ./Tests/run NAME, --long and --all run it")
+    config.addinivalue_line("markers", "long: only its slice, ./Tests/run NAME, --long and --all run it")
     config.addinivalue_line(
         "markers", "real: needs programs from conda-forge, or minutes beside a real one; ./Tests/run --real runs it"
     )
@@ -75,8 +95,8 @@ def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
         )
 
 
-def is_promised(test: pytest.Function) -> bool:
-    return (test.path.name, test.originalname) in PROMISED
+def is_promised(test: pytest.Function, tests: set[tuple[str, str]] = PROMISED) -> bool:
+    return any((test.path.name, name) in tests for name in (test.originalname, test.name))
 
 
 def has_chosen_list(config: pytest.Config) -> bool:
@@ -84,16 +104,32 @@ def has_chosen_list(config: pytest.Config) -> bool:
     return config.option.promises and not (config.option.file_or_dir or config.option.keyword)
 
 
-def suite_path(file: Path) -> str:
-    return f"{file.parent.name}/{file.name}"
+def suite_path(file: Path, config: pytest.Config) -> str:
+    return os.path.relpath(file, config.rootpath.parent)
+
+
+def shard_of_name(name: str, count: int = SLICES) -> int:
+    """Depends on the name alone, so a new test moves no other one."""
+    return zlib.crc32(name.encode()) % count + 1
+
+
+def shard_of_test(test: pytest.Item, count: int = SLICES) -> int:
+    if test.config.getini("shard_by_test"):
+        return test.stash[POSITION] % count + 1
+    return shard_of_name(test.path.name, count)
 
 
 def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool | None:
     """Saves each process the seconds that it takes to import the files without a chosen test."""
     also = config.option.also
-    if not has_chosen_list(config) or collection_path.is_dir() or SUBJECTS.intersection(also):
+    number, count = config.option.shard
+    if collection_path.is_dir():
         return None
-    return None if suite_path(collection_path) in also or collection_path.name in dict(PROMISED) else True
+    if not config.getini("shard_by_test") and shard_of_name(collection_path.name, count) != number:
+        return True
+    if not has_chosen_list(config) or SUBJECTS.intersection(also):
+        return None
+    return None if suite_path(collection_path, config) in also or collection_path.name in dict(PROMISED) else True
 
 
 def is_selected(test: pytest.Item) -> bool:
@@ -101,35 +137,60 @@ def is_selected(test: pytest.Item) -> bool:
     number, count = options.shard
     # A test requested as FILE::TEST runs even if it is marked long.
     is_named = any(word.endswith((f"::{test.originalname}", f"::{test.name}")) for word in test.config.args)
-    is_listed = is_promised(test) or not {suite_path(test.path), *subjects(test)}.isdisjoint(options.also)
+    may_be_long = IS_LONG or options.real or is_named or shard_of_test(test) == options.slice
+    is_listed = is_promised(test) or not {suite_path(test.path, test.config), *subjects(test)}.isdisjoint(options.also)
     return (
         (is_listed or not has_chosen_list(test.config))
-        and (IS_LONG or options.real or is_named or not test.get_closest_marker("long"))
+        and (may_be_long or not test.get_closest_marker("long"))
         and bool(test.get_closest_marker("real")) == options.real
         and (not options.about or not subjects(test).isdisjoint(options.about))
-        and zlib.crc32(test.path.name.encode()) % count == number - 1
+        and shard_of_test(test, count) == number
     )
 
 
+def shortest_run(test: pytest.Item) -> str:
+    """The options of ./Tests/run that run this test, or "default"."""
+    is_long = test.get_closest_marker("long")
+    if part := "--real" if test.get_closest_marker("real") else test.config.getini("part"):
+        return f"{part} --long" if is_long else part
+    if is_long:
+        return f"--slice {shard_of_test(test)}"
+    return "default" if is_promised(test) else "--full"
+
+
+@pytest.hookimpl(tryfirst=True)
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
+    for position, item in enumerate(sorted(items, key=lambda item: not item.get_closest_marker("long"))):
+        item.stash[POSITION] = position
+    if config.option.list:
+        for item in items:
+            print(f"{shortest_run(item)}\t{config.rootpath.name}/{item.nodeid}")
+        items.clear()
     config.hook.pytest_deselected(items=[item for item in items if not is_selected(item)])
     items[:] = filter(is_selected, items)
 
 
+def pytest_sessionfinish(session: pytest.Session) -> None:
+    if session.config.option.list and session.exitstatus == pytest.ExitCode.NO_TESTS_COLLECTED:
+        session.exitstatus = pytest.ExitCode.OK
+
+
 @pytest.hookimpl(wrapper=True)
 def pytest_runtest_makereport(item: pytest.Function) -> Generator[None, pytest.TestReport, pytest.TestReport]:
-    """Turns a skip into a failure in CI if the test is a promise's default test, since skips in a green job go
+    """Turns a skip into a failure in CI if the test is a promise's quick test, since skips in a green job go
     unnoticed.
     """
     report = yield
     is_required = os.environ.get("CI") and not item.get_closest_marker("long")
-    if report.skipped and is_required and is_promised(item):
+    if report.skipped and is_required and is_promised(item, REQUIRED):
         report.outcome = "failed"
         report.longrepr = f"CI must test this promise. {report.longrepr[2]}"
     return report
 
 
-def pytest_report_header() -> str:
+def pytest_report_header(config: pytest.Config) -> str:
+    if config.option.slice:
+        return f"slow tests: slice {config.option.slice} of {SLICES}"
     return (
         "slow tests: included" if IS_LONG else "slow tests: left out; ./Tests/run NAME, --long and --all include them"
     )

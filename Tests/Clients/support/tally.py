@@ -80,7 +80,7 @@ def swift_skips(log: str) -> list:
 def pytest_skips(report: str) -> list:
     """The reason and the file of each skipped test."""
     return [
-        (skip.get("message"), (case.get("classname") or case.get("name")).partition(".")[0] + ".py")
+        (skip.get("message"), re.sub(r"\.[A-Z].*", "", case.get("classname") or case.get("name")).replace(".", "/") + ".py")
         for case in xml.etree.ElementTree.fromstring(report).iter("testcase") for skip in case.iter("skipped")
     ]
 

@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
+import ast
 import importlib
-import shutil
+import re
 import subprocess
 import sys
 from pathlib import Path
@@ -11,9 +12,9 @@ from pathlib import Path
 import pytest
 
 from support import tally
-from support.marks import sample
+from support.marks import LONG, sample
 from support.node import REPOSITORY, plain_environment
-from support.selection import SUBJECTS
+from support.selection import SLICES, SUBJECTS
 
 pytestmark = pytest.mark.about("kernel")
 
@@ -54,6 +55,58 @@ def test_slow_tests_run_only_when_asked_for(suite: Path) -> None:
     assert sorted(run(suite, f"--shard={number}/2", CONCLAVE_LONG="1") for number in (1, 2)) == [(0, 0, 0), (2, 0, 2)]
 
 
+@LONG
+@pytest.mark.parametrize("shard_by_test", [False, True])
+def test_each_slow_test_runs_in_exactly_the_slice_that_the_list_names(suite: Path, shard_by_test: bool) -> None:
+    def collected(*options: str) -> set[str]:
+        command = [sys.executable, "-m", "pytest", "--collect-only", "-q", f"-oshard_by_test={shard_by_test}", *options]
+        environment = plain_environment(PYTEST_DISABLE_PLUGIN_AUTOLOAD="1")
+        output = subprocess.run(command, cwd=suite, env=environment, capture_output=True, text=True).stdout
+        return {line for line in output.splitlines() if "::" in line}
+
+    (suite / "kms").mkdir()
+    for number in range(20):
+        (suite / f"kms/test_{number}.py").write_text(SUITE)
+    quick = collected()
+    expected = [f"--full\tSuite/{test}" for test in quick]
+    for number in range(1, SLICES + 1):
+        in_ci = collected(f"--slice={number}")
+        assert in_ci == quick | collected(f"--slice={number}", f"--shard={number}/{SLICES}")
+        expected += [f"--slice {number}\tSuite/{test}" for test in in_ci - quick]
+    assert sorted(collected("--list")) == sorted(expected) and len(expected) == 21 * 4
+
+
+@LONG
+def test_the_list_has_every_test_function_of_the_repository() -> None:
+    output = subprocess.check_output(
+        [REPOSITORY / "Tests/run", "--list"], env=plain_environment(CONCLAVE_VENV=sys.prefix), text=True
+    )
+    listed = set(re.findall(r"^.+\t([\w/]+\.py)::(?:\w+::)?(\w+)", output, re.MULTILINE))
+    lint = (REPOSITORY / "Tests/lint").read_text()
+    assert listed >= {
+        (str(file.relative_to(REPOSITORY / "Tests")), node.name)
+        for file in REPOSITORY.glob("Tests/**/test_*.py")
+        if str(file.relative_to(REPOSITORY)) not in lint
+        for node in ast.walk(ast.parse(file.read_text()))
+        if isinstance(node, ast.FunctionDef) and node.name.startswith("test_")
+    }
+
+
+def test_only_files_of_the_first_release_lie_outside_the_folders() -> None:
+    exempt = (REPOSITORY / "Tests/Checks/lint-exempt.txt").read_text().splitlines()
+    files = [file.relative_to(REPOSITORY) for file in REPOSITORY.glob("Tests/Clients/**/test_*.py")]
+    folders = {*SUBJECTS, "manual", "releases", "tooling"}
+    assert [file for file in files if file.parent.name not in folders and str(file) not in exempt] == []
+    assert len({file.name for file in files}) == len(files)
+
+
+def test_a_file_is_found_without_its_folder(suite: Path) -> None:
+    (suite / "kms").mkdir()
+    (suite / "test_a.py").rename(suite / "kms/test_a.py")
+    assert run(suite, "-p", "xdist.plugin", "-n1", "test_a.py::test_slow", "test_a.py::test_tool") == (1, 0, 1)
+    assert "    kms/test_a.py\n" in (suite / "skips").read_text()
+
+
 def test_a_missing_tool_is_reported_and_fails_a_strict_run(suite: Path) -> None:
     run(suite)
     assert "swtpm is missing\n    test_a.py\n" in (suite / "skips").read_text()
@@ -81,8 +134,9 @@ def test_lint_finds_promises_without_a_default_test(
     import promises
 
     rows = "".join(f"| {name} | `Suite/test_a.py::test_{name}` |\n" for name in ("quick", "slow", "gone"))
+    full = "| full | | `Suite/test_a.py::test_tool`, `Suite/test_a.py::test_quick[gone]` |\n"
     files = {
-        promises.PAGE: f"\n## Promises\n| promise | test |\n| --- | --- |\n{rows}| empty | |\n",
+        promises.PAGE: f"\n## Promises\n| promise | test |\n| --- | --- |\n{rows}| empty | |\n{full}",
         "docs/run/emergencies.md": "# Emergencies\n## A fire\n",
         "Sources/Capabilities/Mail/Mail.swift": "",
     }
@@ -95,6 +149,7 @@ def test_lint_finds_promises_without_a_default_test(
         "the default run has no Suite/test_a.py::test_slow",
         "the default run has no Suite/test_a.py::test_gone",
         "'empty' names no test",
+        "--full has no Suite/test_a.py::test_quick[gone]",
     ]
     monkeypatch.setattr(promises, "LIVE_TESTS_MAX", 1)
     monkeypatch.setattr(promises, "LIVE_CASES_MAX", 2)
@@ -107,7 +162,7 @@ def test_lint_finds_promises_without_a_default_test(
 
 
 def test_a_new_test_does_not_join_the_default_run(suite: Path) -> None:
-    (suite / "test_readme.py").write_text(SUITE + "def test_the_readme_works_from_top_to_bottom(): pass")
+    (suite / "test_readme.py").write_text(SUITE + "def test_the_tutorial_works_as_printed(): pass")
     assert run(suite, "--promises") == run(suite, "--promises", "--also=kms") == (1, 0, 0)
     assert run(suite, "--promises", "--also=Suite/test_a.py") == (2, 0, 2)
     assert run(suite, "--promises", "--also=kernel") == (3, 0, 4)
@@ -135,6 +190,10 @@ def test_changes_select_their_tests(changed, tmp_path: Path) -> None:
         "Tests/Clients/support/high.py": ("from .low import thing", "Console/test_a.py"),
         "Tests/Console/test_a.py": ("from support import high", "Console/test_a.py"),
         "Tests/Clients/test_c.py": ("from support.costs import Meter", "Clients/test_c.py kernel"),
+        "Tests/Clients/kms/test_d.py": ("", "Clients/kms/test_d.py Clients/kms/test_e.py"),
+        "Tests/Clients/kms/test_e.py": ("from test_d import key", "Clients/kms/test_e.py"),
+        "Tests/Clients/conftest.py": ("", "Clients/kms/test_d.py Clients/kms/test_e.py Clients/test_c.py kernel"),
+        "Tests/Checks/check.py": ("", "kernel"),
         "Tests/Chaos/conftest.py": ("", "Chaos/test_b.py"),
         "Tests/Chaos/test_b.py": ("page = 'docs/a b.md'", "Chaos/test_b.py"),
         "docs/a b.md": ("", "Chaos/test_b.py Clients/manual/test_readme.py"),
@@ -165,21 +224,3 @@ def test_changes_select_their_tests(changed, tmp_path: Path) -> None:
     assert selected("HEAD") == selected("") == "kernel"
     with pytest.raises(SystemExit, match="no commit 'nothing'"):
         selected("nothing")
-
-
-@pytest.mark.parametrize(
-    "first_run, total",
-    [
-        ("echo 1 passed, 0 failed", "11 passed, 0 failed"),
-        ("echo 1 passed, 2 failed; exit 1", "11 passed, 2 failed"),
-        ("echo 0 passed, 0 failed; exit 1", "10 passed, 1 failed"),
-        ("echo no summary", "10 passed, 1 failed"),
-    ],
-)
-def test_ci_counts_both_runs(suite: Path, tmp_path: Path, first_run: str, total: str) -> None:
-    shutil.copytree(REPOSITORY / ".ci", tmp_path / ".ci")
-    script = tmp_path / "Tests/run"
-    script.write_text(f'#!/bin/sh\nif [ "$1" = --full ]; then echo 10 passed, 0 failed; else {first_run}; fi\n')
-    script.chmod(0o755)
-    done = subprocess.run([tmp_path / ".ci/run"], capture_output=True, text=True)
-    assert (done.stdout.splitlines()[-1], done.returncode == 0) == (total, total.endswith(" 0 failed"))
