@@ -10,7 +10,8 @@ from pathlib import Path
 import pytest
 
 from support.admin import admin_json, admin_output
-from support.keys import outcome
+from support.identities import client_with_credentials
+from support.keys import new_account_root, outcome
 from support.marks import LONG, long_cases
 from support.node import Node
 from support.regions import ARRIVES_SECONDS
@@ -98,9 +99,11 @@ def test_secret_that_an_old_primary_deleted_returns_only_with_the_rejoin(scenari
 @LONG
 def test_old_rejoin_finishes_when_the_promoted_region_returns(scenario: Scenario) -> None:
     home, away = scenario("unfinished-rejoin")
-    assert outcome(home.start().client(service="iam").get_user, UserName="promoted") == "NoSuchEntity"
+    # An account that only this region has is read-only until the rejoin has finished.
+    iam = client_with_credentials(home, new_account_root(home.start()).credentials, "iam")
+    assert outcome(iam.create_user, UserName="local") != "ok"
     away.start()
-    wait_for_user(home, "promoted")
+    wait_for(lambda: outcome(iam.create_user, UserName="local") == "ok", ARRIVES_SECONDS, "the rejoin", every=0.2)
     wait_for_value(home, "db", "first")
 
 

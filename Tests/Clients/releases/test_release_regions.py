@@ -25,6 +25,7 @@ from support.regions import ARRIVES_SECONDS
 from support.release import FIXTURES, RELEASED_LEVEL, unpack
 from support.samples.nodes import RECEIVER_PORT, check_replay, restore, sample_nodes
 from support.samples.reports import (
+    RESTRICTED,
     expiring,
     is_unrotated,
     read_as,
@@ -97,6 +98,9 @@ def test_old_regions_deliver_pending_changes_and_switch_back(sample: Sample) -> 
     wait_for_value(standby, "prod/new", "new")
     assert write_error(standby, "prod/db", "refused")
 
+    if "key_users" in sample.recorded:
+        # A switch-over refuses a replica whose primary's key is disabled.
+        primary.client().delete_secret(SecretId=f"{RESTRICTED}disabled", ForceDeleteWithoutRecovery=True)
     # This rotation may have become due, and a switch-over would wait for it.
     primary.client().cancel_rotate_secret(SecretId="prod/scheduled/rotated")
     admin_output(primary, "region", "switch-over", "--to", standby.region)

@@ -68,9 +68,8 @@ def promotion(home: Node, away: Node) -> None:
 
 
 def unfinished_rejoin(home: Node, away: Node) -> None:
-    """The former primary has rejoined while the promoted region, which has a new user, was down."""
+    """The former primary has rejoined while the promoted region was down."""
     promotion(home, away)
-    create_access_key(away, "promoted")
     assert away.stop() == 0
     admin_output(home, "region", "rejoin", away.region, "--accept-data-loss")
 
