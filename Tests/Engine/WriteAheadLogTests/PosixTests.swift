@@ -86,6 +86,14 @@ struct PosixTests {
         withExtendedLifetime(first) {}
     }
 
+    @Test func `a copy of the descriptor, as a starting child process has, does not keep the lock`() throws {
+        defer { try? FileManager.default.removeItem(atPath: path) }
+        let copy = withExtendedLifetime(try PosixLogDirectory(path: path)) { fcntl($0.descriptor, F_DUPFD_CLOEXEC, 0) }
+        try #require(copy >= 0)
+        defer { close(copy) }
+        _ = try PosixLogDirectory(path: path)
+    }
+
     @Test func `the thread writes in groups, tells what is durable in order, and finishes what it has`() throws {
         defer { try? FileManager.default.removeItem(atPath: path) }
         let durable = Mutex<[UInt64]>([])

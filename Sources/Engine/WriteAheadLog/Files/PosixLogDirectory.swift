@@ -4,7 +4,7 @@ internal import Glibc
 /// A directory of the file system, held exclusively: a second process that opens it is refused.
 package final class PosixLogDirectory: LogDirectory {
     private let path: String
-    private let descriptor: Int32
+    let descriptor: Int32
 
     /// - Parameter path: A directory that exists. Its files are made for their owner only.
     /// - Throws: ``FileFault/io(errno:)`` with `EWOULDBLOCK` when another process has it.
@@ -12,14 +12,15 @@ package final class PosixLogDirectory: LogDirectory {
         self.path = path
         descriptor = Glibc.open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
         guard descriptor >= 0 else { throw .last }
-        guard flock(descriptor, LOCK_EX | LOCK_NB) == 0 else {
-            let fault = FileFault.last
-            close(descriptor)
-            throw fault
-        }
+        // All properties are set, so `deinit` closes the descriptor after a throw too.
+        guard flock(descriptor, LOCK_EX | LOCK_NB) == 0 else { throw .last }
     }
 
-    deinit { close(descriptor) }
+    deinit {
+        // Closing alone keeps the lock while a child process, between fork and exec, has a copy of the descriptor.
+        flock(descriptor, LOCK_UN)
+        close(descriptor)
+    }
 
     package func names() throws(FileFault) -> [String] {
         guard let stream = opendir(path) else { throw .last }
