@@ -109,17 +109,23 @@ package struct JoinClient: Sendable {
         } catch {
             preconditionFailure("a key that signs and settings that are constant make a request and a context: \(error)")
         }
-        let answer = group.next().makePromise(of: Result<JoinGrant, JoinError>.self)
-        let bootstrap = ClientBootstrap(group: group).connectTimeout(Self.connectTimeout)
-            .channelOption(.tcpOption(.tcp_nodelay), value: 1)
+        let loop = group.next()
+        let answer = loop.makePromise(of: Result<JoinGrant, JoinError>.self)
         do {
-            // A name may have several addresses, with an attempt for each: only the one that succeeds says anything. The handlers are there in
-            // the same turn of the loop, before anything that the other side says or does.
-            try await bootstrap.connect(host: address.host, port: Int(address.port)).flatMapThrowing { channel in
-                let pipeline = channel.pipeline.syncOperations
-                // Ours first, so that it hears whatever becomes of the handshake that begins with the second.
-                try pipeline.addHandler(JoinClientHandler(request: request, token: token, address: address, answer: answer, timeout: answerTimeout))
-                try pipeline.addHandler(TLSHandler(session: try context.makeJoinSession(), handshakeTimeout: answerTimeout), position: .first)
+            // A name may have several addresses, so only the channel that connects gets handlers. Connecting from the
+            // loop adds them in the same tick; from another thread, the peer's first bytes or its close could be lost.
+            try await loop.flatSubmit { [request, context, answerTimeout] () -> EventLoopFuture<Void> in
+                let bootstrap = ClientBootstrap(group: loop).connectTimeout(Self.connectTimeout)
+                    .channelOption(.tcpOption(.tcp_nodelay), value: 1)
+                return bootstrap.connect(host: address.host, port: Int(address.port)).flatMapThrowing { channel in
+                    let pipeline = channel.pipeline.syncOperations
+                    // Ours first, so that it hears whatever becomes of the handshake that begins with the second.
+                    try pipeline.addHandler(
+                        JoinClientHandler(
+                            request: request, token: token, address: address, answer: answer, timeout: answerTimeout))
+                    let tls = TLSHandler(session: try context.makeJoinSession(), handshakeTimeout: answerTimeout)
+                    try pipeline.addHandler(tls, position: .first)
+                }
             }.get()
         } catch {
             answer.succeed(.failure(.unreachable(address)))
