@@ -62,14 +62,13 @@ struct NodeTests {
             #expect(await nodes[number % 3].write(cluster.mutation(UInt64(number))) == .success(.done))
             // What was acknowledged is read on the next node.
             let other = nodes[(number + 1) % 3]
+            let acknowledged = nodes[number % 3].board.facts.applied.raw
             try await other.barrier().get()
-            #expect(other.applier.appliedIndex >= nodes[number % 3].board.facts.applied.raw)
+            #expect(other.applier.appliedIndex >= acknowledged)
         }
         try await TestCluster.until("all have applied all") { Set(nodes.map(\.applier.appliedIndex)).count == 1 }
+        #expect(try await cluster.haveEqualStates(nodes))
         for node in nodes { await cluster.stop(node) }
-        let positions = try nodes.map { try cluster.store($0).committedPosition() }
-        #expect(Set(positions.map(\.stateHash)).count == 1)
-        #expect(Set(positions.map(\.index)).count == 1)
     }
 
     @Test("the leader is lost in the middle of writes: each is done once, and none is refused for it")
@@ -88,8 +87,8 @@ struct NodeTests {
         #expect(outcomes.allSatisfy { $0 == .success(.done) })
         cluster.board.heal()
         try await TestCluster.until("the old leader has caught up") { Set(nodes.map(\.applier.appliedIndex)).count == 1 }
+        #expect(try await cluster.haveEqualStates(nodes))
         for node in nodes { await cluster.stop(node) }
-        #expect(try Set(nodes.map { try cluster.store($0).committedPosition().stateHash }).count == 1)
     }
 
     @Test("without a majority a write and a read end in their time, and the write is not done")
@@ -168,8 +167,8 @@ struct NodeTests {
         #expect(await away.write(cluster.mutation(100_000)) == .success(.done))
         #expect(await away.write(cluster.mutation(3)) == .success(.failed(.accountAlreadyExists)))
         try await TestCluster.until("all have the last write") { Set(nodes.map(\.applier.appliedIndex)).count == 1 }
+        #expect(try await cluster.haveEqualStates(nodes))
         for node in nodes { await cluster.stop(node) }
-        #expect(try Set(nodes.map { try cluster.store($0).committedPosition().stateHash }).count == 1)
         // And again after a restart, from what is on its disk.
         let again = try await cluster.startAll()
         #expect(await again[0].write(cluster.mutation(3)) == .success(.failed(.accountAlreadyExists)))

@@ -125,6 +125,20 @@ final class TestCluster: Sendable {
 
     struct TimeOut: Error, CustomStringConvertible { let description: String }
 
+    /// Waits until all nodes have committed the same entries, and returns whether their states are equal.
+    ///
+    /// The nodes must still run: while they stop one by one, the last two can elect a leader, which adds an entry.
+    func haveEqualStates(_ nodes: [Node]) async throws -> Bool {
+        var areEqual = false
+        try await Self.until("all have committed the same entries") {
+            for node in nodes { await node.everythingVisible() }
+            let positions = try nodes.map { try store($0).committedPosition() }
+            areEqual = Set(positions.map(\.stateHash)).count == 1
+            return Set(positions.map(\.index)).count == 1
+        }
+        return areEqual
+    }
+
     func leader(among nodes: [Node]) async throws -> Node {
         var leader: Node?
         try await Self.until("a leader") {
