@@ -4,7 +4,7 @@ import Testing
 
 /// Seeded random operations against a dictionary: after each transaction both must hold the same.
 struct ModelTests {
-    @Test(.timeLimit(.minutes(5)), arguments: 1...30)
+    @Test(.timeLimit(.minutes(5)), arguments: sampled(1...30))
     func `any sequence of operations gives what a dictionary gives`(seed: UInt64) throws {
         try withDirectory { path in
             var random = SplitMix(seed: seed)
