@@ -36,7 +36,9 @@ struct RegionSimulationTests {
     func seeds() async throws {
         let seeds = try chosenSeeds()
         var missingEvents = Set(Self.events)
+        var finishedCount = 0
         func check(_ report: RegionWorld.Report, of seed: UInt64) throws {
+            finishedCount += 1
             missingEvents.subtract(report.coverage)
             var trace: String { report.trace.joined(separator: "\n") }
             if seeds.count == 1 { print(trace) }
@@ -51,6 +53,8 @@ struct RegionSimulationTests {
             try check(try await simulate(seed: seed), of: seed)
             if let report = try await next { try check(report, of: seed + 1) }
         }
+        // Tests/run looks for this line, since SwiftPM also succeeds if a filter matches no test.
+        print("Simulated \(finishedCount) region seeds")
         guard requestedSeeds == nil else { return }
         #expect(missingEvents.isDisjoint(with: ["handover", "secretReplica", "parameterReplica"]))
         guard isLongRun else { return }
