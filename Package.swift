@@ -245,6 +245,7 @@ let package = Package(
         // Fixtures that several test targets share. They are test targets themselves, because only those may use `@testable import`.
         folder("Tests/Support", [
             .target(name: "CTestConcurrency"),
+            tests("SocketSupport", on: []),
             tests("HTTPSupport", on: ["API", nioEmbedded]),
             tests("StateSupport", on: ["MemoryLog", "SeededRandom"]),
             tests("APISupport", on: ["HTTPSupport", "MemoryLog"]),
@@ -291,8 +292,8 @@ let package = Package(
 
         folder("Tests/Kernel", [
             tests("StateTests", on: ["Backups", "Kubernetes", "SecretsSupport"]),
-            tests("PeerLinksTests", on: ["PeerLinks", "SeededRandom"]),
-            tests("ClusterIdentityTests", on: ["Kubernetes", "ClusterIdentity", "IdentityProvider"]),
+            tests("PeerLinksTests", on: ["PeerLinks", "SeededRandom", "SocketSupport"]),
+            tests("ClusterIdentityTests", on: ["Kubernetes", "ClusterIdentity", "IdentityProvider", "SocketSupport"]),
             tests("NodeTests", on: ["Audit"], plantedFaults),
             tests("APITests", on: ["SecretsManagerSupport"]),
         ]),

@@ -30,7 +30,8 @@ struct DiskFullTests {
                 try #expect(table.count(in: txn) == stored + 1)
             }
 
-            #expect(unlink(ballast) == 0)
+            // Unlinking the ballast would free nothing while another test's child process has inherited its descriptor.
+            #expect(truncate(ballast, 0) == 0)
             try environment.write { txn in try table.put(UInt64(stored) + 1, value.span.bytes, in: &txn) }
             try #expect(environment.read { txn in try table.count(in: txn) } == stored + 2)
         }

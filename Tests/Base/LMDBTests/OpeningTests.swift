@@ -3,17 +3,19 @@ import LMDB
 import Testing
 
 struct OpeningTests {
-    @Test func `the files are for their owner only, whatever the umask`() throws {
-        try withDirectory { path in
-            let directory = path + "/new"
-            let old = umask(0)
-            defer { umask(old) }
-            let environment = try Environment(at: directory)
-            #expect(environment.path == directory)
-            for (file, mode) in [("", 0o700), ("/data.mdb", 0o600), ("/lock.mdb", 0o600)] as [(String, mode_t)] {
-                var attributes = stat()
-                #expect(stat(directory + file, &attributes) == 0)
-                #expect(attributes.st_mode & 0o777 == mode)
+    @Test func `the files are for their owner only, whatever the umask`() async {
+        // The umask applies to the whole process.
+        await #expect(processExitsWith: .success) {
+            try withDirectory { path in
+                let directory = path + "/new"
+                umask(0)
+                let environment = try Environment(at: directory)
+                #expect(environment.path == directory)
+                for (file, mode) in [("", 0o700), ("/data.mdb", 0o600), ("/lock.mdb", 0o600)] as [(String, mode_t)] {
+                    var attributes = stat()
+                    #expect(stat(directory + file, &attributes) == 0)
+                    #expect(attributes.st_mode & 0o777 == mode)
+                }
             }
         }
     }

@@ -80,7 +80,7 @@ struct TransactionTests {
                 let table = try environment.openRawTable("t")
                 try environment.write { txn in try table.put([1], [1], in: &txn) }
                 // A descriptor that refuses to be written to stands for a disk that does.
-                let readOnly = open(path + "/data.mdb", O_RDONLY)
+                let readOnly = open(path + "/data.mdb", O_RDONLY | O_CLOEXEC)
                 defer { close(readOnly) }
                 #expect(dup2(readOnly, environment.dataFile) == environment.dataFile)
                 #expect(throws: LMDBError(.system(EBADF), during: "test")) {

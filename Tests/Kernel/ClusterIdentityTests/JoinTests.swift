@@ -14,6 +14,8 @@ import Testing
 
 @testable import Encodings
 
+@testable import SocketSupport
+
 @testable import State
 
 @testable import TLS
@@ -22,8 +24,11 @@ import Testing
 struct JoinTests {
     let cluster: TestCluster
     let key: PrivateKey
+    private let closedPort: ReservedPort
+    private var unreachable: NodeAddress { .of("127.0.0.1:\(closedPort.number)") }
 
     init() throws {
+        closedPort = try ReservedPort()
         cluster = try TestCluster()
         key = try PrivateKey.generateP256()
     }
@@ -81,9 +86,7 @@ struct JoinTests {
     @Test("the next member is asked when one cannot be reached or is no member")
     func severalAddresses() async throws {
         let token = try cluster.makeToken()
-        let closed = try await TestListener.member(cluster)
-        let (unreachable, babbler) = (closed.address, try await TestListener.start(tls: nil) { BabblingHandler(Array("hello\r\n".utf8)) })
-        try await closed.stop()
+        let babbler = try await TestListener.start(tls: nil) { BabblingHandler(Array("hello\r\n".utf8)) }
         let member = try await TestListener.member(cluster)
         #expect(try await join([unreachable, babbler.address, member.address], token).node == NodeID(2))
         try await babbler.stop()
@@ -248,7 +251,7 @@ struct JoinTests {
         let listener = try await TestListener.start(tls: nil) { BabblingHandler(words) }
         #expect(await refusal([listener.address], token) == .notAMember(listener.address))
         try await listener.stop()
-        #expect(await refusal([listener.address], token) == .unreachable(listener.address))
+        #expect(await refusal([unreachable], token) == .unreachable(unreachable))
         #expect(await refusal([], token) == .noAddress)
     }
 

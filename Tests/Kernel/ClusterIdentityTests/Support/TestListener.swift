@@ -49,7 +49,7 @@ final class TestListener: Sendable {
     /// A member of the cluster that lets nodes join.
     static func member(
         _ cluster: TestCluster, service: (any JoinService)? = nil, credential: Credential? = nil, throttle: JoinThrottle = JoinThrottle(),
-        requestTimeout: TimeAmount = .seconds(10)
+        requestTimeout: TimeAmount = .minutes(2)
     ) async throws -> TestListener {
         // As in a cluster: the listener of the links, which serves the join without a client certificate.
         let tls = try TLSContext.peer(

@@ -104,8 +104,10 @@ struct ExchangeTests {
     @Test("a message for a node that is no peer is dropped, and one for a peer that is not there is counted")
     func nobody() async throws {
         let node = try await TestNode.start(1)
-        try await shuttingDown([node]) {
-            try await node.setPeers([NodeID(2): PeerAddress(host: "127.0.0.1", port: 1)])
+        let stopped = try await TestNode.start(2)
+        await stopped.transport.shutdown()
+        try await shuttingDown([node, stopped]) {
+            try await node.setPeers([stopped])
             try await node.send([.retire(generation: 1), .retire(generation: 2)], to: 2)
             try await node.send(.retire(generation: 3), to: 9)
             #expect(try await node.statistics(2)?.counters.framesDropped == 2)

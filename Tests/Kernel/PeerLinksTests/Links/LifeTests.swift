@@ -1,3 +1,4 @@
+import Glibc
 import NIOCore
 import Raft
 import Testing
@@ -8,24 +9,31 @@ import Testing
 
 @testable import TLS
 
+/// Ends an exit test without OpenSSL's exit handler, which frees what the event loops may still use.
+func exitWithoutCleanup() -> Never { _exit(EXIT_SUCCESS) }
+
 @Suite("The life of links", .timeLimit(.minutes(5)))
 struct LifeTests {
     @Test("after the other side's restart on the same port both links come back, and messages flow")
-    func restart() async throws {
-        let first = try await TestNode.start(1)
-        let second = try await TestNode.start(2)
-        try await shuttingDown([first]) {
-            try await first.setPeers([second])
-            await eventually("up") { await first.isFullyUp(2) }
-            await second.transport.shutdown()
-            await eventually("down") { !first.recorder.isUp(2) }
-            let again = try await TestNode.start(2, port: second.port)
-            try await shuttingDown([again]) {
-                await eventually("up again") { await first.isFullyUp(2) }
-                #expect(first.recorder.changes(2) == [true, false, true])
-                try await first.send(.retire(generation: 5), to: 2)
-                await eventually("it arrives") { again.recorder.messages.count == 1 }
+    func restart() async {
+        // Another test's child process could inherit the listener, and keep its port in use.
+        await #expect(processExitsWith: .success) {
+            let first = try await TestNode.start(1)
+            let second = try await TestNode.start(2)
+            try await shuttingDown([first]) {
+                try await first.setPeers([second])
+                await eventually("up") { await first.isFullyUp(2) }
+                await second.transport.shutdown()
+                await eventually("down") { !first.recorder.isUp(2) }
+                let again = try await TestNode.start(2, port: second.reservedPort)
+                try await shuttingDown([again]) {
+                    await eventually("up again") { await first.isFullyUp(2) }
+                    #expect(first.recorder.changes(2) == [true, false, true])
+                    try await first.send(.retire(generation: 5), to: 2)
+                    await eventually("it arrives") { again.recorder.messages.count == 1 }
+                }
             }
+            exitWithoutCleanup()
         }
     }
 
@@ -311,20 +319,24 @@ struct LifeTests {
     }
 
     @Test("after the shutdown the port is free, and nobody is called any more")
-    func shutdown() async throws {
-        let first = try await TestNode.start(1)
-        let second = try await TestNode.start(2)
-        try await shuttingDown([first]) {
-            try await first.setPeers([second])
-            await eventually("up") { await first.isFullyUp(2) }
-            try await second.setPeers([first])
-            await eventually("up") { await second.isFullyUp(1) }
-            await second.transport.shutdown()
-            #expect(second.recorder.changes(1) == [true])
-            await second.transport.shutdown()
-            await #expect(throws: PeerTransportError.notStartable) { _ = try await second.transport.start() }
-            let again = try await TestNode.start(2, port: second.port)
-            await again.transport.shutdown()
+    func shutdown() async {
+        // Another test's child process could inherit the listener, and keep its port in use.
+        await #expect(processExitsWith: .success) {
+            let first = try await TestNode.start(1)
+            let second = try await TestNode.start(2)
+            try await shuttingDown([first]) {
+                try await first.setPeers([second])
+                await eventually("up") { await first.isFullyUp(2) }
+                try await second.setPeers([first])
+                await eventually("up") { await second.isFullyUp(1) }
+                await second.transport.shutdown()
+                #expect(second.recorder.changes(1) == [true])
+                await second.transport.shutdown()
+                await #expect(throws: PeerTransportError.notStartable) { _ = try await second.transport.start() }
+                let again = try await TestNode.start(2, port: second.reservedPort)
+                await again.transport.shutdown()
+            }
+            exitWithoutCleanup()
         }
     }
 

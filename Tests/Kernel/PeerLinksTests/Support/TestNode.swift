@@ -7,6 +7,7 @@ import Synchronization
 import Testing
 
 @testable import Crypto
+@testable import SocketSupport
 
 extension PeerLinkLimits {
     /// Waits that no slow machine reaches: what ends a link in a test is what the test does.
@@ -84,35 +85,37 @@ final class TestNode: Sendable {
     let transport: PeerTransport
     let recorder: Recorder
     let log: CapturedLog
-    let port: Int
+    /// Outlives the listener, so that peers that still call a stopped node reach no other test.
+    let reservedPort: ReservedPort
     private let loop: any EventLoop
 
-    private init(id: UInt64, transport: PeerTransport, recorder: Recorder, log: CapturedLog, port: Int, loop: any EventLoop) {
-        (self.id, self.transport, self.recorder, self.log, self.port, self.loop) = (id, transport, recorder, log, port, loop)
+    private init(id: UInt64, transport: PeerTransport, recorder: Recorder, log: CapturedLog, port: ReservedPort, loop: any EventLoop) {
+        (self.id, self.transport, self.recorder, self.log, self.reservedPort, self.loop) = (id, transport, recorder, log, port, loop)
     }
 
     static func start(
         _ id: UInt64, cluster: String = TestCluster.id, credential: Credential? = nil, authoritiesPEM: String = TestCluster.authority.certificatePEM,
-        versions: ClosedRange<UInt16> = WireFormat.versions, port: Int = 0, limits: PeerLinkLimits = .patient,
+        versions: ClosedRange<UInt16> = WireFormat.versions, port: ReservedPort? = nil, limits: PeerLinkLimits = .patient,
         additionalProtocols: [String: @Sendable (any Channel) -> EventLoopFuture<Void>] = [:]
     ) async throws -> TestNode {
         let loop = MultiThreadedEventLoopGroup.singleton.next()
         let recorder = Recorder(loop: loop)
         let log = CapturedLog()
+        let port = try port ?? ReservedPort()
         let transport = try await loop.submit {
             var configuration = PeerTransportConfiguration(
-                identity: TestCluster.identity(id, cluster: cluster), listenHost: "127.0.0.1", listenPort: port, buildVersion: "test")
+                identity: TestCluster.identity(id, cluster: cluster), listenHost: "127.0.0.1", listenPort: port.number, buildVersion: "test")
             configuration.protocolVersions = versions
             configuration.limits = limits
             return try PeerTransport(
                 configuration: configuration, credential: credential ?? TestCluster.credential(id, cluster: cluster), authoritiesPEM: authoritiesPEM,
                 additionalProtocols: additionalProtocols, eventLoop: loop, logger: log.logger(), handler: recorder)
         }.get()
-        let address = try await transport.start()
-        guard let port = address.port else { preconditionFailure("a bound socket has a port") }
+        _ = try await transport.start()
         return TestNode(id: id, transport: transport, recorder: recorder, log: log, port: port, loop: loop)
     }
 
+    var port: Int { reservedPort.number }
     var address: PeerAddress { PeerAddress(host: "127.0.0.1", port: port) }
 
     /// Runs `body` on the transport's loop.

@@ -161,16 +161,20 @@ struct SnapshotInstallTests {
     }
 
     @Test("a full disk refuses an image and leaves nothing of it", .enabled(if: SmallDisk.isAvailable, "needs the right to mount a tmpfs"))
-    func diskFull() throws {
-        let source = try StoreFixture.rich(keyring: keyring, largeValues: 20)
-        try SmallDisk.with(byteCount: 2 << 20) { disk in
-            let error = #expect(throws: SnapshotError.self) { try source.store.writeSnapshot(to: disk + "/image", attachment: []) }
-            let errno: Int32? = if case .file(let failure) = error { failure.errno } else { nil }
-            #expect(errno == ENOSPC)
-            #expect(error?.description == "cannot write '\(disk)/image': No space left on device")
-            #expect(try FileManager.default.contentsOfDirectory(atPath: disk) == [])
-            let small = try StoreFixture.rich(keyring: keyring).store.writeSnapshot(to: disk + "/image", attachment: [])
-            #expect(try SnapshotFile.verify(disk + "/image", keyring: keyring) == small)
+    func diskFull() async {
+        // Another test's child process could hold the refused image open, and with it the disk's space.
+        await #expect(processExitsWith: .success) {
+            let keyring = Keyring.forTesting()
+            let source = try StoreFixture.rich(keyring: keyring, largeValues: 20)
+            try SmallDisk.with(byteCount: 2 << 20) { disk in
+                let error = #expect(throws: SnapshotError.self) { try source.store.writeSnapshot(to: disk + "/image", attachment: []) }
+                let errno: Int32? = if case .file(let failure) = error { failure.errno } else { nil }
+                #expect(errno == ENOSPC)
+                #expect(error?.description == "cannot write '\(disk)/image': No space left on device")
+                #expect(try FileManager.default.contentsOfDirectory(atPath: disk) == [])
+                let small = try StoreFixture.rich(keyring: keyring).store.writeSnapshot(to: disk + "/image", attachment: [])
+                #expect(try SnapshotFile.verify(disk + "/image", keyring: keyring) == small)
+            }
         }
     }
 
