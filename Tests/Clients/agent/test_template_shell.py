@@ -8,6 +8,7 @@ from __future__ import annotations
 import json
 import subprocess
 from pathlib import Path
+from xml.etree import ElementTree
 
 import pytest
 import yaml
@@ -34,8 +35,19 @@ PLACES = {
     "here-document": "cat <<EOF\nA=VALUE\nEOF",
     "sh -c": 'sh -c "printf %s, VALUE"',
     "eval": "eval printf %s, VALUE",
+    "a script's double quotes": "bash -c 'printf %s, \"Bearer 'VALUE\\\"",
 }
 RARE_PLACES = {
+    "a script's single quotes": "sh -c \"printf %s, 'a \"VALUE\\'",
+    "a script's closed quotes": "bash -c 'printf %s, \"a\" 'VALUE",
+    "a script's substitution": "bash -c 'printf %s, \"$(printf %s, 'VALUE\\)\\\"",
+    "option with an operand": "bash -o errexit -c 'printf %s, 'VALUE",
+    "options around -c": "bash +x -O extglob -c -eo pipefail 'printf %s, 'VALUE",
+    "redirection before -c": "bash 2>&1 -c 'printf %s, 'VALUE",
+    "redirections in eval": "eval printf %s, 2>&1 3<&0 VALUE",
+    "redirection of both outputs": "bash <<'END'\neval printf %s, &>out VALUE; cat out\nEND",
+    "trap": "trap 'printf %s, 'VALUE EXIT",
+    "command eval": "command eval printf %s, VALUE",
     "assignment": 'a="x VALUE"; printf %s, "$a"',
     "single-quoted assignment": "A='x VALUE.'; printf %s, \"$A\"",
     "continued line": 'printf %s, \\\n  "a VALUE"',
@@ -115,8 +127,15 @@ def test_value_is_refused_exactly_if_a_shell_would_change_it(render_values, tmp_
 
 @pytest.mark.parametrize(
     "text, parse",
-    [('run: "printf %s VALUE"', yaml.safe_load), ('{"run": "printf %s VALUE"}', json.loads)],
-    ids=["yaml", "json"],
+    [
+        ('run: "printf %s VALUE"', yaml.safe_load),
+        ('{"run": "printf %s VALUE"}', json.loads),
+        *(
+            (start + '"printf %s VALUE"', lambda text: {"run": json.loads(text.partition("=")[2])})
+            for start in ("cmd := ", "final String cmd = ")
+        ),
+    ],
+    ids=["yaml", "json", "go", "java"],
 )
 def test_string_of_another_format_takes_every_value_that_it_can_hold(render_values, tmp_path, text, parse):
     unescaped, escaped = render_values(text, text.replace("VALUE", "{{secret:NAME|shell|json-unquoted}}"))
@@ -124,6 +143,49 @@ def test_string_of_another_format_takes_every_value_that_it_can_hold(render_valu
     assert list(escaped) == VALUES
     for value, result in [*unescaped.items(), *escaped.items()]:
         assert run_shell("sh", parse(result)["run"], tmp_path) == value
+
+
+@pytest.mark.parametrize(
+    "text, parse",
+    [
+        (r"""sh -c 'printf %s "a '{{secret:NAME|shell|shell}}\"""" + "\n", str),
+        (r'run: "printf %s \"a {{secret:NAME|shell|json-unquoted}}\""', lambda text: yaml.safe_load(text)["run"]),
+        ('<a run="printf %s &quot;a {{secret:NAME|shell|xml}}&quot;"/>', lambda text: ElementTree.XML(text).get("run")),
+    ],
+    ids=["shell", "json-unquoted", "xml"],
+)
+def test_second_filter_keeps_the_check_of_the_inner_command(
+    render_values, conclave, make_secret, tmp_path, text, parse
+):
+    results, direct = render_values(text, 'printf %s "a VALUE"')
+    assert list(results) == list(direct)
+    for value, result in results.items():
+        assert run_shell("sh", parse(result), tmp_path) == "a " + quote(value)
+    done = conclave("render", "-", "--strict", input=fill_template(text, make_secret("plain")), status=1)
+    assert b"|shell adds the quotes itself" in done.stderr
+
+
+@pytest.mark.parametrize(
+    "text, parse",
+    [
+        ("sh -c 'printf %s '{{secret:NAME|shell|shell}}", str),
+        ("""["sh -c 'printf %s '{{secret:NAME|shell|shell|json-unquoted}}"]""", lambda text: json.loads(text)[0]),
+    ],
+    ids=["script", "json"],
+)
+def test_value_quoted_twice_for_a_script_gives_no_warning(conclave, make_secret, tmp_path, text, parse):
+    value = " ".join(VALUES)
+    result = conclave("render", "-", "--strict", input=fill_template(text, make_secret(value))).stdout.decode()
+    assert run_shell("sh", parse(result), tmp_path) == value
+
+
+def test_warning_for_an_assignment_prints_a_spelling_for_toml(conclave, make_secret, tmp_path):
+    spelling = 'key = "app {{secret:NAME|shell|json-unquoted}}"'
+    done = conclave("render", "-", input=fill_template(f'key="app {PLACEHOLDER}"', make_secret("plain")))
+    assert f"in TOML, write {spelling}" in done.stderr.decode()
+    value = " ".join(VALUES)
+    result = conclave("render", "-", "--strict", input=fill_template(spelling, make_secret(value))).stdout.decode()
+    assert run_shell("sh", 'app() { printf %s "$1"; }; ' + json.loads(result.partition("=")[2]), tmp_path) == value
 
 
 # A mistake, the spelling that its warning prints, and a script with that spelling in place of ADVICE.
@@ -134,6 +196,7 @@ ADVICE = [
     ('app "${B:-VALUE}"', 'A=VALUE; app "${B:-$A}"', "ADVICE"),
     ('sh -c "app VALUE"', "sh -c 'app \"$1\"' sh VALUE", "ADVICE"),
     ("eval app VALUE", "A=VALUE; eval 'app \"$A\"'", "ADVICE"),
+    ("trap 'app 'VALUE EXIT", "A=VALUE; trap 'app \"$A\"' EXIT", "(ADVICE)"),
     ("sh <<EOF\napp VALUE\nEOF", "<<'EOF'", "sh ADVICE\napp VALUE\nEOF"),
     ("cat <<EOF\nVALUE\nEOF", "A=VALUE above it and write ${A}", "A=VALUE\ncat <<EOF\n${A}\nEOF"),
     ("a=`app VALUE`", "$(...)", 'a=$(app VALUE); app "$a"'),

@@ -109,9 +109,9 @@ struct TemplateTests {
         for text in texts { #expect(diagnostics(text, filter: filter).isEmpty, "\(text)") }
     }
 
-    private func refusesVariables(_ text: String, after filter: TemplateFilter? = nil) -> Bool {
+    private func refusesVariables(_ text: String, after filters: [TemplateFilter] = []) -> Bool {
         let outline = text.replacing("VALUE", with: "\0").utf8.map { $0 == 0 ? Placement.marker : $0 }
-        return Placement.scan(outline[...], for: .shell, after: filter).values.contains { $0.forbidden.contains("$a") }
+        return Placement.scan(outline[...], for: .shell, after: filters).values.contains { $0.forbidden.contains("$a") }
     }
 
     private static let expandingPositions: [String] = [
@@ -152,13 +152,14 @@ struct TemplateTests {
 
     @Test("only a second shell filter protects a value from a second evaluation", arguments: TemplateFilter.allCases)
     func quotedTwice(filter: TemplateFilter) {
-        #expect(refusesVariables("eval app VALUE", after: filter) == (filter != .shell))
+        #expect(refusesVariables("eval app VALUE", after: [filter]) == (filter != .shell))
     }
 
     private static let nearMisses: [String] = [
         "secret db#p", " secret db | yaml ", "secretsmanager:db", "secert:db", "secret/db",
         "ssm /a/b", "\nsecret:db", "arn:aws:secretsmanager:r:1:secret:db", " with secret \"db\" ",
         "- $a := secret (print $b) -", " (secret \"db\").Data ", " op://prod/db/password ", "vault:secret/db#p",
+        " .Data.data.password | toJSON ",
         ".NAME", " tojson .API_KEY ", "- .S3_KEY | quote ", "\u{A0}secret:db",
     ]
 

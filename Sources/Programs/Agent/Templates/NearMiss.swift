@@ -35,6 +35,8 @@ enum NearMiss {
             self = .misspelledPlaceholder
         } else if let tool = Self.tool(withPrefixOf: content) ?? Self.tool(withFunctionIn: content) {
             self = .foreignReference(tool: tool)
+        } else if content.starts(with: ".Data.data.".utf8) {
+            self = .foreignReference(tool: "Vault")
         } else if Self.isDopplerReference(content) {
             self = .foreignReference(tool: "Doppler")
         } else {

@@ -13,6 +13,8 @@ package struct Template: Sendable {
         let filters: [TemplateFilter]
         let line: Int
         var placement: Placement?
+        /// The filter whose output ``placement`` applies to.
+        var checkedFilterIndex = 0
     }
 
     enum Part: Sendable {
@@ -96,18 +98,19 @@ package struct Template: Sendable {
         }
         do throws(InvalidValue) {
             if placeholder.filters.isEmpty { try TemplateFilter.requireText(value, allowsNUL: false) }
-            for filter in placeholder.filters {
+            for (index, filter) in placeholder.filters.enumerated() {
                 value = try filter.apply(to: value)
                 guard value.count <= Self.byteCountMax else {
                     throw InvalidValue("becomes \(Self.tooLargeText); use fewer filters")
                 }
-            }
-            switch placeholder.placement {
-            case .forbids(let texts, let reason) where value.contains(anyOf: texts): throw InvalidValue(reason)
-            case .suspect(let reason, let forbidden) where value.contains(anyOf: forbidden):
-                let advice = placeholder.filters.last == .shell ? "|shell \(reason)" : "use |shell, outside of quotes"
-                throw InvalidValue("has shell syntax that would take effect here: \(advice)")
-            default: break
+                guard index == placeholder.checkedFilterIndex else { continue }
+                switch placeholder.placement {
+                case .forbids(let texts, let reason) where value.contains(anyOf: texts): throw InvalidValue(reason)
+                case .suspect(let reason, let forbidden) where value.contains(anyOf: forbidden):
+                    let advice = filter == .shell ? "|shell \(reason)" : "use |shell, outside of quotes"
+                    throw InvalidValue("has shell syntax that would take effect here: \(advice)")
+                default: break
+                }
             }
         } catch { throw ClientFailure("\(location): the value of '\(placeholder.reference)' \(error.reason)") }
         return value

@@ -47,7 +47,8 @@ struct TemplateParser {
     }
 
     /// Gives each placeholder its ``Placement``, rejects the invalid ones, and warns of the suspect ones. The last
-    /// filter decides, since its output is what the program reads.
+    /// filter decides, since its output is what the program reads. If it only escapes the output of `shell` for a
+    /// string, the command in that string counts too.
     private mutating func checkingPlacements(of parts: [Template.Part]) throws(InvalidValue) -> [Template.Part] {
         var outline: [UInt8] = []
         var markers: [(part: Int, offset: Int, placeholder: Template.Placeholder)] = []
@@ -61,13 +62,24 @@ struct TemplateParser {
         }
         var parts = parts
         var placements: [[TemplateFilter]: [Int: Placement]] = [:]
+        var stringPlacements = placements
         for (index, offset, var placeholder) in markers {
             guard let filter = placeholder.filters.last else { continue }
-            let lastFilters = Array(placeholder.filters.suffix(2))
-            if placements[lastFilters] == nil {
-                placements[lastFilters] = Placement.scan(outline[...], for: filter, after: lastFilters.dropLast().last)
+            var filters = placeholder.filters
+            if placements[filters] == nil {
+                placements[filters] = Placement.scan(outline[...], for: filter, after: filters.dropLast())
+                if filter == .jsonUnquoted || filter == .xml, filters.dropLast().last == .shell {
+                    stringPlacements[filters] = ShellScanner.scanStrings(in: outline[...], after: filters.dropLast(2))
+                }
             }
-            placeholder.placement = placements[lastFilters]?[offset]
+            placeholder.placement = placements[filters]?[offset]
+            if placeholder.placement == nil, let placement = stringPlacements[filters]?[offset] {
+                placeholder.placement = placement
+                filters.removeLast()
+            }
+            // The backslashes that a second `shell` adds are not the value's.
+            while filters.suffix(2) == [.shell, .shell] { filters.removeLast() }
+            placeholder.checkedFilterIndex = filters.count - 1
             line = placeholder.line
             switch placeholder.placement {
             case .invalid(let reason): throw InvalidValue("|\(filter.rawValue) \(reason)")
@@ -76,10 +88,11 @@ struct TemplateParser {
                     outline[(offset + 1)...].first == quote
                 {
                     throw InvalidValue(
-                        "|\(filter.rawValue) adds the quotes itself; remove those around the placeholder")
+                        "|\(filter.rawValue) adds the quotes itself; remove those around the placeholder"
+                            + (filter == .shell ? ", and use |json or |yaml if no shell reads it" : ""))
                 }
                 let consequence = forbidden.isEmpty ? "" : "; otherwise a later value may be refused"
-                warnings.append((line, "|\(filter.rawValue) \(reason)\(consequence)"))
+                warnings.append((line, "|\(filters[placeholder.checkedFilterIndex].rawValue) \(reason)\(consequence)"))
             case .forbids, nil: break
             }
             parts[index] = .placeholder(placeholder)

@@ -1,5 +1,6 @@
 /// Recognizes the strings of a line that is no shell command: `key: "..."`, `- "..."`, `["...", "..."]`,
-/// `key = "..."`, `call("...")` or `<tag key="...">`. Their reader expands nothing, and hands the text to a shell.
+/// `key = "..."`, `call("...")` or `<tag key="...">`. Their reader hands the text to a shell. What it expands
+/// first, like `$` in Compose, Perl, PHP or HCL, is not checked.
 ///
 /// Reading stops at the first word that may start a command, so the quotes in `run: echo "..."` remain the shell's.
 struct ConfigLine {
@@ -24,6 +25,9 @@ struct ConfigLine {
 
         /// The text that a shell gets. It has the same placeholders as ``content``.
         var unescaped: Placement.Outline {
+            if isXML {
+                return content.replacing("&quot;".utf8, with: "\"".utf8).replacing("&apos;".utf8, with: "'".utf8)
+            }
             guard hasEscapes else { return content }
             var bytes: [UInt8] = []
             var rest = content
@@ -43,6 +47,7 @@ struct ConfigLine {
     /// Words that may precede data in a program or a Dockerfile.
     private static let introducers: Set = [
         "const", "let", "var", "local", "return", "await", "CMD", "ENTRYPOINT", "HEALTHCHECK", "RUN",
+        "String", "string", "val", "auto", "final", "static", "private", "protected", "public",
     ]
 
     private(set) var strings: [QuotedString] = []
@@ -109,6 +114,8 @@ struct ConfigLine {
         defer { rest = after }
         if after.starts(with: ":"), after.dropFirst().first?.isWhitespace != false {
             startEntry()
+        } else if following.starts(with: ":=".utf8) {
+            syntax = .data
         } else if after.first?.isBlank == true, following.starts(with: "= ".utf8), !hasBracket || syntax == .data {
             syntax = .data
         } else if after.starts(with: "("), !ShellWords.keywords.contains(name), name != "time",

@@ -51,11 +51,11 @@ enum Placement: Sendable {
     }
 
     /// - Returns: The placements by index in the outline, supposing that every placeholder ends with these filters.
-    static func scan(_ outline: Outline, for filter: TemplateFilter, after previousFilter: TemplateFilter? = nil)
+    static func scan(_ outline: Outline, for filter: TemplateFilter, after previousFilters: [TemplateFilter] = [])
         -> [Int: Placement]
     {
         switch filter {
-        case .shell: ShellScanner.scan(outline, after: previousFilter)
+        case .shell: ShellScanner.scan(outline, after: previousFilters)
         case .yaml: YAMLScanner.scan(outline)
         case .json: JSONStringScanner.scan(outline)
         case .xml: XMLScanner.scan(outline)

@@ -27,8 +27,8 @@ struct ShellScanner {
     private static let depthMax = 4
 
     private let text: Placement.Outline
-    /// The filter before `shell`, whose output a second evaluation reads.
-    private let previousFilter: TemplateFilter?
+    /// The filters before `shell`, whose output a second evaluation reads.
+    private let previousFilters: [TemplateFilter]
     private let depth: Int
     /// Whether the whole text is known to be for a shell.
     private let isScript: Bool
@@ -45,6 +45,8 @@ struct ShellScanner {
     private var isAtWordStart = true
     private var isAtCommandStart = true
     private var placements: [Int: Placement] = [:]
+    /// The placements in the commands that strings of another format hold, without those strings' own limits.
+    private var stringPlacements: [Int: Placement] = [:]
     private lazy var lines = Set(text.lines)
 
     private var words: ShellWords {
@@ -52,8 +54,16 @@ struct ShellScanner {
         _modify { yield &wordLists[wordLists.count - 1] }
     }
 
-    static func scan(_ outline: Placement.Outline, after previousFilter: TemplateFilter?) -> [Int: Placement] {
-        ShellScanner(scanning: outline, after: previousFilter, depth: 0, in: nil).placements
+    static func scan(_ outline: Placement.Outline, after previousFilters: [TemplateFilter]) -> [Int: Placement] {
+        ShellScanner(scanning: outline, after: previousFilters, depth: 0, in: nil).placements
+    }
+
+    /// Scans the commands in strings of another format, for a `shell` filter whose output is escaped for the string.
+    static func scanStrings(in outline: Placement.Outline, after filters: [TemplateFilter]) -> [Int: Placement] {
+        ShellScanner(scanning: outline, after: filters, depth: 0, in: nil).stringPlacements.mapValues {
+            // The string's reader may remove the cause, such as a CR.
+            if case .invalid(let reason) = $0 { .suspect(reason: reason) } else { $0 }
+        }
     }
 
     /// For a filter that escapes nothing for a shell: in lines that a shell reads, the value must not expand.
@@ -85,10 +95,10 @@ struct ShellScanner {
         return ["=\"", "='"].contains { afterName.starts(with: $0.utf8) }
     }
 
-    private init(scanning outline: Placement.Outline, after filter: TemplateFilter?, depth: Int, in start: Context?) {
+    private init(scanning outline: Placement.Outline, after filters: [TemplateFilter], depth: Int, in start: Context?) {
         allowsApostrophes = !outline.starts(with: "#!".utf8)
         isScript = start != nil || Self.hasShellShebang(outline)
-        previousFilter = filter
+        previousFilters = filters
         self.depth = depth
         text = outline
         rest = outline
@@ -109,7 +119,7 @@ struct ShellScanner {
                 forbidden: ShellSyntax.unquoted)
             return Dictionary(uniqueKeysWithValues: part.markers.map { ($0, placement) })
         }
-        return ShellScanner(scanning: part, after: previousFilter, depth: depth + 1, in: start).placements
+        return ShellScanner(scanning: part, after: previousFilters, depth: depth + 1, in: start).placements
     }
 
     /// Consumes the start of the line if it has strings of another format, such as YAML.
@@ -130,6 +140,7 @@ struct ShellScanner {
             let command = string.unescaped
             let inner = scanNested(command)
             for (index, innerIndex) in zip(string.content.markers, command.markers) {
+                stringPlacements[index] = inner[innerIndex]
                 placements[index] = Self.nest(inner[innerIndex], in: string.placement)
             }
             if string.hasEscapes { placements.merge(Placement.escapedMarkers(in: string.content)) { $1 } }
@@ -149,6 +160,7 @@ struct ShellScanner {
             let placement = placement(in: context)
             placements[rest.startIndex - 1] = placement
         }
+        if words.isInScript { followScript(byte, in: context) }
         if byte == "\\", context != .singleQuotes {
             if rest.first == Placement.marker { placements[rest.startIndex] = .afterBackslash }
             if !rest.starts(with: "\n") { isAtWordStart = false }
@@ -181,11 +193,38 @@ struct ShellScanner {
     }
 
     private mutating func followWords(_ byte: UInt8) {
+        // `>&`, `<&`, `>|` and `&>` are redirections.
+        if byte.isOne(of: "&|"), previousByte?.isOne(of: "<>") == true { return }
+        if byte == "&", rest.starts(with: ">") { return }
         if byte.isOne(of: "\n;&|") { return words.endCommand() }
         guard isAtWordStart, !byte.endsShellWord, byte != "\\" || !rest.starts(with: "\n") else { return }
         let word = text[(rest.startIndex - 1)...].prefix { !$0.endsShellWord }
-        let isRedirection = textBefore.last { !$0.isBlank }?.isOne(of: "<>") == true
+        let isRedirection = textBefore.last { !$0.isOne(of: " \t&|") }?.isOne(of: "<>") == true
         for index in words.startWord(word, isRedirection: isRedirection) { placements[index] = ShellWords.arithmetic }
+    }
+
+    /// Collects the text that a second evaluation reads. A `_` stands for a value that the first shell inserts.
+    private mutating func followScript(_ byte: UInt8, in context: Context) {
+        let unknown = UInt8(ascii: "_")
+        switch (context, byte) {
+        case (.expansion, _), (.arithmetic, _): break
+        case (.commands, "'"), (.commands, "\""), (.singleQuotes, "'"), (.dollarQuotes, "'"), (.doubleQuotes, "\""):
+            break
+        case _ where byte == Placement.marker: words.script.append(unknown)
+        case (.singleQuotes, _): words.script.append(byte)
+        case (_, "\\"):
+            guard let next = rest.first, next != "\n" else { return }
+            if case .doubleQuotes = context, !next.isOne(of: "$`\"\\") { words.script.append(byte) }
+            words.script.append(next)
+        default: words.script.append(byte.isOne(of: "$`") ? unknown : byte)
+        }
+    }
+
+    /// Scans the script of `eval`, `trap` or `sh -c` up to and including the current placeholder.
+    private func scanScript() -> ShellScanner? {
+        guard words.isInScript, depth < Self.depthMax else { return nil }
+        let script = Array("#!/bin/sh\n".utf8) + words.script + [Placement.marker]
+        return ShellScanner(scanning: script[...], after: previousFilters.dropLast(), depth: depth + 1, in: nil)
     }
 
     private mutating func placement(in context: Context) -> Placement? {
@@ -195,6 +234,9 @@ struct ShellScanner {
                 return .invalid(
                     reason:
                         "ends a line with CRLF, and a shell would add the CR to the value; save the template with LF")
+            }
+            if previousFilters.last == .shell, let script = scanScript() {
+                return script.placements[script.text.endIndex - 1]
             }
             let syntax = scriptSyntax
             return words.placeMarker(at: rest.startIndex - 1, scriptSyntax: syntax)
@@ -225,15 +267,21 @@ struct ShellScanner {
             ? words.scriptAdvice
             : "close the quotes around it, like \(quote)a \(quote){{secret:NAME|shell}}\(quote) b\(quote), "
                 + "with |shell|shell in a command for ssh or su"
+        let tomlAdvice = #"; in TOML, write key = "app {{secret:NAME|shell|json-unquoted}}", with spaces around ="#
         return .suspect(
-            reason: "adds the quotes itself, and inside other quotes a shell could run the value; " + advice,
+            reason: "adds the quotes itself; inside other quotes, they may reach the program, "
+                + "and a shell could run the value; " + advice
+                + (!isScript && words.isInAssignment ? tomlAdvice : ""),
             forbidden: forbidden)
     }
 
     /// What `eval` or `sh -c` interprets at this placeholder, after the first shell has removed the filter's quotes.
     private var scriptSyntax: [String] {
-        guard words.isInScript, previousFilter != .shell else { return [] }
-        if previousFilter?.addsQuotes == true { return ShellSyntax.expansions }
+        guard words.isInScript, previousFilters.last != .shell else { return [] }
+        let innerContext = scanScript().flatMap { $0.words.isInScript ? nil : $0.contexts.last }
+        if innerContext == .singleQuotes { return [ShellSyntax.singleQuote] }
+        if previousFilters.last?.addsQuotes == true { return ShellSyntax.expansions }
+        if case .doubleQuotes = innerContext { return ShellSyntax.inDoubleQuotes + ShellSyntax.finalBackslashes }
         let previous = textBefore.last { !$0.isOne(of: "'\"") }
         if previous?.isBlank == true { return words.unquotedSyntax + ShellSyntax.atWordStart }
         return words.unquotedSyntax + (previous == UInt8(ascii: "=") ? ShellSyntax.homeDirectories : [])

@@ -16,6 +16,11 @@ enum ShellSyntax {
     static let unquoted = expansions + " \t\n;&|<>()\\\"".map { String($0) }
     static let braceExpansions = [",", ".."].map { "{\(Placement.anyText)\($0)\(Placement.anyText)}" }
 
+    /// A single quote in the value, as the filter writes it.
+    static let singleQuote = #"'\''"#
+    /// A backslash before the filter's closing quote. The one in ``singleQuote`` does not match.
+    static let finalBackslashes: [String] = (UInt8(1)..<128).filter { $0 != "'" }.map { "\(Unicode.Scalar($0))\\'" }
+
     /// A home directory at the start of the value, which follows the filter's opening quote.
     static let homeDirectories = ["'~'", "'~/"]
     static let atWordStart = homeDirectories + ["'#", "'*'"]

@@ -3,7 +3,7 @@
 struct ShellWords {
     private enum State {
         case commandStart, argument
-        /// After the name of a shell, after its `-c`, and in the word that `-c` runs.
+        /// After the name of a shell, after its `-c` or after `trap`, and in the word that these run.
         case shellOptions, beforeScript, script
         case eval, letArguments
         /// In `[[ ... ]]`: anywhere, after an arithmetic operator, and in its right operand.
@@ -21,11 +21,15 @@ struct ShellWords {
     static let keywords: Set = ["if", "then", "elif", "else", "while", "until", "do", "!", "{", "-"]
     private static let arithmeticOperators: Set = ["-eq", "-ne", "-lt", "-le", "-gt", "-ge", "-v"]
 
+    /// The text so far that is evaluated a second time, without the first shell's quotes.
+    var script: [UInt8] = []
+
     private var state = State.commandStart
     /// The placeholders in the current word, without those in its command substitutions.
     private var markers: [Int] = []
     private var previousWord = ""
-    private var isInAssignment = false
+    private var isInTrap = false
+    private(set) var isInAssignment = false
     /// Whether the current word follows a `<` or `>`, so that it is no argument.
     private var isInRedirection = false
     /// Whether the current word is a placeholder that holds the script itself, as in `sh -c VALUE`.
@@ -36,7 +40,8 @@ struct ShellWords {
     private var isInTest: Bool { [.test, .beforeOperand, .operand].contains(state) }
 
     var scriptAdvice: String {
-        state == .eval
+        if isInTrap { return #"assign it to a variable: A={{secret:NAME|shell}}; trap 'app "$A"' EXIT"# }
+        return state == .eval
             ? #"assign it to a variable: A={{secret:NAME|shell}}; eval 'app "$A"'"#
             : #"pass it as "$1": sh -c 'app "$1"' sh {{secret:NAME|shell}}"#
     }
@@ -71,6 +76,8 @@ struct ShellWords {
         isInAssignment = isAssignment && (state == .commandStart || previousWord == "eval")
         isInRedirection = isRedirection
         isWholeScript = bytes.elementsEqual([Placement.marker]) && (state == .beforeScript || previousWord == "eval")
+        if state != .eval { script = [] }
+        if state == .commandStart { isInTrap = word == "trap" }
         state = state(in: word, isAssignment: isAssignment)
         return []
     }
@@ -81,11 +88,16 @@ struct ShellWords {
         return switch state {
         case _ where isInScript:
             .suspect(
-                reason: "cannot protect a value that eval or sh -c reads a second time; " + scriptAdvice,
+                reason: "cannot protect a value that \(isInTrap ? "trap" : "eval or sh -c") reads a second time; "
+                    + scriptAdvice,
                 forbidden: isWholeScript ? [] : scriptSyntax)
         case .operand, .letArguments: Self.arithmetic
         default: nil
         }
+    }
+
+    private static func isOption(_ word: String, withOneOf letters: String) -> Bool {
+        word.utf8.first?.isOne(of: "-+") == true && !word.hasPrefix("--") && word.contains { letters.contains($0) }
     }
 
     private func state(in word: String, isAssignment: Bool) -> State {
@@ -93,9 +105,14 @@ struct ShellWords {
         case .eval, .letArguments, .array: return state
         case .beforeOperand: return .operand
         case .test, .operand: return word == "]]" ? .argument : .test
-        case .beforeScript: return word.hasPrefix("-") ? .beforeScript : .script
-        case .shellOptions where word.hasPrefix("-") || word == "pipefail":
-            return word.contains("c") && !word.hasPrefix("--") ? .beforeScript : .shellOptions
+        case .shellOptions, .beforeScript:
+            let isOperand =
+                Self.isOption(previousWord, withOneOf: "oO") || ["--rcfile", "--init-file"].contains(previousWord)
+            // A number is the file descriptor of a redirection.
+            if isOperand || isInRedirection || Int(word) != nil { return state }
+            if Self.isOption(word, withOneOf: "c") { return .beforeScript }
+            if word.hasPrefix("-") || word.hasPrefix("+") { return state }
+            if state == .beforeScript { return .script }
         default: break
         }
         if word == "[[" { return .test }
@@ -103,6 +120,8 @@ struct ShellWords {
         guard state == .commandStart else { return .argument }
         // A command may follow a key, as in YAML or a Procfile.
         if isAssignment || Self.keywords.contains(word) || (word.hasSuffix(":") && word != ":") { return .commandStart }
+        if ["command", "builtin", "time", "-p", "--"].contains(word) { return .commandStart }
+        if isInTrap { return .beforeScript }
         return word == "eval" ? .eval : word == "let" ? .letArguments : .argument
     }
 }
