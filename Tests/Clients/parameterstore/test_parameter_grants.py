@@ -19,6 +19,7 @@ from support.keys import outcome, user
 from support.manual import Terminal, blocks
 from support.marks import LONG
 from support.node import ACCOUNT, new_name
+from support.operator import conclave
 from support.regions import AWAY
 from support.sign_in_roles import provider  # noqa: F401
 from support.standby import standby  # noqa: F401
@@ -160,6 +161,40 @@ def test_policy_in_the_error_allows_the_deletion(node, is_batch):
     iam.put_user_policy(UserName=user_name, PolicyName="deny", PolicyDocument=deny)
     with pytest.raises(ClientError, match=r"explicit deny.* ask an administrator\.$"):
         delete(other)
+
+
+@pytest.mark.parametrize("limit", ["permissions boundary", "session policy"])
+def test_error_prints_no_policy_if_a_limit_refuses_the_deletion(node, limit):
+    iam, role = node.client(service="iam"), new_name("role")
+    allow = {"Effect": "Allow", "Action": "ssm:*", "Resource": "*"}
+    document = policy({**allow, "Condition": {"BoolIfExists": {"conclave:RemovesProtection": "false"}}})
+    caller = user(node)
+    trust = policy({"Effect": "Allow", "Action": "sts:AssumeRole", "Principal": {"AWS": caller.arn}})
+    arn = iam.create_role(RoleName=role, AssumeRolePolicyDocument=trust)["Role"]["Arn"]
+    iam.put_role_policy(RoleName=role, PolicyName="all", PolicyDocument=policy(allow))
+    if limit == "permissions boundary":
+        boundary = iam.create_policy(PolicyName=role, PolicyDocument=document)["Policy"]["Arn"]
+        iam.put_role_permissions_boundary(RoleName=role, PermissionsBoundary=boundary)
+    session = client_with_credentials(node, caller.credentials, "sts").assume_role(
+        RoleArn=arn, RoleSessionName="job", **({"Policy": document} if limit == "session policy" else {})
+    )
+    ssm = client_with_credentials(node, session["Credentials"], "ssm")
+    with pytest.raises(ClientError, match=rf"no {limit} allows.* ask an administrator\.$"):
+        ssm.delete_parameter(Name=new_parameter(node, KeyId=create_key(node)))
+
+
+def test_error_advises_a_person_to_use_a_separate_role(node, provider):
+    team, role = new_name("team"), new_name("role")
+    put_grant(node, Team=team, Right="write", Pattern="ssm:/w/*")
+    person = Person(node, provider, team)
+    name = new_parameter(node, KeyId=create_key(node))
+    with pytest.raises(ClientError, match="add this policy to a separate role") as refusal:
+        person.login.client("ssm").delete_parameter(Name=name)
+    command, _, document = str(refusal.value).rpartition("(conclave ")[2].partition("): ")
+    done = conclave(*command.replace("GROUP", team).replace("ROLE", role).split(), **node.client_environment())
+    assert done.returncode == 0, done.stderr
+    node.client(service="iam").put_role_policy(RoleName=role, PolicyName="delete", PolicyDocument=document)
+    person.sign_in(role).login.client("ssm").delete_parameter(Name=name)
 
 
 def test_policy_on_the_upgrade_page_allows_the_deletion(node, tmp_path):

@@ -78,8 +78,8 @@ extension Call {
         let action = Action(endpoint.action)
         guard let refusal = try check.refusal(of: action) else { return }
         let protection = "the \(record.hasCustomerKey ? "KMS key" : "tag") that limits who may read"
-        // No policy overrides a Deny.
-        guard Action.deletions.contains(action), try !check.isDenied(action) else {
+        // An added policy overrides no Deny, permissions boundary or session policy.
+        guard Action.deletions.contains(action), refusal.contains("because no identity-based policy allows") else {
             throw APIError(
                 .accessDenied,
                 "\(refusal). The call would remove \(protection) this parameter (conclave:RemovesProtection); "
@@ -90,7 +90,9 @@ extension Call {
             + #""Action":["ssm:DeleteParameter","ssm:DeleteParameters"],"#
             + #""Resource":"\#(record.id.arn(in: store.scope))"}}"#
         let holder =
-            principal.isRoleSession ? "your role (never to conclave-people, which all people share)" : "the user"
+            principal.arn.contains(":assumed-role/conclave-people/")
+            ? "a separate role that you then sign in to (conclave sign-in grant --group GROUP --role ROLE)"
+            : principal.isRoleSession ? "your role" : "the user"
         throw APIError(
             .accessDenied,
             "\(refusal). A --write grant cannot delete this parameter (conclave:RemovesProtection), since creating it "
