@@ -84,7 +84,7 @@ def test_sops_encrypts_and_decrypts(node, run, tmp_path, value):
 
 
 @pytest.mark.timeout(600)
-@LONG
+@pytest.mark.real
 def test_terraform_creates_and_destroys_a_key(node, sm, tmp_path, name):
     terraform = terraform_for(node, "kms.tf", tmp_path)
     kms = node.client(service="kms")

@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from support.marks import LONG
+from support.marks import IS_LONG, LONG
 from support.node import Node
 from support.parameters import RawSSM, all_pages, new_path, parameter_filter, put, tag_list
 from support.refusals import refusal, too_large, too_small
@@ -232,9 +232,10 @@ def test_invalid_page_tokens_and_sizes_are_rejected(ssm, root):
 @LONG
 @pytest.mark.timeout(1800)
 def test_page_latency_does_not_grow_with_the_parameter_count(own_node):
+    total = ADVANCED_TIER_MAX if IS_LONG else 20_000
     store = RawSSM(own_node)
     store.put_all([f"/few/{number:06d}" for number in range(20)])
-    store.put_all([f"/many/deep/{number:06d}" for number in range(ADVANCED_TIER_MAX)], Tier="Advanced")
+    store.put_all([f"/many/deep/{number:06d}" for number in range(total)], Tier="Advanced")
 
     def timed(**members: Any) -> tuple[float, Any]:
         began = time.monotonic()
@@ -247,11 +248,11 @@ def test_page_latency_does_not_grow_with_the_parameter_count(own_node):
     while not ratios or token:
         seconds, page = timed(Path="/many", Recursive=True, **token)
         # Alternate between the large and the small path, so that both are timed under the same machine load.
-        if count < 1_000 or count >= ADVANCED_TIER_MAX - 1_000:
+        if count < 1_000 or count >= total - 1_000:
             ratios.append(seconds / timed(Path="/few")[0])
         count += len(page["Parameters"])
         token = {"NextToken": page["NextToken"]} if "NextToken" in page else {}
-    assert count == ADVANCED_TIER_MAX
+    assert count == total
     assert max(median(ratios[:100]), median(ratios[100:])) < 3
     # A call must not scan all parameters, whether they are in deeper levels or a filter matches none of them.
     assert store.call("GetParametersByPath", Path="/many") == {"Parameters": []}

@@ -10,7 +10,7 @@ import pytest
 
 from support.cluster import Cluster
 from support.functions import STEPS, Invocation, call, receive, register, rotation
-from support.marks import LONG, sample
+from support.marks import IS_LONG, LONG, sample
 from support.node import new_token
 from support.runner import running_runner
 from support.stages import labels
@@ -78,8 +78,8 @@ def test_each_step_runs_once_when_the_leader_is_killed(
 @pytest.mark.timeout(900)
 @LONG
 def test_each_secret_rotates_once_per_period_across_three_leader_changes(cluster: Cluster, tmp_path) -> None:
-    count = 1_000
-    period = 60
+    count = 1_000 if IS_LONG else 100
+    period = 60 if IS_LONG else 30
     function = register(cluster.leader())
     names = [f"periodic/{number}" for number in range(count)]
 

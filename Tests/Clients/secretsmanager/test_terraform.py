@@ -15,13 +15,12 @@ import pytest
 from botocore.exceptions import ClientError
 
 from support.functions import zip_archive
-from support.marks import LONG
 from support.node import Node, new_value
 from support.regions import ARRIVES_SECONDS, AWAY, Regions
 from support.terraform_cli import terraform_for
 from support.waiting import wait_for
 
-pytestmark = pytest.mark.about("iam", "secretsmanager")
+pytestmark = [pytest.mark.about("iam", "secretsmanager"), pytest.mark.real]
 
 
 @pytest.fixture
@@ -49,7 +48,6 @@ def import_blocks(state: dict) -> tuple[list[str], str]:
 
 
 @pytest.mark.timeout(900)
-@LONG
 def test_apply_update_import_and_destroy(
     node: Node, sm: Any, terraform: Callable[..., str], name: str, tmp_path: Path
 ) -> None:
@@ -82,7 +80,6 @@ def test_apply_update_import_and_destroy(
 
 
 @pytest.mark.timeout(600)
-@LONG
 def test_function_and_rotation_apply_without_drift(node: Node, sm: Any, tmp_path: Path, name: str) -> None:
     name = name.replace("/", "-")
     terraform = terraform_for(node, "rotation.tf", tmp_path)
@@ -96,7 +93,6 @@ def test_function_and_rotation_apply_without_drift(node: Node, sm: Any, tmp_path
         node.client(service="lambda").get_function(FunctionName=name)
 
 
-@LONG
 @pytest.mark.timeout(600)
 def test_replica_blocks_apply_without_drift(tmp_path: Path, name: str) -> None:
     regions = Regions(tmp_path / "regions")
