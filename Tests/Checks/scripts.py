@@ -26,7 +26,7 @@ def is_shell(file: Path) -> bool:
 
 def conda_programs(package: str) -> Path:
     try:
-        prefix = install_packages(package)
+        prefix: Path | None = install_packages(package)
     except subprocess.CalledProcessError:
         sys.exit(f"micromamba could not fetch {package}: check that this machine reaches conda-forge.")
     if prefix is None:

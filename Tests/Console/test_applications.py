@@ -6,13 +6,13 @@ import pytest
 from company import create_company
 from looks import check_accessibility
 from playwright.sync_api import expect
+from test_environments import assert_row, copy_to, read_count, value_of
 
 from support.admin import admin_output
 from support.grants import node_with_sign_in
 from support.marks import LONG
 from support.node import ACCOUNT
 from support.sign_in import MockProvider
-from test_environments import assert_row, copy_to, read_count, value_of
 
 pytestmark = LONG
 

@@ -3,10 +3,10 @@
 import json
 
 from playwright.sync_api import expect
+from test_environments import assert_row, copy_to, create, edit, read_count, show, value_of
 
 from support.functions import policy
 from support.marks import LONG
-from test_environments import assert_row, copy_to, create, edit, read_count, show, value_of
 
 pytestmark = LONG
 ALLOW_ALL = {"Effect": "Allow", "Action": "secretsmanager:*", "Resource": "*"}

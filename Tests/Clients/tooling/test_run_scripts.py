@@ -58,7 +58,7 @@ def checkout(tmp_path: Path) -> Path:
 
 
 def run(*command: object, failures: int = 0) -> subprocess.CompletedProcess:
-    environment = plain_environment(FAILURES=str(failures))
+    environment = plain_environment(FAILURES=str(failures), CI="")
     return subprocess.run(command, env=environment, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
 
 
