@@ -21,6 +21,7 @@ def diagram(console):
     return console.active_area.get_by_role("img", name="Region ")
 
 
+@LONG
 def test_suggested_commands_work_on_a_node(console, node):
     def run():
         words = console.active_area.locator("pre").inner_text().replace("/var/lib/conclave", str(node.data)).split()

@@ -101,6 +101,7 @@ def iam(node):
     return node.client(service="iam")
 
 
+@LONG
 def test_each_finding_leads_to_its_fix(console):
     # A tenth finding appears once the rotation's retry has waited for a runner.
     console.load().sign_in().assert_text(

@@ -7,10 +7,9 @@ import pytest
 from support.marks import LONG
 from support.operator import conclave
 
-pytestmark = pytest.mark.about("audit")
+pytestmark = [pytest.mark.about("audit"), LONG]
 
 
-@LONG
 def test_empty_search_gives_hints_only_for_the_filters_used(own_node):
     def search(*options):
         done = conclave("audit", "search", "--data-dir", own_node.data, *options)
@@ -29,7 +28,6 @@ def test_empty_search_gives_hints_only_for_the_filters_used(own_node):
     assert search("--until", "1w") == "No record matches.\n"
 
 
-@LONG
 def test_malformed_secret_gets_a_warning(own_node):
     arn = "arn:aws:secretsmanager:us-east-1:123456789012:secret:db-AbCdEf"
     malformed = [arn + " ", arn + ":", arn.replace("us-east-1", ""), arn.replace("us-east-1:", ""), "arn:aws", "db "]

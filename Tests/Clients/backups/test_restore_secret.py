@@ -9,6 +9,7 @@ from typing import Any
 import pytest
 
 from support.contents import all_secrets
+from support.marks import LONG
 from support.node import MARKER, Node, new_value
 from support.operator import conclave, refusal
 from support.snapshots import restore_secret
@@ -83,6 +84,7 @@ def test_existing_secret_can_be_restored_only_under_another_name(own_node: Node,
     assert "VersionIdsToStages" not in client.describe_secret(SecretId="none")
 
 
+@LONG
 def test_failed_restore_names_the_cause(own_node: Node, snapshot: Path, make_node: Any, tmp_path: Path) -> None:
     client = own_node.client()
     client.delete_secret(SecretId="db", RecoveryWindowInDays=7)

@@ -236,6 +236,7 @@ def test_tags_keys_deletions_values_and_settings_are_listed(backup: Backup, rece
     assert "  notification receiver chat: deleted\n" in backup.restore(moment).stdout
 
 
+@LONG
 def test_long_list_is_cut_in_text_and_whole_in_json(backup: Backup) -> None:
     moment = shipped_moment(backup.node)
     iam = backup.node.client(service="iam")

@@ -59,6 +59,7 @@ def test_printed_commands_create_and_read_a_first_secret(dev: Callable[..., Dev]
     assert [path.name for path in running.scratch.iterdir() if path.name != ".aws"] == ["shown"]
 
 
+@LONG
 def test_concurrent_clusters_choose_different_ports(tmp_path: Path, request: pytest.FixtureRequest) -> None:
     def start(name: str) -> str:
         (tmp_path / name).mkdir()

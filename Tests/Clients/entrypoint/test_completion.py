@@ -16,12 +16,13 @@ from pathlib import Path
 import pytest
 
 from support.keys import new_account_root
+from support.marks import LONG
 from support.node import Node, executable, new_value
 from support.operator import conclave
 from support.programs import conda
 from support.waiting import wait_for
 
-pytestmark = pytest.mark.about("entrypoint", "kernel")
+pytestmark = [pytest.mark.about("entrypoint", "kernel"), LONG]
 
 SHELLS = ["bash", pytest.param("zsh", marks=pytest.mark.real), pytest.param("fish", marks=pytest.mark.real)]
 

@@ -45,6 +45,7 @@ def test_help_ends_with_the_example_on_one_line(words: tuple[str, ...]) -> None:
     assert re.search(r"\nOPTIONS:\n.*\n\nEXAMPLE:\n  conclave [^\n]+\n\Z", text, re.S) and "Example:" not in text, text
 
 
+@LONG
 def test_a_man_page_has_the_example_after_the_options(tmp_path: Path) -> None:
     subprocess.run(
         [sys.executable, "-B", Path(__file__).parents[3] / "Deploy/manual.py", executable(), tmp_path, "2026-01-01"],

@@ -9,6 +9,7 @@ import subprocess
 import pytest
 
 from support.agent import ROLE, cluster, pod, start  # noqa: F401
+from support.marks import LONG
 from support.node import executable, plain_environment
 from support.waiting import wait_for
 
@@ -136,6 +137,7 @@ def test_credential_process_renews_credentials_under_run_restart(home, process_s
 KEY = '"AccessKeyId": "A", "SecretAccessKey": "s3cr3t"'
 
 
+@LONG
 @pytest.mark.parametrize(
     ("line", "sentence"),
     [

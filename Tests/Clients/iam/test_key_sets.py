@@ -9,6 +9,7 @@ import json
 
 import pytest
 
+from support.marks import LONG
 from support.operator import conclave, refusal
 from support.web_identity import Platform
 
@@ -33,6 +34,7 @@ def set_keys(platform: Platform, *keys: dict, text: str | None = None):
     return conclave("access", "provider-keys", platform.arn, file, "--data-dir", platform.node.data)
 
 
+@LONG
 def test_alternative_key_encodings_are_accepted(node, platform, key):
     number = base64.urlsafe_b64decode(key["n"] + "==")
     plain = [

@@ -32,7 +32,7 @@ from support.snapshots import schedule
 from support.terminal import run_in_terminal
 from support.waiting import wait_for
 
-pytestmark = pytest.mark.about("seals", "backups", "rotation", "iam")
+pytestmark = [pytest.mark.about("seals", "backups", "rotation", "iam"), LONG]
 
 EVERYBODY = {"Effect": "Allow", "Action": "sts:AssumeRole", "Principal": {"AWS": "*"}}
 PROVIDER = {
@@ -126,7 +126,6 @@ def test_missing_key_of_the_only_seal_raises_a_critical_finding(node_with_faults
     wait_for_no_finding(node_with_faults.node, "seal-failing")
 
 
-@LONG
 def test_missing_snapshot_directory_raises_a_finding(node_with_faults: FaultyNode) -> None:
     finding = wait_for_finding(node_with_faults.node, "backup-missing", "node 1")
     assert "No such file" in finding["text"]
@@ -135,7 +134,6 @@ def test_missing_snapshot_directory_raises_a_finding(node_with_faults: FaultyNod
     wait_for_no_finding(node_with_faults.node, "backup-missing")
 
 
-@LONG
 def test_a_rotation_without_a_runner_becomes_overdue(node_with_faults: FaultyNode, tmp_path: Path) -> None:
     node = node_with_faults.node
     assert (

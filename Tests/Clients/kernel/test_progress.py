@@ -11,10 +11,11 @@ from contextlib import contextmanager, suppress
 
 import pytest
 
+from support.marks import LONG
 from support.node import Node, executable
 from support.waiting import wait_for
 
-pytestmark = pytest.mark.about("backups", "import", "audit", "kernel")
+pytestmark = [pytest.mark.about("backups", "import", "audit", "kernel"), LONG]
 
 ERASE_LINE = "\r\x1b[K"
 

@@ -22,7 +22,7 @@ from support.parameters import User, get, parameter_policy, put, statement
 from support.waiting import wait_for
 from test_awscli import AWS
 
-pytestmark = pytest.mark.about("iam", "parameterstore", "secrets")
+pytestmark = [pytest.mark.about("iam", "parameterstore", "secrets"), LONG]
 
 PARAMETER = "/app/key"
 ADVISED = ("role-open", "parameter-expires-soon")
@@ -98,7 +98,6 @@ def test_advice_includes_the_account_and_endpoint(deployment):
         assert advice.count("aws ") == advice.count(f" --endpoint-url {deployment.node.endpoint}") == 2
 
 
-@LONG
 @pytest.mark.parametrize("code", ADVISED)
 def test_pasted_advice_changes_only_its_own_account(deployment, code, tmp_path):
     node = deployment.node

@@ -27,7 +27,7 @@ from support.programs import conda, system_program
 from support.snapshots import drill
 from support.waiting import wait_for
 
-pytestmark = pytest.mark.about("kernel")
+pytestmark = [pytest.mark.about("kernel"), LONG]
 
 # The commands that create or open a node's keys or state, with their required arguments.
 NODE_COMMANDS = {
@@ -77,7 +77,6 @@ def assert_node_commands_refuse(tmp_path, monkeypatch):
     return check
 
 
-@LONG
 def test_every_command_that_takes_a_seal_key_is_a_node_command() -> None:
     def paths(command: dict, *path: str):
         if any(
@@ -91,7 +90,6 @@ def test_every_command_that_takes_a_seal_key_is_a_node_command() -> None:
     assert found == set(NODE_COMMANDS) - {"dev", "kubernetes prepare"}
 
 
-@LONG
 def test_node_commands_refuse_fips_mode(fips, assert_node_commands_refuse) -> None:
     assert_node_commands_refuse(FIPS_SENTENCE, **fips)
 
@@ -106,7 +104,6 @@ def test_node_commands_warn_of_a_fips_mode_that_has_x25519(tmp_path) -> None:
     assert done.returncode == 0 and f"Warning: {FIPS_SENTENCE}" in done.stderr, done.stderr
 
 
-@LONG
 def test_admin_commands_work_in_fips_mode_unless_they_handle_shares(own_node, fips, tmp_path) -> None:
     data = ["--data-dir", own_node.data]
     for command in ("cluster status", "cluster verify", "cluster token create", "operator seal list", "audit verify"):
@@ -125,7 +122,6 @@ def test_admin_commands_work_in_fips_mode_unless_they_handle_shares(own_node, fi
     wait_for(lambda: FIPS_SENTENCE in conclave("operator", "open", *shares, *data, **fips).stderr, 30, "the refusal")
 
 
-@LONG
 def test_clients_work_in_fips_mode(node, fips, secret, name, value, tmp_path) -> None:
     variables = {**node.client_environment(), **fips}
     assert succeed("secret", "get", name, **variables) == value
@@ -153,7 +149,6 @@ def test_a_missing_fips_provider_is_named(node, tmp_path) -> None:
         assert "its FIPS provider does not load" in refusal(conclave(*command, **variables)), command
 
 
-@LONG
 def test_listeners_prefer_post_quantum_key_exchange(openssl, tmp_path, monkeypatch) -> None:
     peer = f"127.0.0.1:{free_ports(1)[0]}"
     node = Node(tmp_path, binary=openssl.wrap(executable()), peer_address=peer)
@@ -176,7 +171,6 @@ def test_listeners_prefer_post_quantum_key_exchange(openssl, tmp_path, monkeypat
         node.end()
 
 
-@LONG
 @pytest.mark.parametrize("group", ["X25519MLKEM768", "X25519"])
 def test_client_needs_one_hello_for_new_and_old_servers(node, openssl, group, tmp_path) -> None:
     authority = Authority(tmp_path)
@@ -204,7 +198,6 @@ def compiler_errors(source: Path, *folders: Path) -> str:
     return subprocess.run(command, capture_output=True, text=True, timeout=60).stderr
 
 
-@LONG
 def test_openssl_4_deprecates_no_function_that_swift_calls(tmp_path) -> None:
     headers = conda("openssl=4.0") / "include"
     sources = [
@@ -218,7 +211,6 @@ def test_openssl_4_deprecates_no_function_that_swift_calls(tmp_path) -> None:
     assert compiler_errors(tmp_path / "uses.c", headers, REPOSITORY / "Sources/Base/COpenSSL/include") == ""
 
 
-@LONG
 def test_node_commands_and_the_build_refuse_lmdb_1(node, assert_node_commands_refuse) -> None:
     preload = {"LD_PRELOAD": str(lmdb_1() / "liblmdb.so")}
     # The optimized executable contains its LMDB, which no other library can replace.
@@ -229,7 +221,6 @@ def test_node_commands_and_the_build_refuse_lmdb_1(node, assert_node_commands_re
     assert "LMDB 1.0 is not supported" in compiler_errors(module / "shim.c", lmdb_1(), module / "include")
 
 
-@LONG
 def test_a_state_file_of_lmdb_1_is_named(own_node, tmp_path) -> None:
     library = ctypes.CDLL(str(lmdb_1() / "liblmdb.so"))
     environment = ctypes.c_void_p()

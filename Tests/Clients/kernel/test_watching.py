@@ -82,6 +82,7 @@ def test_alert_rules_pass_their_promtool_tests() -> None:
     promtool("test", "rules", WATCH / "alerts.test.yaml")
 
 
+@LONG
 def test_dashboard_queries_are_valid_promql(tmp_path: Path) -> None:
     expressions = [query.replace("$cluster", ".*").replace("$__rate_interval", "5m") for query in QUERIES]
     rules = [{"record": f"question:{number}", "expr": expression} for number, expression in enumerate(expressions)]

@@ -24,6 +24,7 @@ from support.waiting import wait_for
 pytestmark = pytest.mark.about("kubernetes")
 
 
+@LONG
 def test_the_issuer_is_registered_if_the_pods_token_has_several_audiences(own_node: Node, tmp_path: Path) -> None:
     """Pod tokens have several audiences on k3s, RKE2 and AKS."""
     provider = IdentityProvider(tmp_path, "kubernetes.test")

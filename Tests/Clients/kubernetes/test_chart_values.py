@@ -22,6 +22,7 @@ from support.chart import (
     steps,
     variables,
 )
+from support.marks import LONG
 
 pytestmark = pytest.mark.about("kubernetes")
 
@@ -177,6 +178,7 @@ def test_the_runner_is_off_or_in_its_own_namespace() -> None:
     )
 
 
+@LONG
 @pytest.mark.parametrize(
     ("values", "words"),
     [

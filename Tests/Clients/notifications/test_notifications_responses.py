@@ -15,7 +15,7 @@ from support.sign_in import enable
 from support.sign_in_roles import provider  # noqa: F401
 from support.waiting import wait_for
 
-pytestmark = pytest.mark.about("notifications")
+pytestmark = [pytest.mark.about("notifications"), LONG]
 
 THROTTLED = b"Webhook message delivery failed with error: Microsoft Teams endpoint returned HTTP error 429"
 WITHOUT_LENGTH = b"HTTP/1.0 200 OK\r\n\r\n"
@@ -57,14 +57,12 @@ def test_success_does_not_depend_on_the_end_of_the_body(own_node, receiver):
     assert "no answer" in refusal(send_test(own_node, receiver, "ops", b"HTTP/1.1 20"))
 
 
-@LONG
 def test_success_does_not_wait_for_a_body_that_never_ends(own_node, receiver):
     receiver.add_to(own_node)
     receiver.keeps_connection = True
     assert send_test(own_node, receiver, "ops", WITHOUT_LENGTH).returncode == 0
 
 
-@LONG
 def test_audit_sink_may_answer_without_a_length(make_node, tmp_path):
     authority = Authority(tmp_path)
     with running_receiver(tmp_path, authority.issue(), authority.file) as sink:
@@ -90,7 +88,6 @@ def test_error_in_the_body_of_a_chat_service_is_a_failure(own_node, receiver):
     assert send_test(own_node, receiver, "slack", response(200, b'{"success":true}')).returncode == 0
 
 
-@LONG
 def test_refused_request_is_redacted_and_blocks_no_other(own_node, receiver, provider):  # noqa: F811
     enable(own_node, provider)
     scene = OnRequest(own_node, provider)
@@ -108,7 +105,6 @@ def test_refused_request_is_redacted_and_blocks_no_other(own_node, receiver, pro
     wait_for_no_finding(own_node, "notification-refused")
 
 
-@LONG
 def test_event_that_is_refused_in_every_form_is_dropped_and_tried_again(own_node, receiver):
     receiver.refused_text = b"secret-expired"
     arn = create_expired(own_node, "old")

@@ -369,6 +369,7 @@ def test_special_characters_in_names_and_passwords_are_not_interpreted(server: S
     assert server.accepts(pending) and not server.accepts(login.with_changes(password="other"))
 
 
+@LONG
 def test_older_runner_reports_that_the_function_is_unknown(
     own_node: Node, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -13,6 +13,7 @@ import pytest
 
 from support.admin import admin_json
 from support.cluster import Cluster
+from support.marks import LONG
 from support.node import ACCOUNT, Node
 from support.operator import conclave, refusal
 from support.sign_in import (
@@ -49,6 +50,7 @@ NODE_COUNT = 3
 # -- The normal flow
 
 
+@LONG
 def test_the_profile_to_hand_out_lists_all_nodes(cluster: Cluster, first_node: Node) -> None:
     text = conclave("sign-in", "profile", "--data-dir", first_node.data).stdout
     lists = [set(nodes.split(",")) for nodes in re.findall(r"(?m)^conclave_endpoints = (.*)$", text)]

@@ -67,6 +67,7 @@ def assert_found_and_ended(node: Node, provider: ScriptedProvider, role: str, se
     ]
 
 
+@LONG
 @pytest.mark.parametrize(
     "name", ["sean.o'brien@example.org", *long_cases("jürgen@example.org", "guest_x.com#EXT#@example.org", "Ann Lee")]
 )

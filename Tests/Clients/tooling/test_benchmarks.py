@@ -6,6 +6,7 @@ import sys
 
 import pytest
 
+from support.marks import LONG
 from support.node import REPOSITORY
 
 pytestmark = pytest.mark.about("kernel")
@@ -55,6 +56,7 @@ def test_the_default_run_has_no_row_that_must_be_named():
     assert {"reads", "kill", "single-reads"} <= set(rows) and not {"soak", "million", "instructions"} & set(rows)
 
 
+@LONG
 @pytest.mark.parametrize(
     "options, message",
     [

@@ -10,11 +10,11 @@ from pathlib import Path
 import pytest
 
 from support import tally
-from support.marks import long_cases
+from support.marks import LONG, long_cases
 from support.node import REPOSITORY, plain_environment
 from support.programs import system_program
 
-pytestmark = pytest.mark.about("kernel")
+pytestmark = [pytest.mark.about("kernel"), LONG]
 
 SUITE = """
 import os, pytest
