@@ -14,10 +14,9 @@ from typing import Any, Callable, Iterator, Union
 import pytest
 
 from support.cluster import Cluster, Crashes
-from support.marks import IS_LONG
+from support.marks import IS_LONG, shard_of_name
 from support.node import MARKER, Node, new_name, new_token, new_value
 from support.programs import programs_folder
-from support.selection import shard_of_name
 
 # The folder of the node that outlives a file.
 SHARED = "session-node"

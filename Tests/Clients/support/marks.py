@@ -5,13 +5,20 @@ These are in a separate module because the benchmarks import other support modul
 
 import os
 import random
+import zlib
 
 import pytest
 
 # True under ./Tests/run NAME, --long and --all.
 IS_LONG = bool(os.environ.get("CONCLAVE_LONG"))
 LONG = pytest.mark.long
+SLICES = 8
 LISTS_OPEN_FILES = pytest.mark.skipif(os.geteuid() != 0, reason="only root may list the open files of a node")
+
+
+def shard_of_name(name, count=SLICES):
+    """Returns the shard or slice of a file. It depends on the name alone, so a new file moves no other one."""
+    return zlib.crc32(name.encode()) % count + 1
 
 
 def sample(cases, traits):

@@ -4,13 +4,12 @@ from __future__ import annotations
 
 import os
 import re
-import zlib
 from collections.abc import Generator
 from pathlib import Path
 
 import pytest
 
-from support.marks import IS_LONG
+from support.marks import IS_LONG, SLICES, shard_of_name
 
 SOURCES = Path(__file__).resolve().parents[3] / "Sources"
 PROMISES = (SOURCES.with_name("docs") / "develop/testing.md").read_text().partition("\n## Promises\n")[2]
@@ -18,7 +17,6 @@ LIVE_TEST = re.compile(r"`[\w/]+/(\w+\.py)::([^`]+)`")
 # The file and the function or case of each live test in the table of promises, and in its column for the default run.
 REQUIRED = set(LIVE_TEST.findall(PROMISES))
 PROMISED = set(LIVE_TEST.findall(" ".join(re.findall(r"^\|.*?\|(.*?)\|", PROMISES, re.MULTILINE))))
-SLICES = 8
 # A test's index in its suite, with the slow tests first.
 POSITION = pytest.StashKey[int]()
 # Valid arguments of the mark `about`: a capability, a program, or "kernel" for behaviour that all capabilities share.
@@ -106,11 +104,6 @@ def has_chosen_list(config: pytest.Config) -> bool:
 
 def suite_path(file: Path, config: pytest.Config) -> str:
     return os.path.relpath(file, config.rootpath.parent)
-
-
-def shard_of_name(name: str, count: int = SLICES) -> int:
-    """Depends on the name alone, so a new test moves no other one."""
-    return zlib.crc32(name.encode()) % count + 1
 
 
 def shard_of_test(test: pytest.Item, count: int = SLICES) -> int:

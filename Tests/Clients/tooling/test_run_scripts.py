@@ -9,8 +9,8 @@ from pathlib import Path
 
 import pytest
 
+from support.marks import SLICES
 from support.node import REPOSITORY, plain_environment
-from support.selection import SLICES
 
 pytestmark = pytest.mark.about("kernel")
 

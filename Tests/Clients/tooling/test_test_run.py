@@ -12,9 +12,9 @@ from pathlib import Path
 import pytest
 
 from support import tally
-from support.marks import LONG, sample
+from support.marks import LONG, SLICES, sample
 from support.node import REPOSITORY, plain_environment
-from support.selection import SLICES, SUBJECTS
+from support.selection import SUBJECTS
 
 pytestmark = pytest.mark.about("kernel")
 
