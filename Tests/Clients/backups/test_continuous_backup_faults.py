@@ -19,7 +19,7 @@ from support.continuous import Backup, now, start_shipping
 from support.copies import command_output
 from support.findings import wait_for_finding, wait_for_no_finding
 from support.large_accounts import in_parallel
-from support.marks import LONG
+from support.marks import IS_LONG, LONG
 from support.node import Node, executable, new_token
 from support.operator import refusal
 from support.release import previous_executable
@@ -71,6 +71,7 @@ class Writer(threading.Thread):
 def test_random_moments_after_chaos_hold_a_prefix_of_the_history(store: Store, proxy: S3Proxy, tmp_path: Path) -> None:  # noqa: F811
     seed = int(os.environ.get("CONCLAVE_SEED", "57"))
     chance = random.Random(seed)
+    early_writes, all_writes, moments = (300, 700, 20) if IS_LONG else (100, 200, 5)
     url = f"s3://{store.new_bucket()}/chaos"
     cluster = Cluster(tmp_path, options=["--snapshot-url", url, *proxy.flags]).start(3)
     backup = Backup(cluster.nodes[0], url, tmp_path, proxy.flags)
@@ -90,12 +91,12 @@ def test_random_moments_after_chaos_hold_a_prefix_of_the_history(store: Store, p
         crashes = Crashes(cluster)
         writer.start()
         crashes.start()
-        wait_for(lambda: len(writer.times) > 300, 300, "writes")
+        wait_for(lambda: len(writer.times) > early_writes, 300, "writes")
         crashes.end()
         command_output(cluster.nodes[0], "operator", "rotate-keys")
         crashes = Crashes(cluster)
         crashes.start()
-        wait_for(lambda: len(writer.times) > 700, 300, "more writes")
+        wait_for(lambda: len(writer.times) > all_writes, 300, "more writes")
         crashes.end()
         writer.is_over.set()
         writer.join()
@@ -109,7 +110,7 @@ def test_random_moments_after_chaos_hold_a_prefix_of_the_history(store: Store, p
         writer.check_prefix(backup.restored_contents("latest"), datetime.fromisoformat(now()))
         spans = [[datetime.fromisoformat(span[end]) for end in ("from", "to")] for span in backup.listing()["ranges"]]
         lengths = [int((end - start) / timedelta(milliseconds=1)) for start, end in spans]
-        for _ in range(20):
+        for _ in range(moments):
             [number] = chance.choices(range(len(spans)), [length + 1 for length in lengths])
             moment = spans[number][0] + timedelta(milliseconds=chance.randint(0, lengths[number]))
             writer.check_prefix(backup.restored_contents(moment.isoformat()), moment)

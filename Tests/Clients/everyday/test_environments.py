@@ -20,7 +20,7 @@ from support.functions import policy, register
 from support.importer import stored_values
 from support.keys import allow_statement, make_key, user
 from support.manual import Terminal, page_blocks, transcript
-from support.marks import LONG
+from support.marks import IS_LONG, LONG
 from support.node import ACCOUNT, MARKER, executable, new_name
 from support.operator import conclave
 from support.secret_cli import (
@@ -317,7 +317,7 @@ def test_progress_is_shown_on_a_terminal(cli, sm):
 
 @LONG
 @pytest.mark.timeout(1200)
-@pytest.mark.parametrize("count", [500, 5_000])
+@pytest.mark.parametrize("count", [500, 5_000] if IS_LONG else [500])
 def test_calls_grow_linearly_and_need_only_a_grant(own_node, count):
     """With pytest's -s, this also prints how long both commands take."""
     sm = own_node.client()

@@ -17,7 +17,7 @@ import pytest
 
 from support.advice import follow_advice
 from support.grants import ROLE, access, call
-from support.marks import LONG
+from support.marks import IS_LONG, LONG
 from support.random_access import IAM, PARAMETER_WAYS, RandomAccess
 from support.regions import AWAY, HOME, Regions
 from support.sign_in import enable
@@ -27,7 +27,7 @@ from support.waiting import wait_for
 
 pytestmark = [pytest.mark.about("explain", "signin", "replicas"), LONG]
 
-SEEDS = range(int(os.environ.get("CONCLAVE_ACCESS_SEEDS", "6")))
+SEEDS = range(int(os.environ.get("CONCLAVE_ACCESS_SEEDS", 6 if IS_LONG else 2)))
 SHARED_ROLE = f"{IAM}role/{ROLE}"
 
 

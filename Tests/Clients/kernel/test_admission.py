@@ -25,7 +25,7 @@ from support.findings import findings_with_code, wait_for_no_finding
 from support.functions import make_role, zip_archive
 from support.identities import client_with_credentials, document
 from support.keys import Identity, new_account_root, user
-from support.marks import LONG
+from support.marks import IS_LONG, LONG
 from support.metrics import metrics
 from support.node import Node, new_name
 from support.sockets import require_open_files
@@ -314,26 +314,32 @@ PAGES = Path(__file__).parents[3] / "Sources/Capabilities/ConsoleFiles/pages"
 # The responses for a small file would fit into the socket's buffers, and take none of the node's memory.
 LARGEST_SCRIPT = max(PAGES.rglob("*.js"), key=lambda path: path.stat().st_size).relative_to(PAGES)
 READ_RIGHTS = ("secretsmanager:GetSecretValue", "secretsmanager:BatchGetSecretValue")
+# At their full size, most floods take both cores for minutes.
+SCALE = 10 if IS_LONG else 1
 LOADS = {
     "query": Load(missing_rights, 90),
-    "query-many-connections": Load(missing_rights, 1_000),
-    "query-pattern": Load(backtracking_pattern, 300, ("ssm:PutParameter",), "InvalidAllowedPatternException"),
+    "query-many-connections": Load(missing_rights, 100 * SCALE),
+    "query-pattern": Load(backtracking_pattern, 30 * SCALE, ("ssm:PutParameter",), "InvalidAllowedPatternException"),
     "revocation": Load(
         lambda node, caller, _: request(node, caller, "EndSignInSessions", Person="a" * 255),
-        1_200,
+        120 * SCALE,
         ("conclave:EndSignInSessions",),
     ),
-    "watch-repeated-names": Load(watch_repeated_names, 7_000, outcome=None),
+    "watch-repeated-names": Load(watch_repeated_names, 700 * SCALE, outcome=None),
     "watch-longest-names": Load(watch_longest_names, 400, outcome=THROTTLED),
-    "status": Load(lambda node, caller, _: request(node, caller, "GetStatus"), 1_200, ("conclave:GetStatus",)),
-    "scan": Load(audit_search, 400, ("conclave:SearchAuditRecords",)),
-    "upload": Load(lambda node, caller, _: upload_request(node, caller, 49 * MIB), 12, ("lambda:UpdateFunctionCode",)),
-    "light": Load(read_secret, 500, READ_RIGHTS),
-    "never-reads": Load(read_secret, 300, READ_RIGHTS, HELD, reading_at(0)),
+    "status": Load(lambda node, caller, _: request(node, caller, "GetStatus"), 120 * SCALE, ("conclave:GetStatus",)),
+    "scan": Load(audit_search, 40 * SCALE, ("conclave:SearchAuditRecords",)),
+    "upload": Load(
+        lambda node, caller, _: upload_request(node, caller, 49 * MIB),
+        12 if IS_LONG else 3,
+        ("lambda:UpdateFunctionCode",),
+    ),
+    "light": Load(read_secret, 50 * SCALE, READ_RIGHTS),
+    "never-reads": Load(read_secret, 30 * SCALE, READ_RIGHTS, HELD, reading_at(0)),
     "never-reads-batches": Load(read_batch, 50, READ_RIGHTS, HELD, reading_at(0)),
-    "never-reads-console": Load(get_page(f"/console/{LARGEST_SCRIPT}"), 1_000, (), HELD, reading_at(0)),
+    "never-reads-console": Load(get_page(f"/console/{LARGEST_SCRIPT}"), 100 * SCALE, (), HELD, reading_at(0)),
     "never-reads-metrics": Load(get_page("/metrics"), 100, (), HELD, reading_at(0, is_ops_port=True)),
-    "reads-slowly": Load(read_secret, 300, READ_RIGHTS, HELD, reading_at(16_384)),
+    "reads-slowly": Load(read_secret, 30 * SCALE, READ_RIGHTS, HELD, reading_at(16_384)),
     "reads-batches-slowly": Load(read_batch, 50, READ_RIGHTS, HELD, reading_at(16_384)),
     "silent": Load(lambda *_: b"", 5_000, (), HELD, silence),
 }

@@ -21,7 +21,7 @@ from support.functions import policy
 from support.grants import DENIED, Person, access, node_with_sign_in, put_grant
 from support.identities import client_with_credentials
 from support.keys import outcome, user
-from support.marks import LONG
+from support.marks import IS_LONG, LONG
 from support.node import new_name, new_value
 from support.sign_in_roles import provider  # noqa: F401
 
@@ -183,7 +183,8 @@ def readers_of_next_value(item, clients):
 
 @pytest.mark.parametrize("item_type", [Parameter, Secret])
 @pytest.mark.parametrize(
-    ("kind", "name_count"), [("user", 6), *(pytest.param(kind, 20, marks=LONG) for kind in ("team", "approval"))]
+    ("kind", "name_count"),
+    [("user", 6), *(pytest.param(kind, 20 if IS_LONG else 6, marks=LONG) for kind in ("team", "approval"))],
 )
 def test_no_sequence_of_a_writers_calls_adds_a_reader(account, provider, item_type, kind, name_count):
     node = account.node
