@@ -87,6 +87,7 @@ def download_export(console, label="Download"):
     return download.value.suggested_filename, Path(download.value.path()).read_bytes().decode("utf-8-sig")
 
 
+@LONG
 def test_each_filter_narrows_the_search_and_persists_in_the_url(console, sample_records):
     console.load("audit").sign_in()
     console.enter("Secret", f"{sample_records.folder}/*")

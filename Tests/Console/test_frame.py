@@ -39,6 +39,7 @@ def test_unusable_button_is_hidden_and_a_form_names_the_permission(window, sm, u
     console.assert_text("“Store secret” needs the right secretsmanager:CreateSecret.")
 
 
+@LONG
 def test_back_keeps_a_draft_until_it_is_submitted_or_discarded(console, name):
     field = console.active_area.get_by_label("Name", exact=True)
     console.load("secrets").sign_in().go("new")

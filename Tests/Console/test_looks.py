@@ -32,6 +32,7 @@ def sample_data(node, sm):
         Invocation(node, function).perform_step(json.dumps({**login, "password": "another example"})).end()
 
 
+@LONG
 def test_first_run_and_outage_pages_are_accessible(window, fresh_node):
     node = fresh_node
     console = window(node).load()

@@ -106,6 +106,7 @@ def test_a_schedule_is_edited_and_untouched_rules_stay_as_written(console, node,
     assert rotation(node, name)["RotationRules"]["ScheduleExpression"] == "rate(90 days)"
 
 
+@LONG
 def test_the_page_lists_rotations_functions_and_runners(console, node, iam, name):
     finish_rotation(node, working := begin_rotation(node, f"{name}/a"))
     failing = command(node, "function", "create", name, "--kind", "valkey", "--secret", f"{name}/*").stdout.strip()

@@ -83,6 +83,7 @@ def function_config(node, iam, name):
     return json.dumps(parts, sort_keys=True).replace(name, "NAME")
 
 
+@LONG
 def test_rotation_setup_can_be_interrupted_and_resumed(console, node, sm, name, tmp_path):
     sm.create_secret(Name=f"{name}/key", SecretString=json.dumps({"issuer": "shop", "key": "first"}))
     console.load("rotation").sign_in().press("Set up rotation")

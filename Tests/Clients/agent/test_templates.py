@@ -13,6 +13,7 @@ import stat
 import pytest
 
 from support.agent import cluster, pod, start  # noqa: F401
+from support.marks import LONG
 from support.node import MARKER
 from support.templates import Run, conclave, fill_template, make_secret  # noqa: F401
 from support.waiting import wait_for
@@ -87,6 +88,7 @@ MISTAKES = [
 ]
 
 
+@LONG
 @pytest.mark.parametrize("text, value, cause", MISTAKES, ids=[cause for _, _, cause in MISTAKES])
 def test_template_error_names_its_line_and_writes_nothing(conclave, make_secret, text, value, cause):
     message = conclave(

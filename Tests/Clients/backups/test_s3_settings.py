@@ -23,6 +23,7 @@ from support.waiting import wait_for
 pytestmark = pytest.mark.about("backups", "audit")
 
 
+@LONG
 def test_web_identity_works_without_an_access_key(
     make_node: Callable[..., Node], store: Store, proxy: S3Proxy, tmp_path: Path
 ) -> None:

@@ -76,6 +76,7 @@ def simulation_request(actions, resources, length):
     }
 
 
+@LONG
 @pytest.mark.parametrize("length", [35, 2_000])
 def test_simulation_page_size_is_bounded(meter, length):
     key = user(meter.node, "iam:SimulateCustomPolicy").credentials

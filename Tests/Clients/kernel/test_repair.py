@@ -65,6 +65,7 @@ def verify_results(node):
     }
 
 
+@LONG
 def test_healthy_cluster_verifies_as_equal_under_load(healthy_cluster):
     cluster, _ = healthy_cluster
     node = cluster.nodes[0]
@@ -332,6 +333,7 @@ def test_state_file_deleted_at_run_time_can_be_rewritten(make_node):
     assert not damage_report(node)
 
 
+@LONG
 def test_single_node_detects_damage_in_the_background_and_advises_salvage(make_node):
     node = make_node(options=[*WATCHED, *SHORT]).start()
     guarded = create_access_fixture(node)
@@ -362,6 +364,7 @@ def hide_the_policy(node):
             file.write(found + 10, bytes(40) + b"\xff" * 8)
 
 
+@LONG
 @pytest.mark.timeout(300)
 @pytest.mark.parametrize("damage", [pytest.param(hide_resource_policy, marks=LONG), hide_the_policy])
 def test_damaged_majority_does_not_overwrite_the_intact_node_during_an_upgrade(tmp_path, damage):

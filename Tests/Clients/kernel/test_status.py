@@ -162,6 +162,7 @@ def test_unreachable_node_reports_lag_and_no_leader(unreachable_node):
     wait_for_no_finding(node, "node-lagging")
 
 
+@LONG
 def test_hung_node_is_reported_at_once_without_blocking_status(cluster):
     leader, (frozen, _) = cluster.leader_and_others()
     subject = f"node {cluster.number(frozen)}"

@@ -93,6 +93,7 @@ def store(sm):
         sm.delete_secret(SecretId=arn, ForceDeleteWithoutRecovery=True)
 
 
+@LONG
 def test_expiry_is_detected_in_certificates_and_tokens(node, store, issuer):
     pem = certificate(LATER)
     token = issuer.token(exp=LATER + 1)

@@ -189,6 +189,7 @@ def policy_for(store: Store, action: str) -> str:
     return document(f"secretsmanager:{action}", Resource="*", Principal={"AWS": store.role})
 
 
+@LONG
 def test_refresh_without_changes_writes_nothing_to_the_log(store: Store) -> None:
     admin = store.node.client()
     value = new_value()
