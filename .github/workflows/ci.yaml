@@ -1,4 +1,4 @@
-# Runs the quick tests for every change, and all tests each night. A tag such as v0.12.0 runs both and publishes a release: see docs/develop/release.md.
+# Runs the quick tests and a slice of the slow ones for every change, and all tests each night. A tag such as v0.12.0 runs both and publishes a release: see docs/develop/release.md.
 name: CI
 
 on:

@@ -49,6 +49,7 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     parser.addoption(
         "--slice", type=int, choices=range(1, SLICES + 1), help=f"add the slow tests of this one of {SLICES} shards"
     )
+    parser.addoption("--after-default", action="store_true", help="omit the default run's tests, except in the slice")
     parser.addoption("--list", action="store_true", help="run nothing; print each test and the run that has it")
     parser.addoption("--promises", action="store_true", help="only the tests in the table of promises")
     parser.addoption(
@@ -130,11 +131,14 @@ def is_selected(test: pytest.Item) -> bool:
     number, count = options.shard
     # A test requested as FILE::TEST runs even if it is marked long.
     is_named = any(word.endswith((f"::{test.originalname}", f"::{test.name}")) for word in test.config.args)
-    may_be_long = IS_LONG or options.real or is_named or shard_of_test(test) == options.slice
+    is_in_slice = shard_of_test(test) == options.slice
+    may_be_long = IS_LONG or options.real or is_named or is_in_slice
+    is_repeated = options.after_default and is_promised(test) and not (is_in_slice or is_named)
     is_listed = is_promised(test) or not {suite_path(test.path, test.config), *subjects(test)}.isdisjoint(options.also)
     return (
         (is_listed or not has_chosen_list(test.config))
         and (may_be_long or not test.get_closest_marker("long"))
+        and not is_repeated
         and bool(test.get_closest_marker("real")) == options.real
         and (not options.about or not subjects(test).isdisjoint(options.about))
         and shard_of_test(test, count) == number
@@ -161,6 +165,10 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
         items.clear()
     config.hook.pytest_deselected(items=[item for item in items if not is_selected(item)])
     items[:] = filter(is_selected, items)
+    if config.option.slice and not config.getini("shard_by_test"):
+        # A file with slow tests can take minutes. If it began last, the other processes would be idle for that time.
+        slow_files = {item.path for item in items if item.get_closest_marker("long")}
+        items.sort(key=lambda item: item.path not in slow_files)
 
 
 def pytest_sessionfinish(session: pytest.Session) -> None:

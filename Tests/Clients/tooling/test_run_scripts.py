@@ -107,7 +107,9 @@ def test_invalid_slice_is_refused(checkout: Path, options: str) -> None:
 )
 def test_ci_counts_both_runs(checkout: Path, first_run: str, total: str) -> None:
     script(checkout / "Cluster/previous", "")
-    script(checkout / "Tests/run", f'if [ "$*" = "--full" ]; then echo 10 passed, 0 failed; else {first_run}; fi')
+    script(
+        checkout / "Tests/run", f'if [ "$*" = "--full --slice" ]; then echo 10 passed, 0 failed; else {first_run}; fi'
+    )
     done = run(checkout / ".ci/run")
     assert (done.stdout.splitlines()[-1], done.returncode == 0) == (total, total.endswith(" 0 failed"))
 

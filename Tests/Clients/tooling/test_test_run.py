@@ -12,7 +12,7 @@ from pathlib import Path
 import pytest
 
 from support import tally
-from support.marks import LONG, SLICES, sample
+from support.marks import LONG, SLICES, sample, shard_of_name
 from support.node import REPOSITORY, plain_environment
 from support.selection import SUBJECTS
 
@@ -49,6 +49,7 @@ def run(suite: Path, *options: str, **variables: str) -> tuple:
     return tally.main("pytest", suite / "report", suite)
 
 
+@LONG
 def test_slow_tests_run_only_when_asked_for(suite: Path) -> None:
     assert run(suite) == (1, 0, 2)
     assert run(suite, "--about=kms", CONCLAVE_LONG="1") == run(suite, "test_a.py::test_slow") == (1, 0, 0)
@@ -161,12 +162,21 @@ def test_lint_finds_promises_without_a_default_test(
     ]
 
 
+@LONG
 def test_a_new_test_does_not_join_the_default_run(suite: Path) -> None:
     (suite / "test_readme.py").write_text(SUITE + "def test_the_tutorial_works_as_printed(): pass")
     assert run(suite, "--promises") == run(suite, "--promises", "--also=kms") == (1, 0, 0)
     assert run(suite, "--promises", "--also=Suite/test_a.py") == (2, 0, 2)
     assert run(suite, "--promises", "--also=kernel") == (3, 0, 4)
     assert run(suite, "--promises", "test_a.py") == (1, 0, 2)
+
+
+@LONG
+def test_ci_repeats_a_default_test_only_in_its_slice(suite: Path) -> None:
+    (suite / "test_a.py").unlink()
+    (suite / "test_readme.py").write_text("def test_the_tutorial_works_as_printed(): pass\ndef test_quick(): pass")
+    own = shard_of_name("test_readme.py")
+    assert [run(suite, "--after-default", f"--slice={number}")[0] for number in (own, own % SLICES + 1)] == [2, 1]
 
 
 @pytest.fixture
