@@ -72,7 +72,8 @@ def _require_witnesses(world: World, site: Site) -> None:
         raise NotApplicable("a region's release has no succession")
     if not all(world.are_linked(site, other) for other in world.others(site)):
         raise NotApplicable("a region is down or cut off")
-    if any(other.is_paused_by_restore() for other in world.production):
+    # A finding outlasts a resume until the node's next check.
+    if not holds_within(FINDING_SECONDS, lambda: not any(map(Site.is_paused_by_restore, world.production)), every=1):
         raise NotApplicable("a restored region has not been resumed")
 
 
