@@ -48,7 +48,7 @@ def test_an_honest_cluster_passes_under_every_fault_and_nothing_is_left(tmp_path
 @pytest.mark.parametrize(
     ("lie", "shown"),
     [
-        pytest.param("stale", "VIOLATION register", marks=LONG), pytest.param("lost", "acknowledged, and lost", marks=LONG),
+        ("stale", "VIOLATION register"), pytest.param("lost", "acknowledged, and lost", marks=LONG),
         pytest.param("twice", "said to be not executed, and it was", marks=LONG),
     ])
 def test_a_lie_is_found_and_its_traces_are_kept(tmp_path: Path, lie: str, shown: str) -> None:
