@@ -366,7 +366,7 @@ def hide_the_policy(node):
 
 @LONG
 @pytest.mark.timeout(300)
-@pytest.mark.parametrize("damage", [pytest.param(hide_resource_policy, marks=LONG), hide_the_policy])
+@pytest.mark.parametrize("damage", [hide_resource_policy, hide_the_policy])
 def test_damaged_majority_does_not_overwrite_the_intact_node_during_an_upgrade(tmp_path, damage):
     cluster = Cluster(tmp_path, binary=previous_executable("--0.9"), options=WATCHED)
     try:

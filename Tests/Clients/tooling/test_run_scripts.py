@@ -108,10 +108,18 @@ def test_invalid_slice_is_refused(checkout: Path, options: str) -> None:
 def test_ci_counts_both_runs(checkout: Path, first_run: str, total: str) -> None:
     script(checkout / "Cluster/previous", "")
     script(
-        checkout / "Tests/run", f'if [ "$*" = "--full --slice" ]; then echo 10 passed, 0 failed; else {first_run}; fi'
+        checkout / "Tests/run",
+        f'if [ "$1 $2" = "--full --slice" ]; then echo 10 passed, 0 failed; else {first_run}; fi',
     )
     done = run(checkout / ".ci/run")
     assert (done.stdout.splitlines()[-1], done.returncode == 0) == (total, total.endswith(" 0 failed"))
+
+
+@pytest.mark.parametrize("ref_type, options", [("branch", "--full --slice --after-default"), ("tag", "--full --slice")])
+def test_ci_repeats_the_default_tests_for_a_release(checkout: Path, ref_type: str, options: str) -> None:
+    script(checkout / "Cluster/previous", "")
+    script(checkout / "Tests/run", 'echo "$*"')
+    assert options in run("env", f"GITHUB_REF_TYPE={ref_type}", checkout / ".ci/run").stdout.splitlines()
 
 
 @pytest.mark.parametrize("status", [0, 1])
