@@ -164,12 +164,17 @@ struct AgentLoop: Sendable {
     private mutating func refresh(_ managedFiles: [ManagedFile]) async {
         guard !managedFiles.isEmpty else { return }
         let dueFiles = Set(managedFiles.map(\.file))
+        let retriedFiles = managedFiles.filter { failedFiles.contains($0.file) }
         failedFiles.subtract(dueFiles)
         do throws(ClientFailure) {
             write(managedFiles, from: try await client.read(managedFiles.flatMap(\.references)))
         } catch {
             failedFiles.formUnion(dueFiles)
             logFailure("cannot refresh the files of secrets; retrying", error)
+        }
+        // A retry that finds the old value writes nothing, so the warning would remain the log's last word.
+        for managed in retriedFiles where !failedFiles.contains(managed.file) && !Task.isCancelled {
+            logger.notice("the file of a secret is up to date again", metadata: managed.logMetadata)
         }
         await client.close()
         if failedFiles.isEmpty {

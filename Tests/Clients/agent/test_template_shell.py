@@ -236,6 +236,10 @@ def test_refused_value_keeps_the_file_in_every_command(start, conclave, node, sm
     wait_for(lambda: "has shell syntax" in agent.log.read_text(), 20, "the refusal in the log")
     assert result.read_text() == "echo \"Bearer 'first'\""
 
+    assert "up to date again" not in agent.log.read_text()
+    conclave("secret", "rollback", name)
+    wait_for(lambda: "up to date again" in agent.log.read_text(), 20, "the recovery in the log")
+
     sm.put_secret_value(SecretId=name, SecretString="third")
     wait_for(lambda: "third" in result.read_text(), 20, "the next value")
     log = agent.log.read_text()
