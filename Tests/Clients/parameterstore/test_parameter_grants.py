@@ -152,8 +152,9 @@ def test_policy_in_the_error_allows_the_deletion(node, is_batch):
 
     with pytest.raises(ClientError, match="A --write grant cannot delete .* would drop the KMS key") as refusal:
         delete(name)
-    document = str(refusal.value).partition("add this policy to the user: ")[2]
-    iam.put_user_policy(UserName=user_name, PolicyName="delete", PolicyDocument=document)
+    document = str(refusal.value).partition("as a managed policy to the user: ")[2]
+    policy_arn = iam.create_policy(PolicyName=user_name, PolicyDocument=document)["Policy"]["Arn"]
+    iam.attach_user_policy(UserName=user_name, PolicyArn=policy_arn)
     assert [outcome(delete, name=name), outcome(delete, name=other)] == ["ok", DENIED]
 
     condition = {"Bool": {"conclave:RemovesProtection": "true"}}
@@ -188,12 +189,14 @@ def test_error_advises_a_person_to_use_a_separate_role(node, provider):
     put_grant(node, Team=team, Right="write", Pattern="ssm:/w/*")
     person = Person(node, provider, team)
     name = new_parameter(node, KeyId=create_key(node))
-    with pytest.raises(ClientError, match="add this policy to a separate role") as refusal:
+    with pytest.raises(ClientError, match="managed policy to a separate role") as refusal:
         person.login.client("ssm").delete_parameter(Name=name)
     command, _, document = str(refusal.value).rpartition("(conclave ")[2].partition("): ")
     done = conclave(*command.replace("GROUP", team).replace("ROLE", role).split(), **node.client_environment())
     assert done.returncode == 0, done.stderr
-    node.client(service="iam").put_role_policy(RoleName=role, PolicyName="delete", PolicyDocument=document)
+    iam = node.client(service="iam")
+    policy_arn = iam.create_policy(PolicyName=role, PolicyDocument=document)["Policy"]["Arn"]
+    iam.attach_role_policy(RoleName=role, PolicyArn=policy_arn)
     person.sign_in(role).login.client("ssm").delete_parameter(Name=name)
 
 

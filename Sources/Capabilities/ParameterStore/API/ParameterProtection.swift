@@ -93,11 +93,12 @@ extension Call {
             principal.arn.contains(":assumed-role/conclave-people/")
             ? "a separate role that you then sign in to (conclave sign-in grant --group GROUP --role ROLE)"
             : principal.isRoleSession ? "your role" : "the user"
+        // The policy is a managed one, since a user's grants may already fill the quota of inline policies.
         throw APIError(
             .accessDenied,
             "\(refusal). A --write grant cannot delete this parameter (conclave:RemovesProtection), since creating it "
-                + "again would drop \(protection) it. Ask an administrator to delete it, or to add this policy to "
-                + "\(holder): \(policy)")
+                + "again would drop \(protection) it. Ask an administrator to delete it, or to attach this as a "
+                + "managed policy to \(holder): \(policy)")
     }
 }
 
