@@ -133,7 +133,7 @@ def is_selected(test: pytest.Item) -> bool:
     is_named = any(word.endswith((f"::{test.originalname}", f"::{test.name}")) for word in test.config.args)
     is_in_slice = shard_of_test(test) == options.slice
     may_be_long = IS_LONG or options.real or is_named or is_in_slice
-    is_repeated = options.after_default and is_promised(test) and not (is_in_slice or is_named)
+    is_repeated = options.after_default and shortest_run(test) == "default" and not (is_in_slice or is_named)
     is_listed = is_promised(test) or not {suite_path(test.path, test.config), *subjects(test)}.isdisjoint(options.also)
     return (
         (is_listed or not has_chosen_list(test.config))

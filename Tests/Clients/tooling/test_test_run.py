@@ -179,6 +179,12 @@ def test_ci_repeats_a_default_test_only_in_its_slice(suite: Path) -> None:
     assert [run(suite, "--after-default", f"--slice={number}")[0] for number in (own, own % SLICES + 1)] == [2, 1]
 
 
+@LONG
+def test_after_default_keeps_slow_cases(suite: Path) -> None:
+    (suite / "test_readme.py").write_text(SUITE.replace("test_slow", "test_the_tutorial_works_as_printed"))
+    assert run(suite, "--after-default", "test_readme.py", CONCLAVE_LONG="1") == (2, 0, 2)
+
+
 @pytest.fixture
 def changed(monkeypatch: pytest.MonkeyPatch):
     monkeypatch.syspath_prepend(REPOSITORY / "Tests/Checks")
