@@ -52,6 +52,11 @@ package struct Moment: Sendable {
         }
     }
 
+    /// Nil for an age or a day's name, whose meaning depends on when it is read.
+    package var absoluteMillisecondsSince1970: Int64? {
+        if case .absolute(let milliseconds) = value { milliseconds } else { nil }
+    }
+
     /// A spelling that nodes of earlier releases accept too. An age stays an age, so the node's clock resolves it.
     package var canonicalText: String {
         switch value {

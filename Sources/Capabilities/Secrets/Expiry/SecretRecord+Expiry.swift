@@ -1,4 +1,4 @@
-internal import Encodings
+internal import CommandLine
 internal import State
 
 /// The parsed value of the `conclave:expires` tag.
@@ -9,15 +9,13 @@ enum ExpiryTag: Equatable {
 
     static let key = TagKey("conclave:expires")
 
-    /// Parses `never`, a date (meaning the start of that day in UTC), or an RFC 3339 time.
+    /// Parses `never`, or an absolute ``Moment``, which is rounded down to whole seconds.
     init(_ text: String) {
         guard text != "never" else {
             self = .never
             return
         }
-        let seconds =
-            DateFields(text.utf8, pattern: "####-##-##")?.secondsSince1970()
-            ?? UTCTime(rfc3339: text).map { $0.millisecondsSince1970 / 1_000 }
+        let seconds = (try? Moment(text))?.absoluteMillisecondsSince1970.map { $0 / 1_000 }
         self = seconds.map { .date(Timestamp(millisecondsSince1970: $0 * 1_000)) } ?? .invalid
     }
 }
