@@ -7,11 +7,15 @@ package struct YAMLReader {
     static let depthMax = 64
     /// Bounds a file of secrets with its aliases expanded. Without a bound, each line could double the size.
     private static let expandedSizeMax = Size(values: 1_000_000, bytes: 32 << 20)
+    /// Bounds the keys that `<<` copies in other files, whose aliases are shared instead of expanded.
+    private static let mergedSizeMax = Size(values: 200_000, bytes: 32 << 20)
     /// Bounds the `%TAG` directives of a document, since libyaml compares each with all earlier ones.
     private static let tagDirectivesMax = 100
     /// Bounds all tags together, since each gets its own copy of a `%TAG` prefix.
     private static let tagBytesMax = 32 << 20
     private static let noBreakSpaceAdvice = "a no-break space, which YAML reads as text; replace it with a space"
+
+    private typealias Pair = (key: YAMLValue, value: YAMLValue)
 
     private struct Size {
         var values = 0
@@ -24,7 +28,7 @@ package struct YAMLReader {
     }
 
     private struct Subtree {
-        let value: YAMLValue
+        var value: YAMLValue
         let line: Int
         /// The nesting depth of collections in the value. An alias adds this to the depth at which it appears.
         var height = 0
@@ -40,6 +44,7 @@ package struct YAMLReader {
     private var firstMisplacedSpaceLine: Int?
     private var anchors: [String: Subtree] = [:]
     private var expandedSize = Size()
+    private var mergedSize = Size()
 
     private init(parser: UnsafeMutablePointer<yaml_parser_t>, input: UnsafeRawBufferPointer, holdsSecrets: Bool) {
         self.parser = parser
@@ -155,10 +160,11 @@ package struct YAMLReader {
             return registerAnchor(sequence, as: event.data.sequence_start.anchor)
         case YAML_MAPPING_START_EVENT:
             try check(collectionTag: event.data.mapping_start.tag, line: line)
-            let mapping = try readCollection(depth: depth + 1, line: line) {
+            var mapping = try readCollection(depth: depth + 1, line: line) {
                 [holdsSecrets] children throws(ParseError) in
                 try Self.mapping(children, quotesKeys: !holdsSecrets)
             }
+            mapping.value = .mapping(try applyMergeKey(in: mapping.value.pairs ?? [], line: line))
             return registerAnchor(mapping, as: event.data.mapping_start.anchor)
         default:
             return nil
@@ -238,7 +244,7 @@ package struct YAMLReader {
     /// - Parameter children: Alternating keys and values.
     private static func mapping(_ children: [Subtree], quotesKeys: Bool) throws(ParseError) -> YAMLValue {
         var names: Set<String> = []
-        var pairs: [(key: YAMLValue, value: YAMLValue)] = []
+        var pairs: [Pair] = []
         var rest = children[...]
         while let key = rest.popFirst(), let value = rest.popFirst() {
             if let name = key.value.text, !names.insert(name).inserted {
@@ -247,6 +253,45 @@ package struct YAMLReader {
             pairs.append((key.value, value.value))
         }
         return .mapping(pairs)
+    }
+
+    /// Expands `<<` (yaml.org/type/merge): a mapping's own keys win, then those of the earlier merged mapping.
+    private mutating func applyMergeKey(in pairs: [Pair], line: Int) throws(ParseError) -> [Pair] {
+        guard let index = pairs.firstIndex(where: { $0.key.text == "<<" }), case .scalar(let key) = pairs[index].key,
+            key.isPlain
+        else { return pairs }
+        var own = pairs
+        let sources = own.remove(at: index).value
+        var names = Set(own.compactMap(\.key.text))
+        var merged: [Pair] = []
+        for source in sources.items ?? [sources] {
+            guard let sourcePairs = source.pairs else {
+                throw ParseError(
+                    line: line, text: "'<<' merges something other than a mapping in line \(key.line); write <<: *NAME")
+            }
+            // An empty mapping counts too, since an alias can repeat a long list of them.
+            try countMerged(bytes: 0, line: key.line)
+            for pair in sourcePairs {
+                guard case .scalar(var name) = pair.key else {
+                    throw ParseError(line: key.line, text: "'<<' merges a list or mapping as a key; write a name there")
+                }
+                try countMerged(bytes: name.bytes.count, line: key.line)
+                name.isMerged = true
+                if names.insert(name.bytes.unwipedString).inserted { merged.append((.scalar(name), pair.value)) }
+            }
+        }
+        return merged + own
+    }
+
+    private mutating func countMerged(bytes: Int, line: Int) throws(ParseError) {
+        guard !holdsSecrets else { return }
+        mergedSize.values += 1
+        mergedSize.bytes += bytes
+        let limit = Self.mergedSizeMax
+        guard mergedSize.values <= limit.values, mergedSize.bytes <= limit.bytes else {
+            throw ParseError(
+                line: line, text: "'<<' merges more than \(limit.values) keys or \(limit.bytes) bytes; split the file")
+        }
     }
 
     private static func check(depth: Int, line: Int) throws(ParseError) {

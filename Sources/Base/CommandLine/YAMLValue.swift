@@ -13,6 +13,8 @@ package enum YAMLValue: Sendable {
         package let trailer: Trailer?
         /// Whether it has a no-break space where a space would be syntax.
         package let hasMisplacedSpace: Bool
+        /// Whether it is a key that `<<` has copied, whose line is therefore in another mapping.
+        var isMerged = false
 
         /// Whether it is written without quotes, `|` or `>`.
         package var isPlain: Bool { style == .plain }
@@ -33,13 +35,18 @@ package enum YAMLValue: Sendable {
 
     case scalar(Scalar)
     case sequence([YAMLValue])
-    /// In the document's order. No scalar key appears twice.
+    /// The pairs that `<<` merges, then the mapping's own, each in the document's order. No scalar key appears twice.
     case mapping([(key: YAMLValue, value: YAMLValue)])
 
     package var text: String? { if case .scalar(let scalar) = self { scalar.bytes.unwipedString } else { nil } }
     package var items: [YAMLValue]? { if case .sequence(let items) = self { items } else { nil } }
     package var pairs: [(key: YAMLValue, value: YAMLValue)]? {
         if case .mapping(let pairs) = self { pairs } else { nil }
+    }
+
+    /// A mapping's first key that does not come from `<<`.
+    package var firstOwnKey: YAMLValue? {
+        pairs?.first { if case .scalar(let key) = $0.key { !key.isMerged } else { true } }?.key
     }
 
     /// Whether the value is absent, `~` or `null`, and not in quotes (YAML 1.2.2, section 10.3.2).

@@ -54,6 +54,34 @@ struct YAMLReaderTests {
         #expect(warning.contains("line 2 of 'f' has a no-break space"))
     }
 
+    @Test(arguments: [
+        ("{<<: *a, y: own}", "x=a y=own"), ("{y: own, <<: *a}", "x=a y=own"), ("{<<: [*a, *b]}", "x=a y=a z=b"),
+        ("{<<: {<<: *b, z: inner}}", "y=b z=inner"), ("{<<: []}", ""), ("{'<<': text}", "<<=text"),
+    ])
+    func `a merge key adds the keys that a mapping lacks`(mapping: String, expected: String) throws {
+        let pairs = try #require(try read("a: &a {x: a, y: a}\nb: &b {y: b, z: b}\nc: \(mapping)")["c"]?.pairs)
+        let assignments = pairs.map { "\($0.key.text ?? "")=\($0.value.text ?? "")" }
+        #expect(assignments.joined(separator: " ") == expected)
+    }
+
+    @Test(arguments: ["", "dev", "[dev]", "[[{a: b}]]"])
+    func `a merge key takes only mappings`(value: String) {
+        #expect(refusal("a: b\n<<: \(value)").contains("other than a mapping in line 2"))
+    }
+
+    @Test func `a merged key is not a mapping's own`() throws {
+        #expect(try read("<<: {a: 1}\nb: 2").firstOwnKey?.text == "b")
+    }
+
+    @Test func `merge keys cannot multiply the size of a file`() {
+        let keys = (0..<500).map { "k\($0): v" }.joined(separator: ", ")
+        let emptyMappings = String(repeating: "{}, ", count: 500)
+        for source in ["{\(keys)}", "[\(emptyMappings)]"] {
+            #expect(
+                refusal("- &a \(source)\n" + String(repeating: "- <<: *a\n", count: 500)).contains("merges more than"))
+        }
+    }
+
     @Test func `deep nesting is refused, also through aliases`() throws {
         let depth = YAMLReader.depthMax
         #expect(try read(String(repeating: "[", count: depth) + String(repeating: "]", count: depth)).items?.count == 1)

@@ -8,13 +8,13 @@ struct MappingReader {
     private static let textByteCountMax = 1_024
 
     private let path: String
-    /// The line of the first key.
+    /// The line of the first key that is not merged.
     let line: Int
     private var entries: [String: (line: Int, value: YAMLValue)] = [:]
 
     init(_ value: YAMLValue, keys: [String], path: String, parentLine: Int) throws {
         self.path = path
-        line = (value.pairs?.first?.key ?? value).line ?? parentLine
+        line = (value.firstOwnKey ?? value).line ?? parentLine
         guard let pairs = value.pairs else { throw failure("expected keys with values, such as '\(keys[0]): ...'") }
         for (key, value) in pairs {
             let name = key.text ?? ""

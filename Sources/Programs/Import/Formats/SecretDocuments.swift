@@ -72,32 +72,18 @@ struct SecretDocuments {
         return nil
     }
 
-    /// Applies merge keys (yaml.org/type/merge): a mapping's own keys win, then those of the earlier merged mapping.
     private func members(of pairs: [(key: YAMLValue, value: YAMLValue)], path: [String]) throws(InvalidValue)
         -> [JSONMember]
     {
-        var own: [JSONMember] = []
-        var merged: [JSONMember] = []
-        for pair in pairs {
+        try pairs.map { pair throws(InvalidValue) in
             guard case .scalar(let key) = pair.key else {
                 throw InvalidValue(
                     "has a list or mapping as a key, as a template with {{ }} has; render it, or put the value in quotes"
                 )
             }
             let name = try bytes(of: key, mayBeBinary: false).unwipedString
-            guard name == "<<", key.isPlain else {
-                own.append(JSONMember(name: name, value: try convert(pair.value, path: path + [name])))
-                continue
-            }
-            for source in pair.value.items ?? [pair.value] {
-                guard let pairs = source.pairs else {
-                    throw InvalidValue("merges something other than a mapping in line \(key.line); correct its '<<'")
-                }
-                merged += try members(of: pairs, path: path)
-            }
+            return JSONMember(name: name, value: try convert(pair.value, path: path + [name]))
         }
-        var names = Set(own.map(\.name))
-        return merged.filter { names.insert($0.name).inserted } + own
     }
 
     /// - Parameter mayBeBinary: False for a value that will be part of JSON, which holds only text.
