@@ -1,4 +1,3 @@
-internal import Agent
 internal import Import
 internal import Launcher
 internal import Operator

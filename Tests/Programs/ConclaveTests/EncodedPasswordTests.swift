@@ -5,9 +5,9 @@ import SeededRandom
 import State
 import Testing
 
-@testable import Agent
 @testable import Everyday
 @testable import Exposure
+@testable import SecretReader
 
 /// Wraps passwords in everything that Conclave writes, and checks that `find-value` and offboard recognize them.
 struct EncodedPasswordTests {

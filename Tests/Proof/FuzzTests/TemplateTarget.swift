@@ -1,4 +1,4 @@
-@testable import Agent
+@testable import SecretReader
 
 extension FuzzTarget {
     private static let templateTexts = [

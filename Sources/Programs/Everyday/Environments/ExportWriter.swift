@@ -1,5 +1,4 @@
 internal import AWSClient
-internal import Agent
 internal import CommandLine
 internal import Crypto
 internal import Import

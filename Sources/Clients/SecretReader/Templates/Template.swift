@@ -1,10 +1,8 @@
-internal import AgentConfig
-internal import CommandLine
-internal import Crypto
+package import AgentConfig
+package import CommandLine
+package import Crypto
 internal import Encodings
-internal import Glibc
-internal import HTTPClient
-internal import SecretReader
+package import HTTPClient
 
 /// A text with placeholders for secrets, and no logic. Substituted values are never scanned for placeholders.
 package struct Template: Sendable {
@@ -25,14 +23,14 @@ package struct Template: Sendable {
     /// The maximum size of the rendered result. Many placeholders or chained filters can multiply a value's size.
     package static let byteCountMax = 16 << 20
 
-    let path: String
+    package let path: String
     /// Possible mistakes, each with its line. They depend only on the template's text, so they hold no secret value.
-    let warnings: [String]
+    package let warnings: [String]
     private let parts: [Part]
     /// The whole text, if it has only white space and NUL bytes.
-    private let blankText: [UInt8]?
+    package let blankText: [UInt8]?
 
-    init(path: String) throws(CommandFailure) { try self.init(try TextFile.read(path), path: path) }
+    package init(path: String) throws(CommandFailure) { try self.init(try TextFile.read(path), path: path) }
 
     /// - Throws: ``CommandFailure`` with the line of an invalid placeholder.
     init(_ text: String, path: String) throws(CommandFailure) {
@@ -50,22 +48,12 @@ package struct Template: Sendable {
             blankText == nil ? lineWarnings.filter { seen.insert($0).inserted } : ["the template '\(path)' is empty"]
     }
 
-    /// Refuses to erase a file with an empty template, which is what a failed pipe or an interrupted save leaves.
-    func checkCanReplace(_ file: OutputFile) throws(CommandFailure) {
-        guard let blankText, let location = try? file.locate(), let status = location.status, status.st_size > 0 else {
-            return
-        }
-        if location.hasContent(blankText.withUnsafeBytes { SecretBytes(copying: $0) }) { return }
-        throw CommandFailure(
-            "the template '\(path)' is empty; check the program that wrote it, or delete '\(file.path)'")
-    }
-
-    var references: [ValueReference] {
+    package var references: [ValueReference] {
         parts.compactMap { if case .placeholder(let placeholder) = $0 { placeholder.reference } else { nil } }
     }
 
     /// - Throws: ``ClientFailure`` with the line of the first placeholder that cannot be filled.
-    func render(_ fetchedVersions: FetchedVersions) throws(ClientFailure) -> SecretBytes {
+    package func render(_ fetchedVersions: FetchedVersions) throws(ClientFailure) -> SecretBytes {
         var pieces = [SecretBytes]()
         var byteCount = 0
         for part in parts {
