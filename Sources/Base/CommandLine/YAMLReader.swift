@@ -113,10 +113,11 @@ package struct YAMLReader {
         }.get()
     }
 
-    /// Explains two common mistakes: `*:8443` is an alias, and `[::1]:8443` begins a list.
+    /// Explains common mistakes: `*:8443` is an alias, `[::1]:8443` begins a list, and `{{secret:a}}/b` a mapping.
     private static func advice(for error: ParseError, in text: String) -> String {
         let line = text.split(omittingEmptySubsequences: false, whereSeparator: \.isNewline).dropFirst(error.line - 1)
             .first
+        if line?.contains(": {{") == true { return "; put a value that begins with {{ into quotes" }
         let firstValueCharacter = line?.split(separator: ":", maxSplits: 1).last?.first { !$0.isWhitespace }
         return firstValueCharacter == "*" || firstValueCharacter == "["
             ? "; put a value that begins with * or [ into quotes" : ""
