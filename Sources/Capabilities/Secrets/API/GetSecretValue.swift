@@ -1,4 +1,5 @@
 package import API
+internal import Access
 package import Crypto
 package import JSON
 package import Keyring
@@ -15,12 +16,15 @@ package enum GetSecretValue: ReadOperation, SecretIDOperation {
     package struct Input: SecretInput {
         package let secretID: String
         let selector: VersionSelector
+        /// Conclave's own member, which asks for `CanBatch` in the response.
+        let checksBatch: Bool
 
         package init(reading members: inout Members) {
             secretID = members.required("SecretId", Shapes.secretID)
             selector = VersionSelector(
                 id: members.optional("VersionId", Shapes.versionID).map { VersionID($0) },
                 label: members.optional("VersionStage", Shapes.versionStage).map { StagingLabel($0) })
+            checksBatch = members.flag("CheckBatch")
         }
     }
 
@@ -33,7 +37,8 @@ package enum GetSecretValue: ReadOperation, SecretIDOperation {
     package static func read(_ input: Input, _ call: Call, _ permissions: CallerPermissions) throws(APIError)
         -> ByteBuffer
     {
-        try call.readValue(call.secret, id: input.secretID, input.selector, permissions) { stored, value, material in
+        let canBatch = input.checksBatch && call.canBatchSecrets(permissions)
+        return try call.readValue(call.secret, id: input.secretID, input.selector, permissions) { stored, value, material in
             let name = stored.arn.name.rawValue
             let context = stored.context
             var json = JSONWriter(
@@ -42,9 +47,22 @@ package enum GetSecretValue: ReadOperation, SecretIDOperation {
             json.beginValue(arn: context.arn, name: name, versionID: context.versionID, stored.kind)
             try call.store.secrets.valueCipher.write(value, for: context, under: material, to: &json)
             json.endValue(labels: stored.labels, createdAt: stored.createdAt)
+            if canBatch { json.member("CanBatch", true) }
             json.endObject()
             return json.finish()
         }
+    }
+}
+
+extension Call {
+    /// Whether the caller may call BatchGetSecretValue. Responses report it, so that a client need not find out by a
+    /// refusal. Unlike an ``AccessCheck``, this attributes the call to no approved request.
+    package func canBatchSecrets(_ permissions: CallerPermissions) -> Bool {
+        let attributes = RequestAttributes(call: self, permissions: permissions, resource: nil) { _ in nil }
+        let request = AccessRequest(
+            caller: permissions.caller, action: Action("secretsmanager:BatchGetSecretValue"),
+            resource: .any(in: principal.account))
+        return permissions.policies.decide(request) { attributes.value($0) }.isAllowed
     }
 }
 

@@ -77,12 +77,12 @@ extension AccountIdentities {
         return try effectiveDocument(version.document, named: record.name).policy(for: .identity, arn: arn(of: record))
     }
 
-    /// Returns the stored document, plus the condition that a ``SecretGrant/storedDocument`` omits.
+    /// Returns the stored document, plus what a ``SecretGrant/storedDocument`` omits.
     func effectiveDocument(_ document: PolicyDocument, named name: String) -> PolicyDocument {
-        guard name.hasPrefix("conclave-write-"), let current = parseGrant(name, document.text)?.document,
-            current != document.text
-        else { return document }
-        return PolicyDocument(current)
+        document.effectiveGrant.withLock { cached in
+            cached = cached ?? parseGrant(name, document.text).map { PolicyDocument($0.effectiveDocument) }
+            return cached ?? document
+        }
     }
 }
 

@@ -225,6 +225,6 @@ extension AccountIdentities {
             statements.conditions.append(("DateLessThan", ["aws:CurrentTime": String(time)]))
         }
         if grant.requiresSecondFactor { statements.conditions.append(("Bool", ["aws:MultiFactorAuthPresent": "true"])) }
-        return try? Policy(stored: statements.document, for: .identity)
+        return try? Policy(stored: statements.effectiveDocument, for: .identity)
     }
 }

@@ -20,6 +20,7 @@ package struct SecretGrant {
         let actions: [String]
         let resource: String
         var conditions: Conditions = []
+        var id: String?
     }
 
     package let access: Access
@@ -52,15 +53,18 @@ package struct SecretGrant {
     /// all of them.
     package var resourceARN: String { "arn:\(partition):\(service):*:\(account):\(pattern.resource)" }
 
-    /// The policy that is evaluated.
+    /// The policy that `--dry-run` prints. Users may have stored it, so it must keep its text to remain a grant.
     package var document: String { document(of: statements) }
+
+    /// The policy that is evaluated: ``document``, and for secrets the right to read in batches.
+    var effectiveDocument: String { document(of: effectiveStatements) }
 
     /// The policy that is stored for a role, user or group. It omits the condition on `conclave:RemovesProtection`,
     /// because nodes and clients of release 0.10.0 recognize a grant by its exact text, which also counts towards
     /// quotas.
     package var storedDocument: String { document(of: statements(guardedBy: [:])) }
 
-    /// Whether a policy is exactly this grant, in either form.
+    /// Whether a policy is exactly this grant, as stored or as printed.
     package func matches(document text: String?) -> Bool { text == storedDocument || text == document }
 
     private func document(of statements: [Statement]) -> String {
@@ -68,6 +72,7 @@ package struct SecretGrant {
             json.member("Version", "2012-10-17")
             json.array("Statement", statements) { json, statement in
                 json.object { json in
+                    json.member("Sid", ifPresent: statement.id)
                     json.member("Effect", "Allow")
                     json.array("Action", statement.actions) { $0.string($1) }
                     json.member("Resource", statement.resource)
@@ -92,7 +97,16 @@ package struct SecretGrant {
     static func isReadAction(_ action: String, on pattern: String) -> Bool {
         guard let pattern = try? SecretPattern(pattern) else { return false }
         let grant = Self(access: .read, pattern: pattern, partition: "", account: "")
-        return grant.statements.contains { $0.actions.contains(action) }
+        return grant.effectiveStatements.contains { $0.actions.contains(action) }
+    }
+
+    /// BatchGetSecretValue has no resource, and authorizes each secret as GetSecretValue. Its statement comes last, so
+    /// that the others have the same numbers as in the stored policy.
+    private var effectiveStatements: [Statement] {
+        guard access != .admin, !pattern.isForParameters else { return statements }
+        return statements + [
+            Statement(actions: ["secretsmanager:BatchGetSecretValue"], resource: "*", id: "ImpliedByGrant")
+        ]
     }
 
     private var statements: [Statement] {

@@ -7,6 +7,8 @@ internal import Synchronization
 final class PolicyDocument: Codable, Equatable, Sendable {
     let text: String
     private let compiled = Mutex<Policy?>(nil)
+    /// Caches the ``SecretGrant/effectiveDocument``, if this document is a grant.
+    let effectiveGrant = Mutex<PolicyDocument?>(nil)
 
     /// - Parameter text: A document that ``Policies/Policy`` has already validated.
     init(_ text: String) { self.text = text }
