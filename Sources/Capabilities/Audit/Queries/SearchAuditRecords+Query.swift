@@ -63,6 +63,8 @@ extension SearchAuditRecords {
 extension AuditQuery {
     /// Limits the length of a pattern, because it is matched against every record.
     private static let patternByteCountMax = 256
+    /// A search for a read finds its batches too, since clients choose between the two by themselves.
+    private static let batchActions = ["GetSecretValue": "BatchGetSecretValue", "GetParameter": "GetParameters"]
 
     /// - Parameter text: A secret's name, `ssm:` and a parameter's name, an ARN, or a pattern of one of these.
     mutating func require(secret text: String) throws(CommandFailure) {
@@ -118,6 +120,9 @@ extension AuditQuery {
             } else {
                 require(service, in: .service)
             }
+        }
+        if let (single, batch) = Self.batchActions.first(where: { $0.key.lowercased() == action.name.lowercased() }) {
+            return require(single, batch, in: .action)
         }
         guard let knownAction = actions.first(where: { $0.lowercased() == action.name.lowercased() }) else {
             return try require([(.action, action.name)])
