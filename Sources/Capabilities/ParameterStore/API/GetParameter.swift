@@ -53,6 +53,14 @@ private enum GetParameterTarget: Sendable {
         }
     }
 
+    /// Whether GetParameters may return this target in place of GetParameter, as far as its own action decides.
+    /// References to secrets are always read singly.
+    func canBatch(by reader: ParameterReader) -> Bool {
+        guard case .parameter(let requested) = self, let id = try? requested.id(reader.call) else { return false }
+        let arn = id.arn(in: reader.call.services.scope)
+        return (try? reader.query { try reader.authorizedRecord(id, arn, for: .getParameters, in: $0) }) != nil
+    }
+
     /// - Parameter text: The name as it was sent. If it is a plain name, the response echoes it with its surrounding
     ///   spaces.
     func read(for action: Action, decrypts: Bool, by reader: ParameterReader, sentAs text: String? = nil)
@@ -86,10 +94,13 @@ enum GetParameter: ReadOperation {
     struct Input: InputStructure {
         fileprivate let target: Result<GetParameterTarget, APIError>
         let decrypts: Bool
+        /// Conclave's own member, which asks for `CanBatch` in the response.
+        let checksBatch: Bool
 
         init(reading members: inout Members) {
             let name = members.required("Name", ParameterShapes.name)
             target = Result { () throws(APIError) in try GetParameterTarget(name) }
+            checksBatch = members.flag("CheckBatch")
             decrypts = members.flag("WithDecryption")
         }
     }
@@ -105,12 +116,14 @@ enum GetParameter: ReadOperation {
     static func resourceKey(of input: Input, _ call: Call) -> ResourceKey? { try? input.target.get().key(call) }
 
     static func read(_ input: Input, _ call: Call, _ permissions: CallerPermissions) throws(APIError) -> ByteBuffer {
-        let result = try input.target.get().read(
-            for: .getParameter, decrypts: input.decrypts, by: ParameterReader(call, permissions))
+        let target = try input.target.get()
+        let reader = ParameterReader(call, permissions)
+        let result = try target.read(for: .getParameter, decrypts: input.decrypts, by: reader)
         var json = JSONWriter(capacity: result.capacityHint)
         json.beginObject()
         json.name("Parameter")
         result.write(to: &json)
+        if input.checksBatch, target.canBatch(by: reader) { json.member("CanBatch", true) }
         json.endObject()
         return json.finish()
     }
@@ -118,6 +131,9 @@ enum GetParameter: ReadOperation {
 
 /// Reads several parameters. Malformed or missing names are listed separately, but one denied name fails the whole
 /// call.
+///
+/// Conclave's clients send `OptionalNames` in place of `Names`. The response then has an entry for each name, in order,
+/// which is null unless GetParameter would return the value too.
 enum GetParameters: Operation {
     static let name = "GetParameters"
     static let cost = CostClass.light
@@ -126,43 +142,60 @@ enum GetParameters: Operation {
 
     struct Input: InputStructure {
         fileprivate let names: [(text: String, wanted: GetParameterTarget?)]
+        let areNamesOptional: Bool
         let decrypts: Bool
 
         init(reading members: inout Members) {
-            names = Set(members.required("Names", ParameterShapes.names).prefix(ParameterCommand.countMax)).sorted().map
-            { ($0, try? GetParameterTarget($0)) }
+            areNamesOptional = members.isPresent("OptionalNames") && !members.isPresent("Names")
+            let texts = members.required(areNamesOptional ? "OptionalNames" : "Names", ParameterShapes.names)
+                .prefix(ParameterCommand.countMax)
+            names = (areNamesOptional ? Array(texts) : Set(texts).sorted()).map { ($0, try? GetParameterTarget($0)) }
             decrypts = members.flag("WithDecryption")
         }
     }
 
     struct Output: OutputStructure {
-        fileprivate var results: [GetParameterTarget.TargetOutput] = []
+        fileprivate var results: [GetParameterTarget.TargetOutput?] = []
         var invalidNames: [String] = []
 
-        var capacityHint: Int { results.reduce(512) { $0 + $1.capacityHint } }
+        var capacityHint: Int { results.reduce(512) { $0 + ($1?.capacityHint ?? 0) } }
 
         func write(to json: inout JSONWriter) {
             json.list("InvalidParameters", invalidNames)
-            json.array("Parameters", results) { $1.write(to: &$0) }
+            json.array("Parameters", results) { json, result in
+                if let result { result.write(to: &json) } else { json.null() }
+            }
         }
     }
 
     static func resource(of input: Input, _ call: Call) -> Resource {
+        guard !input.areNamesOptional else { return .any }
         let resources = input.names.compactMap { try? $0.wanted?.resource(call) }
         let ids = resources.flatMap { $0.as(ParameterResource.self)?.ids ?? [] }
         return ids.isEmpty ? resources.first ?? .any : .capability(ParameterResource(ids))
     }
 
-    /// If no name was well-formed, no permission was checked.
+    /// A record has no resource if no name was well-formed, or no optional name was allowed.
     static func countsAgainstRefusalAuditQuota(_ record: AuditFields) -> Bool { !record.has(.resource) }
 
     static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<Output> {
         let keys = input.names.compactMap { $0.wanted?.key(call) }
         return try call.whenVisible(keys).flatMap { call throws(APIError) in
             try call.services.authorizer.read(keys.first, call) { call, permissions throws(APIError) in
-                try read(input, by: ParameterReader(call, permissions))
+                let reader = ParameterReader(call, permissions)
+                return input.areNamesOptional ? readOptional(input, by: reader) : try read(input, by: reader)
             }
         }
+    }
+
+    private static func readOptional(_ input: Input, by reader: ParameterReader) -> Output {
+        let results = input.names.map { _, target -> GetParameterTarget.TargetOutput? in
+            guard let target, target.canBatch(by: reader) else { return nil }
+            return try? target.read(for: .getParameter, decrypts: input.decrypts, by: reader)
+        }
+        let omittedCount = results.count { $0 == nil }
+        if omittedCount > 0 { reader.call.state.audit?.add { $0.add(.detail, "omitted=\(omittedCount)") } }
+        return Output(results: results)
     }
 
     private static func read(_ input: Input, by reader: ParameterReader) throws(APIError) -> Output {

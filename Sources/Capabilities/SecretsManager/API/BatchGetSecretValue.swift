@@ -17,12 +17,15 @@ enum BatchGetSecretValue: Operation {
 
     struct Input: InputStructure {
         let secretIDs: [String]?
+        let optionalSecretIDs: [String]?
         let filters: [Filter]?
         let maxResults: Int64?
         let nextToken: String?
 
         init(reading members: inout Members) {
             secretIDs = members.optional("SecretIdList", Shapes.secretIDList)
+            optionalSecretIDs = members.optional(
+                "OptionalSecretIds", StringListShape(count: 1...optionalSecretsMax, element: Shapes.secretID))
             filters = members.optional("Filters", Shapes.filters)
             maxResults = members.optional("MaxResults", Shapes.maxResultsBatch)
             nextToken = members.optional("NextToken", Shapes.nextToken)
@@ -75,7 +78,17 @@ enum BatchGetSecretValue: Operation {
     }
 
     static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<ByteBuffer> {
-        try readBatch(input, call).flatMap { batch throws(APIError) in
+        guard let ids = input.optionalSecretIDs else { return try encodeBatch(readBatch(input, call), call) }
+        guard input.secretIDs == nil, input.filters == nil, input.maxResults == nil, input.nextToken == nil else {
+            throw APIError(.invalidParameter, "OptionalSecretIds excludes all other members, so send it alone.")
+        }
+        return try encodeBatch(readOptionalValues(of: ids, call), call)
+    }
+
+    private static func encodeBatch(_ reply: Reply<some OutputStructure>, _ call: Call) throws(APIError)
+        -> Reply<ByteBuffer>
+    {
+        try reply.flatMap { batch throws(APIError) in
             guard batch.capacityHint > inlineEncodingByteCountMax else { return .now(batch.encoded) }
             return try call.offload(extraByteCount: batch.capacityHint) { batch.encoded }
         }

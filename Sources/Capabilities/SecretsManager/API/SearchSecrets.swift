@@ -38,6 +38,7 @@ package enum SearchSecrets: Operation {
         let includesPlannedDeletion: Bool
         let includesFolders: Bool
         let includesCounts: Bool
+        let checksBatch: Bool
         let maxResults: Int64
         let nextToken: String?
 
@@ -51,6 +52,7 @@ package enum SearchSecrets: Operation {
             includesPlannedDeletion = members.flag("IncludePlannedDeletion")
             includesFolders = members.flag("Folders")
             includesCounts = members.flag("Counts")
+            checksBatch = members.flag("CheckBatch")
             maxResults = members.optional("MaxResults", Shapes.maxResults) ?? ListSecrets.pageDefault
             nextToken = members.optional("NextToken", Shapes.nextToken)
         }
@@ -132,11 +134,14 @@ package enum SearchSecrets: Operation {
                 if folder.hasMore { json.member("HasMoreSecrets", true) }
             }
         }
-        let canRequestAccess = try call.services.authorizer.permissions(of: call).grants?.requestable.isEmpty == false
+        let permissions = try call.services.authorizer.permissions(of: call)
+        let canRequestAccess = permissions.grants?.requestable.isEmpty == false
+        let canBatch = input.checksBatch && call.canBatchSecrets(permissions)
         return ClosureOutput { json in
             json.member("SecretList", objects: secrets)
             if input.includesFolders { json.member("Folders", objects: folders) }
             if canRequestAccess { json.member("CanRequestAccess", true) }
+            if canBatch { json.member("CanBatch", true) }
             json.member("NextToken", ifPresent: nextToken)
         }.encoded
     }

@@ -17,7 +17,7 @@ extension ClientResponse {
         return (errorCode ?? "status \(status)") + (message.map { ": \($0)" } ?? "")
     }
 
-    var isThrottled: Bool { status == 429 || errorCode?.hasPrefix("Throttling") == true }
+    package var isThrottled: Bool { status == 429 || errorCode?.hasPrefix("Throttling") == true }
     var rejectsSession: Bool { status < 500 && Self.unknownKeyCodes.contains(errorCode) }
     var rejectsCredentials: Bool { rejectsSession || Self.unusableKeyCodes.contains(errorCode) }
 }

@@ -41,9 +41,12 @@ package struct SecretsAnswer: Sendable {
         return json ?? .null
     }
 
-    package var value: FetchedSecretValue? {
-        if case .secret(let text)? = json?["SecretString"] { return FetchedSecretValue(isText: true, bytes: text) }
-        if case .secret(let text)? = json?["SecretBinary"] {
+    package var value: FetchedSecretValue? { json.flatMap(Self.value) }
+
+    /// - Parameter entry: A response to GetSecretValue, or an entry of a batch.
+    package static func value(in entry: JSONValue) -> FetchedSecretValue? {
+        if case .secret(let text)? = entry["SecretString"] { return FetchedSecretValue(isText: true, bytes: text) }
+        if case .secret(let text)? = entry["SecretBinary"] {
             return Base64.decode(text).map { FetchedSecretValue(isText: false, bytes: $0) }
         }
         return nil

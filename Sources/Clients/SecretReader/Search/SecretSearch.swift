@@ -17,6 +17,8 @@ package struct SecretSearch: Sendable {
         package var isComplete = false
         /// Whether the caller has any grant on request.
         var canRequestAccess = false
+        /// Whether the caller may read secrets in batches.
+        package var canBatch = false
 
         package var names: [String] { secrets.compactMap { $0["Name"]?.text } }
     }
@@ -40,6 +42,7 @@ package struct SecretSearch: Sendable {
         json.member("Text", text)
         json.member("Prefix", prefix)
         json.member("Folders", groupsByFolder)
+        json.member("CheckBatch", true)
     }
 
     /// Writes a ListSecrets request, whose filter matches a superset of the names with the prefix. A prefix with `!` is
@@ -132,6 +135,7 @@ extension APIClient {
             results.parameters += page.list("Parameters")
             results.folders += page.list("Folders").compactMap { $0["Name"]?.text }
             results.canRequestAccess = page["CanRequestAccess"] != nil
+            results.canBatch = page["CanBatch"] != nil
             token = page["NextToken"]?.text
             results.isComplete = token == nil
             if results.isComplete { break }

@@ -11,8 +11,15 @@ package struct FetchedVersions: Sendable {
     /// The first response for each ARN and version selector. Keeps results consistent when a secret is referenced in
     /// several ways and changes between two calls.
     private var firstVersions: [ValueReference.Source: FetchedVersion] = [:]
+    /// What the cluster has said that the caller may read in batches. Trying it would leave refusals in the audit trail.
+    fileprivate var batchableKinds: Set<ValueReference.Kind> = []
 
     package init() {}
+
+    /// Takes the right to batch from a search, which saves the single read that would otherwise ask for it.
+    package mutating func allowBatches(ifOfferedBy results: SecretSearch.Results) {
+        if results.canBatch { batchableKinds.insert(.secret) }
+    }
 
     /// - Throws: ``ClientFailure`` that names the secret, with the cluster's error code if the cluster refused the
     ///   read.
@@ -57,16 +64,17 @@ package struct FetchedVersions: Sendable {
         }
         let fetched =
             source.kind == .secret
-            ? FetchedVersion(secret: answer, id: source.id)
+            ? answer.json.flatMap { FetchedVersion(secret: $0, id: source.id) }
             : answer.json?["Parameter"].flatMap(FetchedVersion.init(parameter:))
         guard let fetched else {
             results[source] = .failure(ClientFailure("\(errorContext): the answer holds no value"))
             return
         }
         add(fetched, for: source)
+        if answer.json?["CanBatch"] != nil { batchableKinds.insert(source.kind) }
     }
 
-    fileprivate mutating func add(_ fetched: FetchedVersion, for source: ValueReference.Source) {
+    mutating func add(_ fetched: FetchedVersion, for source: ValueReference.Source) {
         var canonicalSource = source
         canonicalSource.id = fetched.arn
         let firstVersion = firstVersions[canonicalSource] ?? fetched
@@ -76,11 +84,9 @@ package struct FetchedVersions: Sendable {
 }
 
 extension FetchedVersion {
-    fileprivate init?(secret answer: SecretsAnswer, id: String) {
-        guard let versionID = answer.json?["VersionId"]?.text, let value = answer.value else { return nil }
-        self.init(
-            arn: answer.json?["ARN"]?.text ?? id, name: answer.json?["Name"]?.text ?? id, versionID: versionID,
-            value: value)
+    init?(secret json: JSONValue, id: String) {
+        guard let versionID = json["VersionId"]?.text, let value = SecretsAnswer.value(in: json) else { return nil }
+        self.init(arn: json["ARN"]?.text ?? id, name: json["Name"]?.text ?? id, versionID: versionID, value: value)
     }
 }
 
@@ -93,19 +99,33 @@ extension ValueReference.Source {
 }
 
 extension APIClient {
-    /// Fetches each secret once. A missing or denied secret does not affect the others; ``FetchedVersions`` throws when
-    /// it is accessed.
+    /// Fetches each secret once, in batches if the caller may. A missing or denied secret does not affect the others;
+    /// ``FetchedVersions`` throws when it is accessed.
     ///
     /// - Parameter earlierVersions: Earlier results to extend. Their secrets are not fetched again.
+    /// - Parameter stopsAtFailure: Whether to end at the first failure, so that the cluster records no later name that
+    ///   it would refuse.
     /// - Throws: ``ClientFailure`` if there are no credentials or no node responds.
     package func read(
-        _ references: [ValueReference], adding earlierVersions: FetchedVersions = FetchedVersions()
+        _ references: [ValueReference], adding earlierVersions: FetchedVersions = FetchedVersions(),
+        stopsAtFailure: Bool = false
     )
         async throws(ClientFailure) -> FetchedVersions
     {
         var versions = earlierVersions
-        for source in references.map(\.source.withExplicitStage) where !versions.contains(source) {
-            versions.add(try await get(source), for: source)
+        var seen: Set<ValueReference.Source> = []
+        let sources = references.map(\.source.withExplicitStage).filter { seen.insert($0).inserted }
+        var batchedKinds: Set<ValueReference.Kind> = []
+        for source in sources where !versions.contains(source) {
+            let kind = source.kind
+            if versions.batchableKinds.contains(kind), batchedKinds.insert(kind).inserted {
+                let pending = sources.filter { $0.kind == kind && $0.isBatchable && !versions.contains($0) }
+                try await readBatches(of: pending, kind: kind, into: &versions)
+                if versions.contains(source) { continue }
+            }
+            let answer = try await get(source, checksBatch: sources.count > 1 && !batchedKinds.contains(kind))
+            versions.add(answer, for: source)
+            if stopsAtFailure, answer.status != 200 { break }
         }
         return versions
     }
@@ -139,17 +159,19 @@ extension APIClient {
         return references
     }
 
-    private func get(_ source: ValueReference.Source) async throws(ClientFailure) -> SecretsAnswer {
+    private func get(_ source: ValueReference.Source, checksBatch: Bool) async throws(ClientFailure) -> SecretsAnswer {
         switch source.kind {
         case .secret:
             try await call("GetSecretValue") { json in
                 json.member("SecretId", source.id)
                 json.member("VersionStage", ifPresent: source.stage)
                 json.member("VersionId", ifPresent: source.versionID)
+                if checksBatch { json.member("CheckBatch", true) }
             }
         case .parameter:
             try await call("GetParameter", of: ParameterEntry.service) { json in
                 json.member("Name", source.nameWithSelector)
+                if checksBatch { json.member("CheckBatch", true) }
                 json.member("WithDecryption", true)
             }
         }

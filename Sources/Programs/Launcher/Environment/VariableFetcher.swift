@@ -41,7 +41,8 @@ struct VariableFetcher: Sendable {
             case .members: break
             case .folder(let folder):
                 let listing = try await listSecretNames(in: folder, warnsOfOmissions: current == nil)
-                listings[group] = listing.names.map { ValueReference(id: $0) }
+                listings[group] = listing.results.names.map { ValueReference(id: $0) }
+                versions.allowBatches(ifOfferedBy: listing.results)
                 warnings += listing.warnings
             case .parameterPath(let path): listings[group] = try await fetchParameters(below: path, into: &versions)
             }
@@ -53,8 +54,9 @@ struct VariableFetcher: Sendable {
         // An `--env-file` may contain values instead of references, and the cluster records the name that it refuses.
         // So stop at the first failure, and begin with the shortest name, which is the least likely to be a secret
         // value.
-        for reference in selection.references.sorted(by: { $0.source.id.count < $1.source.id.count }) {
-            versions = try await client.read([reference], adding: versions)
+        let references = selection.references.sorted { $0.source.id.count < $1.source.id.count }
+        versions = try await client.read(references, adding: versions, stopsAtFailure: true)
+        for reference in references {
             do throws(ClientFailure) { _ = try versions.version(of: reference) } catch {
                 throw current == nil ? await explain(error, reference) : error
             }
@@ -114,11 +116,11 @@ struct VariableFetcher: Sendable {
 
     /// - Parameter warnsOfOmissions: Whether to look for secrets of the folder that need a request.
     private func listSecretNames(in folder: String, warnsOfOmissions: Bool) async throws(ClientFailure) -> (
-        names: [String], warnings: [String]
+        results: SecretSearch.Results, warnings: [String]
     ) {
         let search = SecretSearch(prefix: folder)
         let results = try await client.search(search)
-        guard results.secrets.isEmpty || warnsOfOmissions else { return (results.names, []) }
+        guard results.secrets.isEmpty || warnsOfOmissions else { return (results, []) }
         let offer = await client.requestOffer(for: search, beyond: results)
         guard !results.secrets.isEmpty else {
             if let advice = offer.advice {
@@ -128,8 +130,8 @@ struct VariableFetcher: Sendable {
             let hint = folder.hasPrefix("/") ? "; for parameters, write ssm: before the path" : ""
             throw ClientFailure("found no secret in '\(folder)'; \(advice)\(hint)")
         }
-        guard let name = offer.names.first, let advice = offer.advice else { return (results.names, []) }
-        return (results.names, ["secrets on request, such as '\(name.asOneLine)', are left out. \(advice)"])
+        guard let name = offer.names.first, let advice = offer.advice else { return (results, []) }
+        return (results, ["secrets on request, such as '\(name.asOneLine)', are left out. \(advice)"])
     }
 
     private func fetchParameters(below path: String, into fetchedVersions: inout FetchedVersions)
