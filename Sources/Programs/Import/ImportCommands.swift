@@ -89,9 +89,11 @@ package struct ImportCommands: AsyncParsableCommand {
                 if !report.entries.isEmpty { show(report) }
                 throw error
             }
+            let hasRefusals = report.entries.contains { $0.result == .refused }
             let isDifferent = report.entries.contains { $0.result == .different }
             if report.entries.contains(where: { $0.result != .refused }) { report.runAdvice = runAdvice }
             report.runAdvice?.storedValuesDiffer = isDifferent
+            report.runAdvice?.hasRefusals = hasRefusals
             show(report)
             if let project = report.runAdvice?.project, project.isChanged {
                 if !dryRun { try project.write() }

@@ -221,6 +221,14 @@ def test_a_reference_that_is_kept_as_text_gets_a_warning(node: Node, tmp_path: P
     assert {text: [line.split()[1] for line in result.warnings] for text, result in zip(warned, results)} == warned
 
 
+@pytest.mark.parametrize("dialect", [None, "node", "sops", "raw", "python-dotenv"])
+def test_a_braced_reference_is_filled_in_or_reported(node: Node, tmp_path: Path, dialect: str | None) -> None:
+    text = "P=pw12\nBARE=a${P}\nDOUBLE=\"a${P}\"\nSINGLE='a${P}'\nDEFAULT='a${P:-x}'\nREPLACED='a${P}'\nREPLACED=a"
+    [result] = import_env_files(node, write_env_files(tmp_path, [text]), dialect)
+    warned = [line.split()[1] for line in result.warnings if "kept as text" in line]
+    assert warned == [name for name, value in result.stored.items() if "${" in value]
+
+
 @LONG
 @pytest.mark.parametrize("dialect", [None, "python-dotenv", "node", "compose"])
 def test_unclosed_quote_is_refused_and_the_skipped_lines_are_reported(

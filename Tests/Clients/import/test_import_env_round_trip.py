@@ -78,3 +78,13 @@ def test_warns_of_removed_members_and_of_surprising_names(node: Node, sm: Any, n
     assert f"removed these members of {name}: B." in warnings("--secret", name, "--overwrite")
     assert "looks like a folder" in warnings("--secret", name + "/", "--dry-run")
     assert f"give --prefix {name}/." in warnings("--prefix", name, "--dry-run")
+
+
+def test_advice_for_a_reference_fills_it_in(node: Node, sm: Any, name: str, tmp_path: Path) -> None:
+    (tmp_path / ".env").write_text("P=pw12\nU=postgres://app:${P}@db\n")
+    words = ["import", "env", tmp_path / ".env", "--prefix", name + "/"]
+    done = conclave(*words, **node.client_environment())
+    assert done.returncode == 1 and "give --dialect compose" in done.stdout and "Start a program" not in done.stderr
+    done = conclave(*words, "--dialect", "compose", **node.client_environment())
+    assert done.returncode == 0 and "Start a program" in done.stderr and "Warning" not in done.stderr
+    assert sm.get_secret_value(SecretId=name + "/U")["SecretString"] == "postgres://app:pw12@db"

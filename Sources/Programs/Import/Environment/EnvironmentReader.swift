@@ -13,16 +13,16 @@ struct EnvironmentReader {
         var name: String?
         let line: Int
         var value: Result<SecretBytes, InvalidValue>
-        var hasUnexpandedVariable = false
+        var referenceAdvice: String?
         /// The last line that gives the variable another value.
         var reassignmentLine: Int?
 
         /// A warning for an accepted value that may not be what was meant. It does not name the referenced variable,
         /// because that name is part of the value.
         var warning: String? {
-            guard hasUnexpandedVariable, let name, case .success = value else { return nil }
+            guard let referenceAdvice, let name, case .success = value else { return nil }
             return
-                "\(name) has a reference to an earlier variable, which was kept as text; to fill it in, give --dialect shell or compose"
+                "\(name) has a reference to an earlier variable, which was kept as text; to fill it in, \(referenceAdvice)"
         }
     }
 
@@ -132,7 +132,7 @@ struct EnvironmentReader {
         entries.append(
             Entry(
                 name: statement.name, line: line, value: statement.value,
-                hasUnexpandedVariable: statement.hasUnexpandedVariable))
+                referenceAdvice: statement.referenceAdvice))
         if isFragment || (statement.hasBrokenQuotes && ambiguousStart == nil) { ambiguousStart = entries.count }
         previousStatement = statement
     }
@@ -226,7 +226,7 @@ struct EnvironmentReader {
             let isSame = Self.areSame(merged[index].value, entry.value)
             if !isSame { merged[index].reassignmentLine = entry.line }
             merged[index].value = lastValueWins || isSame ? entry.value : .failure(duplicateError)
-            if entry.hasUnexpandedVariable { merged[index].hasUnexpandedVariable = true }
+            if !isSame || entry.referenceAdvice != nil { merged[index].referenceAdvice = entry.referenceAdvice }
         }
         return merged
     }

@@ -40,8 +40,7 @@ extension EnvironmentScanner {
         }
         decode(text, quote: nil)
         return EnvironmentStatement(
-            value: valueBuilder.finish(), trailingText: text,
-            hasUnexpandedVariable: dialect == nil && hasVariableReference(text))
+            value: valueBuilder.finish(), trailingText: text, referenceAdvice: referenceAdvice(for: text))
     }
 
     private mutating func takeRawValue() -> EnvironmentStatement {
@@ -49,7 +48,8 @@ extension EnvironmentScanner {
         let text = line.dropLast(line.ends(with: "\r") ? 1 : 0)
         if text.occurrences(of: "\r") > 0 { valueBuilder.refuse(Self.carriageReturnReason) }
         valueBuilder.append(contentsOf: text)
-        return EnvironmentStatement(value: valueBuilder.finish(), trailingText: text)
+        return EnvironmentStatement(
+            value: valueBuilder.finish(), trailingText: text, referenceAdvice: referenceAdvice(for: text))
     }
 
     /// Parses a sops value, which has no quoting and no comments.
@@ -60,7 +60,8 @@ extension EnvironmentScanner {
         while let character = text.next() {
             valueBuilder.append(character == "\\" && text.take("n") ? "\n" : character)
         }
-        return EnvironmentStatement(value: valueBuilder.finish(), trailingText: line)
+        return EnvironmentStatement(
+            value: valueBuilder.finish(), trailingText: line, referenceAdvice: referenceAdvice(for: line))
     }
 
     private func closingPosition(of quote: Unicode.Scalar) -> Int? {
@@ -91,8 +92,7 @@ extension EnvironmentScanner {
         if dialect == nil, quote == "\"", text.occurrences(of: "`") > 1 { refuseAmbiguity("has backticks") }
         decode(text, quote: quote)
         return EnvironmentStatement(
-            value: valueBuilder.finish(),
-            hasUnexpandedVariable: dialect == nil && quote != "'" && hasVariableReference(text))
+            value: valueBuilder.finish(), referenceAdvice: referenceAdvice(for: text, isSingleQuoted: quote == "'"))
     }
 
     private func commentPosition(in line: TextSlice) -> Int? {
@@ -182,8 +182,9 @@ extension EnvironmentScanner {
         switch dialect {
         case nil where quote != "'" && next.isOne(of: "{("):
             valueBuilder.refuse(
-                "has ${ or $(, which is not filled in; write the value itself, in single quotes"
-                    + dialectAdvice(", or give --dialect"))
+                "has ${ or $(, which is not filled in; "
+                    + (next == "{" ? dialectAdvice("give --dialect compose to fill in earlier variables, or ") : "")
+                    + "write the resulting value in single quotes")
         case .pythonDotenv where next == "{": valueBuilder.expandVariableReference(from: &text)
         case .compose where quote != "'":
             if next == "{" || (next.isIdentifierCharacter && !next.isASCIIDigit) {

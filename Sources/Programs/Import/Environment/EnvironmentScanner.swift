@@ -11,8 +11,8 @@ struct EnvironmentStatement {
     var trailingText: TextSlice?
     /// Whether the quotation marks are unbalanced, so that the following lines may belong to this statement.
     var hasBrokenQuotes = false
-    /// Whether a `$NAME` that refers to an earlier variable was left unexpanded because no dialect was selected.
-    var hasUnexpandedVariable = false
+    /// How to fill in a reference to an earlier variable that was kept as text. Nil if there is none.
+    var referenceAdvice: String?
 
     static func invalidLine(_ line: TextSlice) -> EnvironmentStatement {
         let reason = "is not NAME=VALUE, with a name of letters, digits, '_', '-' and '.'"
@@ -74,11 +74,24 @@ struct EnvironmentScanner {
         valueBuilder.variables[name] = try? statement.value.get()
     }
 
-    /// Whether the text contains `$NAME` for a variable that an earlier line assigns.
-    func hasVariableReference(_ raw: TextSlice) -> Bool {
+    /// Returns the ``EnvironmentStatement/referenceAdvice`` for a value.
+    ///
+    /// A dialect that expands nothing does not rule out a reference, since frameworks such as Next.js expand later.
+    func referenceAdvice(for raw: TextSlice, isSingleQuoted: Bool = false) -> String? {
+        // Single quotes are the usual way to protect a password's `$`, so only `${NAME}` counts in them.
+        guard hasVariableReference(raw, requiresBraces: isSingleQuoted) else { return nil }
+        switch dialect {
+        case .shell, .compose, .pythonDotenv: return nil
+        case .sops, .raw: return "write the value itself"
+        case nil, .node: return (isSingleQuoted ? "use double quotes, and " : "") + "give --dialect shell or compose"
+        }
+    }
+
+    /// Whether the text contains `$NAME` or `${NAME` for a variable that an earlier line assigns.
+    private func hasVariableReference(_ raw: TextSlice, requiresBraces: Bool) -> Bool {
         var text = TextCursor(raw)
         while let character = text.next() {
-            guard character == "$" else { continue }
+            guard character == "$", text.take("{") || !requiresBraces else { continue }
             let name = text.take(while: \.isIdentifierCharacter)
             if name.isIdentifier, assignedNames.contains(String(decoding: name, as: UTF8.self)) { return true }
         }

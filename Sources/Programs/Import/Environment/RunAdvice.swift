@@ -18,6 +18,9 @@ struct RunAdvice: Encodable {
     let withheld: [Withheld]
     /// Whether the cluster has kept other values than the file's, which the command would pass on.
     var storedValuesDiffer = false
+    /// Whether the import has refused a variable, so that a program should not be started yet.
+    var hasRefusals = false
+    private let hasRefusedEmptyValues: Bool
     /// The change that `--write-project-file` makes.
     let project: ProjectFileUpdate?
     /// Sentences about other variables that do not arrive unchanged.
@@ -34,6 +37,7 @@ struct RunAdvice: Encodable {
         let variables = entries.compactMap(\.name)
         guard !variables.isEmpty, secret != nil || prefix.hasSuffix("/") else { return nil }
         self.project = project
+        hasRefusedEmptyValues = secret == nil && entries.contains(where: \.hasEmptyValue)
         let selection =
             project?.runArguments(allowingEnv: variables.contains(where: VariableName.isProtected))
             ?? (secret.map { ["--secret", $0] } ?? ["--prefix", prefix])
@@ -49,9 +53,6 @@ struct RunAdvice: Encodable {
             guard let name = VariableName.preserved(from: variable), name != variable else { continue }
             notes.append("It sets \(variable) as \(name).")
         }
-        if secret == nil, entries.contains(where: \.hasEmptyValue) {
-            notes.append("To keep empty values, import the file as one secret with --secret NAME.")
-        }
         if project == nil {
             notes.append(
                 "To keep the options in \(ProjectFile.name) instead, repeat the import with --write-project-file.")
@@ -59,6 +60,10 @@ struct RunAdvice: Encodable {
     }
 
     var text: String {
+        guard !hasRefusals else {
+            return "\nThe refused variables are not imported. Correct them, and repeat the import."
+                + (hasRefusedEmptyValues ? "\nTo keep empty values, give --write-project-file or --secret NAME." : "")
+        }
         let heading =
             storedValuesDiffer
             ? "The stored values differ from the file's; --overwrite replaces them. Start a program with the stored values:"
