@@ -167,6 +167,8 @@ ROWS = [
         "", {"sizes": [100_000, 1_000_000], "secrets": 20_000, "seconds": 2}, QUICK_SIZES | {"secrets": 2_000}),
     Row("access-tools", "find-value, offboard, apply and the list of requests at ten times the size",
         "access_tools.measure_access_tools", "", {}),
+    Row("run", "'conclave run' with 50 secrets beside one, with a round trip of 150 ms", "run_start.measure_run",
+        "", {"rounds": 10, "loops": LOOPS}, {"rounds": 3}),
     Row("soak", "growth under mixed load with verification, continuous backup and a standby", "soak.measure_soak",
         "", {"secrets": 20_000, "seconds": 1_800}, {"secrets": 2_000, "seconds": 60}),
 ]
