@@ -31,10 +31,19 @@ package enum VariableName {
         AWS_WEB_IDENTITY_TOKEN_FILE CONCLAVE_*
         """.split(whereSeparator: \.isWhitespace)
 
+    /// Settings that match a protected pattern, but are known to load no code. `ENV` is not one: an interactive `sh`
+    /// runs the file that it names.
+    private static let harmlessNames: Set = [
+        "PYTHONDONTWRITEBYTECODE", "PYTHONFAULTHANDLER", "PYTHONHASHSEED", "PYTHONUNBUFFERED", "PYTHONUTF8",
+        "PYTHON_ENV",
+        "DOTNET_CLI_TELEMETRY_OPTOUT", "DOTNET_ENVIRONMENT", "DOTNET_NOLOGO", "DOTNET_RUNNING_IN_CONTAINER",
+        "DOTNET_SYSTEM_GLOBALIZATION_INVARIANT", "MALLOC_ARENA_MAX",
+    ]
+
     /// Ignores case and punctuation, since programs also read spellings like `https_proxy` and
     /// `npm_config_script-shell`.
     package static func isProtected(_ name: String) -> Bool {
-        guard let name = derived(from: name) else { return false }
+        guard let name = derived(from: name), !harmlessNames.contains(name) else { return false }
         return protectedPatterns.contains { $0.hasSuffix("*") ? name.hasPrefix($0.dropLast()) : name == $0 }
     }
 
