@@ -66,6 +66,9 @@ package struct RunCommand: AsyncParsableCommand {
     @Option(help: "This command's own messages on standard error: text or json.")
     var format = OutputFormat.text
 
+    @Flag(help: "Print only warnings and errors.")
+    var quiet = false
+
     @OptionGroup(title: "The cluster, and who calls it (default: the AWS_... variables)") var identity: IdentityOptions
 
     @Argument(parsing: .postTerminator, help: "The program and its arguments, after '--'.", completion: .file())
@@ -94,8 +97,9 @@ package struct RunCommand: AsyncParsableCommand {
             throw ValidationError("--restart-jitter applies only with --restart")
         }
         linux_remember_descriptors()
+        let level: Logger.Level = quiet ? .warning : .notice
         let logger = Logger(label: "conclave") { _ -> any LogHandler in
-            format == .json ? JSONLogHandler(logLevel: .notice) : TextLogHandler()
+            format == .json ? JSONLogHandler(logLevel: level) : TextLogHandler(logLevel: level)
         }
         do { try await launch(logger) } catch {
             logger.error("\(error)")
@@ -104,8 +108,8 @@ package struct RunCommand: AsyncParsableCommand {
     }
 
     private func launch(_ logger: Logger) async throws {
-        let (selection, runOptions) = try secrets.resolve(logger: logger)
-        if keepCredentials, secrets.connectionVariables == nil, runOptions.connectionVariables == .drop {
+        let (selection, rules, handling) = try secrets.resolve(logger: logger)
+        if keepCredentials, secrets.connectionVariables == nil, handling == .drop {
             logger.warning(
                 "the project file drops the cluster's address, so the program's SDK would call AWS; give --connection-variables keep, or drop if that is intended"
             )
@@ -132,14 +136,11 @@ package struct RunCommand: AsyncParsableCommand {
         let client = try APIClient(source)
         let connection = ConnectionVariables(
             nodes: client.settings.endpoints(for: "secretsmanager"), caFile: client.settings.caFile,
-            handling: runOptions.connectionVariables)
+            region: client.settings.region, handling: handling)
         let credentials = EnvironmentVariables.credentialNames.union(client.settings.identity.fileVariables)
         let program = UserProgram(program, hiding: connection.hiddenNames.union(keepCredentials ? [] : credentials))
         let fetcher = VariableFetcher(
-            selection: selection, program: program,
-            rules: VariableRules(
-                names: runOptions.names, nulls: runOptions.nulls, overridesInherited: runOptions.override ?? false),
-            connectionVariables: connection, client: client)
+            selection: selection, program: program, rules: rules, connectionVariables: connection, client: client)
 
         // As process 1, most programs would ignore SIGTERM and not reap orphans. This process would do the same while
         // it fetches, so the supervisor starts before the fetch.
@@ -147,11 +148,15 @@ package struct RunCommand: AsyncParsableCommand {
             restart || mask || getpid() == 1 ? try Supervisor(program, settings: settings, logger: logger) : nil
         let variables = try await fetcher.fetch(replacing: nil)
         for warning in variables.warnings { logger.warning("\(warning)") }
+        if !variables.layeredNames.isEmpty {
+            logger.notice(
+                "several sources set \(variables.layeredNames.sorted().joined(separator: ", ")); the last one wins")
+        }
         guard let supervisor else { throw program.replaceProcess(with: variables) }
         supervisor.setVariables(variables)
 
         // From here on, the supervisor is what exits the process.
-        while !restart { try await Task.sleep(for: .seconds(86_400)) }
+        while !restart || selection.hasOnlyLiterals { try await Task.sleep(for: .seconds(86_400)) }
         let watcher = SecretWatcher(selection.watchTargets, client: client, pollInterval: pollInterval, logger: logger)
         var refresher = VariableRefresher(
             fetcher: fetcher, supervisor: supervisor, logger: logger, restartDelay: restartDelay, jitter: jitter,

@@ -1,3 +1,4 @@
+internal import AgentConfig
 internal import ArgumentParser
 internal import CommandLine
 internal import Glibc
@@ -45,7 +46,9 @@ struct SelectionOptions: ParsableArguments {
     @Option(help: "Whether a member that is null becomes the text 'null', or is omitted. (default: text)")
     var nulls: VariableRules.Nulls?
 
-    @Flag(inversion: .prefixedNo, help: "Let --secret and --prefix replace inherited variables, except protected ones.")
+    @Flag(
+        inversion: .prefixedNo,
+        help: "Let --secret, --prefix and the project file replace inherited variables, except protected ones.")
     var override: Bool?
 
     @Option(
@@ -55,23 +58,57 @@ struct SelectionOptions: ParsableArguments {
     var connectionVariables: ConnectionVariables.Handling?
 
     /// Combines the flags with the project file, which they override, and logs what the file selects.
-    func resolve(logger: Logger) throws -> (selection: SecretSelection, options: RunOptions) {
+    func resolve(logger: Logger) throws -> (
+        selection: SecretSelection, rules: VariableRules, connection: ConnectionVariables.Handling?
+    ) {
         let file = try readProjectFile()
         if file != nil { try Self.checkConfigOption(in: CommandLine.arguments) }
-        let project = try file?.environment(named: environment)
+        let outer = EnvironmentMarker.inherited
+        let inheritedName = environment == nil && outer?.path == file?.canonicalPath ? outer?.name : nil
+        let project = try file?.environment(named: environment ?? inheritedName)
         let selection = try SecretSelection(
             env: env, files: try envFile.map { ($0, try TextFile.read($0)) },
             groups: SecretSelection.groupOptions(secrets: secret, prefixes: prefix, orderedAsIn: CommandLine.arguments),
             project: project)
+        let options = RunOptions(
+            names: names, nulls: nulls, override: override, connectionVariables: connectionVariables
+        )
+        .withDefaults(project?.options ?? RunOptions())
+        var rules = VariableRules(
+            names: options.names, nulls: options.nulls, overridesInherited: options.override ?? false,
+            warnsOfOverrides: override == nil)
         if let file, let project {
-            let sources = project.sources.map(\.setting.text).joined(separator: ", ")
-            logger.notice("using the environment \(project.name) of \(file.path): \(sources)")
+            rules.environment = EnvironmentMarker(name: project.name, path: file.canonicalPath)
+            logger.notice("using the environment \(project.name) of \(file.path): \(Self.sourceList(of: project))")
+            if let inheritedName, let defaultName = file.defaultName, inheritedName != defaultName {
+                logger.log(
+                    level: rules.overridesInherited ? .warning : .notice,
+                    "an outer 'conclave run' has chosen \(inheritedName); for the default, \(defaultName), start this command outside of it"
+                )
+            }
+            for warning in project.variables.flatMap({ $0.warnings(folders: selection.folders) }) {
+                logger.warning("\(warning)")
+            }
         } else if selection.groups.isEmpty, let unused = try? ProjectFile.find() {
             logger.warning(
                 "\(unused.path) is not used, so only the named variables are set; give --environment to add the file's")
         }
-        let flags = RunOptions(names: names, nulls: nulls, override: override, connectionVariables: connectionVariables)
-        return (selection, flags.withDefaults(project?.options ?? RunOptions()))
+        if let outer, outer.name != project?.name, project != nil || !selection.groups.isEmpty {
+            logger.warning(
+                "the program also inherits the environment \(outer.name) of \(outer.path) from an outer 'conclave run'; give both the same --environment, or start this command outside of the other"
+            )
+        }
+        return (selection, rules, options.connectionVariables)
+    }
+
+    /// Names everything that the environment reads, since the file may select any secret that the user can read.
+    private static func sourceList(of project: ProjectFile.Environment) -> String {
+        let mapped = project.variables.flatMap(\.template.references).map {
+            ($0.source.kind == .parameter ? ValueReference.parameterPrefix : "") + $0.source.id
+        }
+        var seen: Set<String> = []
+        let names = (project.sources.map(\.setting.text) + mapped).filter { seen.insert($0).inserted }
+        return names.isEmpty ? "no secrets" : names.joined(separator: ", ")
     }
 
     /// Explains `--config staging`, which is how Doppler selects an environment.
@@ -90,10 +127,6 @@ struct SelectionOptions: ParsableArguments {
     private func readProjectFile() throws(CommandFailure) -> ProjectFile? {
         if let projectFile { return try ProjectFile(text: try TextFile.read(projectFile), path: projectFile) }
         guard environment != nil || (env + envFile + secret + prefix).isEmpty else { return nil }
-        // In a monorepo, the search would otherwise continue to the file of another application.
-        if access(".conclave.yml", F_OK) == 0, access(ProjectFile.name, F_OK) != 0 {
-            throw CommandFailure("'.conclave.yml' is not read; rename it to \(ProjectFile.name)")
-        }
         if let file = try ProjectFile.find() { return file }
         let problem =
             environment == nil

@@ -4,7 +4,7 @@ internal import Logging
 /// Writes each event to standard error as one human-readable line. The line names this command, since the program
 /// writes there too.
 struct TextLogHandler: LogHandler {
-    var logLevel = Logger.Level.notice
+    var logLevel: Logger.Level
     var metadata: Logger.Metadata = [:]
 
     subscript(metadataKey key: String) -> Logger.Metadata.Value? {

@@ -24,6 +24,7 @@ enum CommandLimits {
                 .count(ImportedSecret.historyMax, "Older versions that --history imports"),
                 .bytes(Template.byteCountMax, "The result of a template"),
                 .count(ProjectFile.listCountMax, "Environments in a project file, and folders or secrets in each"),
+                .bytes(ProjectFile.variableByteCountMax, "All env maps of a project file"),
                 .bytes(RunLimits.maskedByteCountMin, "The shortest value that --mask hides"),
                 .bytes(RunLimits.replacedByteCountMax, "Replaced values that --mask still hides after a restart"),
                 .seconds(RunLimits.jitterSecondsMax, "The delay of --restart-jitter"),

@@ -17,7 +17,7 @@ struct ProjectFileTests {
     }
 
     @Test(arguments: [
-        "endpoint-url", "profile", "config", "ca-bundle", "command", "env", "env-file", "keep-credentials", "mask",
+        "endpoint-url", "profile", "config", "ca-bundle", "command", "env-file", "keep-credentials", "mask",
         "<<",
     ])
     func otherKeysAreRefusedAtBothLevels(key: String) {

@@ -1,10 +1,10 @@
 package import CommandLine
 internal import Crypto
 
-/// `.conclave.yaml`: an application's folders and options for each environment.
+/// `.conclave.yaml`: an application's folders, variables and options for each environment.
 ///
-/// The file comes with a repository, so it is untrusted. It has no key for an endpoint, a profile, a command or a
-/// variable's name, and what it selects is subject to ``VariableName/isProtected(_:)``.
+/// The file comes with a repository, so it is untrusted. It has no key for an endpoint, a profile or a command, and
+/// every variable that it sets is subject to ``VariableName/isProtected(_:)``.
 package struct ProjectFile {
     package static let name = ".conclave.yaml"
 
@@ -13,8 +13,10 @@ package struct ProjectFile {
     package struct Environment {
         package let name: String
         package let line: Int
-        /// In the file's order, and never empty. A later source overrides an earlier one.
+        /// In the file's order. A later source overrides an earlier one.
         package var sources: [(kind: SourceKind, setting: RawSetting)] = []
+        /// Includes the shared variables that the environment does not replace.
+        package var variables: [ProjectVariable] = []
         /// Includes the shared options.
         package var options: RunOptions
     }
@@ -25,13 +27,16 @@ package struct ProjectFile {
     package private(set) var environments: [Environment] = []
     package private(set) var defaultName: String?
     package private(set) var sharedOptions = RunOptions()
+    private var sharedVariables: [ProjectVariable] = []
+    private var variableByteCount = 0
 
     package init(text: String, path: String) throws(CommandFailure) {
         self.path = path
         self.text = text
         let root = try YAMLReader.read(text, path: path)
         let entries = try entries(of: root)
-        sharedOptions = try options(in: entries, otherKeys: ["default", "environments"])
+        sharedOptions = try options(in: entries, otherKeys: ["default", "environments", "env"])
+        sharedVariables = try variables(in: entries)
         for entry in try self.entries(of: root?["environments"]) { environments.append(try environment(from: entry)) }
         guard !environments.isEmpty else {
             throw CommandFailure(
@@ -58,6 +63,8 @@ extension ProjectFile {
 
     /// Bounds a list, which aliases could repeat in every environment.
     package static let listCountMax = 100
+    /// Bounds the names and values of all `env` maps together, with aliases expanded.
+    package static let variableByteCountMax = 256 << 10
 
     private func entries(of mapping: YAMLValue?) throws(CommandFailure) -> [Entry] {
         try (mapping?.pairs ?? []).map { pair throws(CommandFailure) in
@@ -68,21 +75,40 @@ extension ProjectFile {
         }
     }
 
-    private func environment(from parent: Entry) throws(CommandFailure) -> Environment {
+    private mutating func environment(from parent: Entry) throws(CommandFailure) -> Environment {
         guard environments.count < Self.listCountMax else {
             throw failure(parent, "exceeds the limit of \(Self.listCountMax) environments; split the file")
         }
         let entries = try entries(of: parent.value)
-        let options = try options(in: entries, otherKeys: ["folders", "secrets"]).withDefaults(sharedOptions)
+        let options = try options(in: entries, otherKeys: ["folders", "secrets", "env"]).withDefaults(sharedOptions)
         var environment = Environment(name: parent.key, line: parent.line, options: options)
         for entry in entries {
             guard let kind = SourceKind(rawValue: entry.key) else { continue }
             environment.sources += try names(in: entry).map { (kind, $0) }
         }
-        guard !environment.sources.isEmpty else {
-            throw failure(parent, "selects nothing; indent 'folders' or 'secrets' below it")
+        let ownVariables = try variables(in: entries)
+        let ownNames = Set(ownVariables.map(\.name))
+        environment.variables = sharedVariables.filter { !ownNames.contains($0.name) } + ownVariables
+        guard !environment.sources.isEmpty || !ownVariables.isEmpty else {
+            throw failure(parent, "selects nothing; indent 'folders', 'secrets' or 'env' below it")
         }
         return environment
+    }
+
+    private mutating func variables(in entries: [Entry]) throws(CommandFailure) -> [ProjectVariable] {
+        guard let map = entries.first(where: { $0.key == "env" }), !map.value.isNull else { return [] }
+        guard map.value.pairs != nil else {
+            throw failure(map, "is not a map; indent one NAME: VALUE on each line below it")
+        }
+        return try self.entries(of: map.value).map { entry throws(CommandFailure) in
+            variableByteCount += entry.key.utf8.count + (entry.value.text?.utf8.count ?? 0)
+            guard variableByteCount <= Self.variableByteCountMax else {
+                throw failure(
+                    map,
+                    "exceeds the file's limit of \(Self.variableByteCountMax >> 10) KiB; store long values as secrets")
+            }
+            return try ProjectVariable(name: entry.key, value: entry.value, line: entry.line, path: path)
+        }
     }
 
     private func names(in entry: Entry) throws(CommandFailure) -> [RawSetting] {
@@ -94,7 +120,8 @@ extension ProjectFile {
             // 2,048 is the longest ID of a secret or parameter.
             guard case .scalar(let scalar) = item, !item.isNull, scalar.bytes.count <= 2_048, let text = item.text
             else {
-                throw failure(entry, "takes a name or a list of names; only --env and --env-file name variables")
+                throw failure(
+                    entry, "takes a name or a list of names; only --env, --env-file and the 'env' map name variables")
             }
             return RawSetting(text: text, origin: "line \(scalar.line) of '\(path)'")
         }

@@ -26,17 +26,18 @@ package struct Template: Sendable {
     package let path: String
     /// Possible mistakes, each with its line. They depend only on the template's text, so they hold no secret value.
     package let warnings: [String]
-    private let parts: [Part]
+    let parts: [Part]
     /// The whole text, if it has only white space and NUL bytes.
     package let blankText: [UInt8]?
 
     package init(path: String) throws(CommandFailure) { try self.init(try TextFile.read(path), path: path) }
 
+    /// - Parameter line: The line that all messages name, if the text is one value in the file.
     /// - Throws: ``CommandFailure`` with the line of an invalid placeholder.
-    init(_ text: String, path: String) throws(CommandFailure) {
+    init(_ text: String, path: String, line: Int? = nil) throws(CommandFailure) {
         blankText = text.utf8.allSatisfy { $0.isWhitespace || $0 == 0 } ? Array(text.utf8) : nil
         self.path = path
-        var parser = TemplateParser(text)
+        var parser = TemplateParser(text, fixedLine: line)
         do throws(InvalidValue) { parts = try parser.parts() } catch {
             throw CommandFailure("line \(parser.line) of '\(path)': \(error.reason)")
         }
@@ -52,15 +53,22 @@ package struct Template: Sendable {
         parts.compactMap { if case .placeholder(let placeholder) = $0 { placeholder.reference } else { nil } }
     }
 
-    /// - Throws: ``ClientFailure`` with the line of the first placeholder that cannot be filled.
     package func render(_ fetchedVersions: FetchedVersions) throws(ClientFailure) -> SecretBytes {
+        try render(fetchedVersions) { _ in }
+    }
+
+    /// - Parameter onValue: Gets each placeholder's value, and its form after each filter.
+    /// - Throws: ``ClientFailure`` with the line of the first placeholder that cannot be filled.
+    package func render(_ fetchedVersions: FetchedVersions, onValue: (SecretBytes) -> Void) throws(ClientFailure)
+        -> SecretBytes
+    {
         var pieces = [SecretBytes]()
         var byteCount = 0
         for part in parts {
             let piece =
                 switch part {
                 case .text(let text): text.withUnsafeBytes { SecretBytes(copying: $0) }
-                case .placeholder(let placeholder): try value(of: placeholder, in: fetchedVersions)
+                case .placeholder(let placeholder): try value(of: placeholder, in: fetchedVersions, onValue: onValue)
                 }
             pieces.append(piece)
             byteCount += piece.count
@@ -76,7 +84,8 @@ package struct Template: Sendable {
 
     private static let tooLargeText = "larger than \(byteCountMax >> 20) MiB"
 
-    private func value(of placeholder: Placeholder, in fetchedVersions: FetchedVersions) throws(ClientFailure)
+    private func value(of placeholder: Placeholder, in fetchedVersions: FetchedVersions, onValue: (SecretBytes) -> Void)
+        throws(ClientFailure)
         -> SecretBytes
     {
         let location = "line \(placeholder.line) of '\(path)'"
@@ -84,6 +93,7 @@ package struct Template: Sendable {
         do throws(ClientFailure) { value = try fetchedVersions.value(of: placeholder.reference) } catch {
             throw error.withContext(location)
         }
+        onValue(value)
         do throws(InvalidValue) {
             if placeholder.filters.isEmpty { try TemplateFilter.requireText(value, allowsNUL: false) }
             for (index, filter) in placeholder.filters.enumerated() {
@@ -91,6 +101,7 @@ package struct Template: Sendable {
                 guard value.count <= Self.byteCountMax else {
                     throw InvalidValue("becomes \(Self.tooLargeText); use fewer filters")
                 }
+                onValue(value)
                 guard index == placeholder.checkedFilterIndex else { continue }
                 switch placeholder.placement {
                 case .forbids(let texts, let reason) where value.contains(anyOf: texts): throw InvalidValue(reason)

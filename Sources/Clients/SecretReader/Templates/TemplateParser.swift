@@ -9,10 +9,15 @@ struct TemplateParser {
 
     private var remainingBytes: ArraySlice<UInt8>
     /// The line number of the placeholder being parsed.
-    private(set) var line = 1
+    private(set) var line: Int
+    private let countsLines: Bool
     private(set) var warnings: [(line: Int, reason: String)] = []
 
-    init(_ text: String) { remainingBytes = Array(text.utf8)[...] }
+    init(_ text: String, fixedLine: Int? = nil) {
+        remainingBytes = Array(text.utf8)[...]
+        line = fixedLine ?? 1
+        countsLines = fixedLine == nil
+    }
 
     mutating func parts() throws(InvalidValue) -> [Template.Part] { try checkingPlacements(of: try split()) }
 
@@ -40,7 +45,7 @@ struct TemplateParser {
                     text = escaped
                 }
             }
-            if byte == "\n" { line += 1 }
+            if countsLines, byte == "\n" { line += 1 }
             remainingBytes = remainingBytes.dropFirst()
         }
         return parts + [.text(text)]

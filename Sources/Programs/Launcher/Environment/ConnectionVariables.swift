@@ -1,4 +1,5 @@
 internal import CommandLine
+internal import Crypto
 internal import HTTPClient
 internal import SecretReader
 
@@ -9,14 +10,19 @@ struct ConnectionVariables: Sendable {
 
     private static let endpointName = "AWS_ENDPOINT_URL"
     private static let caBundleName = "AWS_CA_BUNDLE"
+    private static let regionNames = ["AWS_REGION", "AWS_DEFAULT_REGION"]
 
+    /// The inherited variables that hold the cluster's region, and yield to the application's.
+    let replaceableRegionNames: Set<String>
     private let handling: Handling?
     private var names: Set<String> = []
 
     /// - Parameters:
     ///   - nodes: The addresses of the cluster.
     ///   - caFile: The CA bundle that this process uses for them.
-    init(nodes: [APIEndpoint], caFile: String?, handling: Handling?) {
+    init(nodes: [APIEndpoint], caFile: String?, region: String, handling: Handling?) {
+        replaceableRegionNames = Set(
+            Self.regionNames.filter { handling == .drop && EnvironmentVariables.text($0) == region })
         self.handling = handling
         _ = EnvironmentVariables.entries { name in
             guard name.hasPrefix(Self.endpointName), let text = EnvironmentVariables.text(name) else { return false }
@@ -30,6 +36,12 @@ struct ConnectionVariables: Sendable {
 
     /// The variables that the program must not inherit.
     var hiddenNames: Set<String> { handling == .drop ? names : [] }
+
+    /// Gives the application's region to both variables, since SDKs disagree on which one counts.
+    func applyRegion(to variables: inout SecretVariables) {
+        guard let source = Self.regionNames.first(where: { variables.values[$0]?.count ?? 0 > 0 }) else { return }
+        for name in replaceableRegionNames where variables.values[name] == nil { variables.copy(source, to: name) }
+    }
 
     /// Returns a warning if the program inherits the cluster's address although its variables show that it uses AWS.
     ///

@@ -19,6 +19,8 @@ struct SecretSelection: Sendable {
 
     /// The explicit assignments, sorted by variable name.
     private(set) var explicitAssignments: [VariableAssignment] = []
+    /// The `env` map of the project file, which overrides the groups.
+    let projectVariables: [ProjectVariable]
     /// In the order of the command line. A later group overrides an earlier one.
     private(set) var groups: [Group] = []
 
@@ -29,6 +31,7 @@ struct SecretSelection: Sendable {
     )
         throws(CommandFailure)
     {
+        projectVariables = project?.variables ?? []
         for (path, text) in files { try add(try VariableAssignment.read(file: text, path: path), origin: "'\(path)'") }
         try add(
             try env.map { text throws(CommandFailure) in try VariableAssignment.read(text, origin: "--env") },
@@ -44,20 +47,24 @@ struct SecretSelection: Sendable {
                 }
             add(group)
         }
-        guard !explicitAssignments.isEmpty || !groups.isEmpty else {
+        guard !explicitAssignments.isEmpty || !projectVariables.isEmpty || !groups.isEmpty else {
             throw CommandFailure(
                 "no secret is named; give --env, --secret, --prefix, or an --env-file with a reference in it")
         }
     }
 
     var references: [ValueReference] {
-        explicitAssignments.map(\.reference)
+        explicitAssignments.map(\.reference) + projectVariables.flatMap(\.template.references)
             + groups.compactMap { if case .members(let secret) = $0 { secret } else { nil } }
     }
 
+    var folders: [String] { groups.compactMap { if case .folder(let folder) = $0 { folder } else { nil } } }
+
+    var hasOnlyLiterals: Bool { references.isEmpty && groups.isEmpty }
+
     var watchTargets: WatchTargets {
         WatchTargets(
-            references, prefixes: groups.compactMap { if case .folder(let folder) = $0 { folder } else { nil } },
+            references, prefixes: folders,
             parameterPaths: groups.compactMap { if case .parameterPath(let path) = $0 { path } else { nil } })
     }
 

@@ -5,10 +5,12 @@ internal import Crypto
 internal import HTTPClient
 internal import SecretReader
 
-/// The variables that come from secrets, and the rules for adding one.
+/// The variables that come from secrets and the project file, and the rules for adding one.
 struct SecretVariables: Sendable {
     /// A fetched value that is to become a variable.
     struct Entry {
+        enum Kind { case explicit, projectVariable, member, loginMember, listed }
+
         /// The variable's name, or the name from which it is derived.
         var name: String
         var value: SecretBytes
@@ -18,10 +20,23 @@ struct SecretVariables: Sendable {
         var isNull = false
         /// The secret or parameter, if it was found by listing a folder or a path.
         var listedSource: ValueReference.Source?
+        var kind = Kind.explicit
+        /// The secrets and parameters from which the value comes.
+        var sourceARNs: Set<String> = []
+        /// The values of a project variable's placeholders, before and after each filter.
+        var substitutedValues: [SecretBytes] = []
+
+        var isLiteral: Bool { kind == .projectVariable && substitutedValues.isEmpty }
     }
 
     private(set) var values: [String: SecretBytes] = [:]
+    /// What `--mask` hides for each variable. A literal has no entry.
+    private(set) var maskedValues: [String: [SecretBytes]] = [:]
     var warnings: [String] = []
+    /// The variables for which a project's later folder replaces an earlier folder, or a later secret an earlier one.
+    private(set) var layeredNames: Set<String> = []
+    /// The entry with the highest precedence for each variable.
+    private var winners: [String: Entry] = [:]
     /// The listed secret or parameter behind each variable that has one.
     private(set) var listedSources: [String: ValueReference.Source] = [:]
     /// The names of the variables that the program inherits.
@@ -36,40 +51,111 @@ struct SecretVariables: Sendable {
     /// Sets a variable that the user named explicitly.
     mutating func set(_ entry: Entry) throws(ClientFailure) { try set(entry.name, to: entry) }
 
+    /// Adds an entry of the `env` map, unless the user has named the variable explicitly.
+    mutating func addProjectVariable(_ entry: Entry) throws(ClientFailure) {
+        guard winners[entry.name] == nil else { return }
+        winners[entry.name] = entry
+        if admit(entry, as: entry.name) { try set(entry.name, to: entry) }
+    }
+
+    mutating func addEnvironmentMarker() throws(ClientFailure) {
+        guard let marker = rules.environment else { return }
+        let name = EnvironmentVariables.runEnvironment
+        values[name] = try Self.validatedValue(
+            SecretBytes(utf8: marker.text), for: name, from: "the environment's name")
+    }
+
+    mutating func copy(_ source: String, to variable: String) { values[variable] = values[source] }
+
     /// Adds the variables of one `--secret` or `--prefix`, whose names were chosen by the secrets' writer. Variables
     /// that were set before take precedence.
     mutating func addGroup(_ entries: [Entry]) throws(ClientFailure) {
-        let overriddenNames = Set(values.keys)
+        let earlierWinners = winners
         var origins: [String: String] = [:]
         for entry in entries where !isOmitted(entry) {
             let origin = entry.origin
             guard let variable = rules.variable(for: entry.name) else {
                 throw ClientFailure("\(origin) gives no name for a variable; rename it")
             }
-            guard !overriddenNames.contains(variable) else { continue }
+            if let winner = earlierWinners[variable] {
+                reportConflict(over: variable, winner: winner, loser: entry)
+                continue
+            }
             if let otherOrigin = origins.updateValue(origin, forKey: variable) {
                 throw ClientFailure(
                     "\(otherOrigin) and \(origin) both map to \(variable); rename one, or choose one with --env \(variable)=..."
                 )
             }
-            if VariableName.isProtected(variable) {
-                warnings.append("\(origin) is left out: \(variable) can steer a program; to set it, name it with --env")
-            } else if inheritedNames.contains(variable), !rules.overridesInherited {
+            guard admit(entry, as: variable) else { continue }
+            try set(variable, to: entry)
+            if entry.kind == .loginMember, ["HOST", "PORT"].contains(variable) {
                 warnings.append(
-                    "\(origin) is left out: \(variable) is already set; to replace it, give --override or name it with --env"
+                    "\(origin) is set as \(variable), which many programs take as their own \(variable.lowercased()); \(loginAdvice)"
                 )
-            } else {
-                try set(variable, to: entry)
-                // A name in lower case is not worth a warning, since it is how members are usually written.
-                if rules.names == nil, VariableName.isValid(entry.name),
-                    ![variable, variable.lowercased()].contains(entry.name)
-                {
-                    warnings.append(
-                        "\(origin) is set as \(variable); give --names keep to keep its case, or --names upper if that is intended"
-                    )
-                }
+            }
+            // A name in lower case is not worth a warning, since it is how members are usually written.
+            if rules.names == nil, VariableName.isValid(entry.name),
+                ![variable, variable.lowercased()].contains(entry.name)
+            {
+                warnings.append(
+                    "\(origin) is set as \(variable); give --names keep to keep its case, or --names upper if that is intended"
+                )
             }
         }
+    }
+
+    /// Decides whether an entry that the user has not named may set its variable, and warns of a surprising outcome.
+    private mutating func admit(_ entry: Entry, as variable: String) -> Bool {
+        let isInherited = inheritedNames.contains(variable)
+        let isUnchanged =
+            isInherited && Self.areEqual(EnvironmentVariables.secret(variable) ?? SecretBytes(utf8: ""), entry.value)
+        let envOption = rules.environment == nil ? "--env" : "--env and --environment"
+        if VariableName.isProtected(variable) {
+            let advice =
+                entry.kind == .projectVariable ? "export it before 'conclave run'" : "name it with \(envOption)"
+            if !isUnchanged {
+                warnings.append("\(entry.origin) is left out: \(variable) can steer a program; to set it, \(advice)")
+            }
+            return false
+        }
+        guard isInherited else { return true }
+        // A run takes over the values of an outer run of the same environment, so that --mask and --restart cover them.
+        let isNested = rules.environment != nil && rules.environment == EnvironmentMarker.inherited
+        if isUnchanged, isNested || entry.isLiteral { return true }
+        if !rules.overridesInherited {
+            let advice = rules.environment == nil ? "name it with --env" : "unset it"
+            warnings.append(
+                "\(entry.origin) is left out: \(variable) is already set; to replace it, give --override or \(advice)")
+        } else if rules.warnsOfOverrides, !isUnchanged {
+            warnings.append(
+                "\(entry.origin) replaces your own \(variable); to keep yours, give --no-override or remove 'override: true' from the project file"
+            )
+        }
+        return rules.overridesInherited
+    }
+
+    private mutating func reportConflict(over variable: String, winner: Entry, loser: Entry) {
+        guard winner.kind != .explicit, winner.sourceARNs.isDisjoint(with: loser.sourceARNs) else { return }
+        let conflict = "\(variable) is set twice: \(winner.origin) wins over \(loser.origin)"
+        if winner.kind == .loginMember || loser.kind == .loginMember {
+            warnings.append("\(conflict); \(loginAdvice)")
+        } else if winner.isLiteral {
+            warnings.append("\(conflict); to use the stored value, remove that line")
+        } else if winner.kind == .projectVariable, let source = loser.listedSource, source.kind == .secret {
+            warnings.append(
+                "\(conflict); once nothing else reads that secret, run: conclave secret delete \(source.id.asShellWord)"
+            )
+        } else if rules.environment != nil, winner.kind != loser.kind {
+            warnings.append("\(conflict); remove the one that is no longer needed")
+        } else if rules.environment != nil {
+            layeredNames.insert(variable)
+        }
+    }
+
+    private var loginAdvice: String {
+        rules.environment == nil
+            ? "instead of --secret, name the login's members, like --env DB_PORT=NAME#port"
+            : "remove the login from 'secrets', and name its members under 'env', like DB_PORT: \"{{secret:NAME#port}}\""
     }
 
     private func isOmitted(_ entry: Entry) -> Bool { entry.isNull && rules.nulls == .omit }
@@ -78,6 +164,8 @@ struct SecretVariables: Sendable {
         guard !isOmitted(entry) else { return }
         values[variable] = try Self.validatedValue(entry.value, for: variable, from: entry.origin)
         listedSources[variable] = entry.listedSource
+        maskedValues[variable] = entry.isLiteral ? nil : [entry.value] + entry.substitutedValues
+        winners[variable] = entry
         if entry.isNull, rules.nulls == nil {
             warnings.append(
                 "\(entry.origin) is null, so \(variable) is the text 'null'; give --nulls omit to leave it out, or --nulls text if that is intended"
@@ -89,9 +177,13 @@ struct SecretVariables: Sendable {
     func names(differingIn other: SecretVariables) -> [String] {
         Set(values.keys).union(other.values.keys).sorted().filter { name in
             guard let old = values[name], let new = other.values[name] else { return true }
-            return old !== new
-                && FetchedSecretValue(isText: true, bytes: old) != FetchedSecretValue(isText: true, bytes: new)
+            return !Self.areEqual(old, new)
         }
+    }
+
+    private static func areEqual(_ first: SecretBytes, _ second: SecretBytes) -> Bool {
+        first === second
+            || FetchedSecretValue(isText: true, bytes: first) == FetchedSecretValue(isText: true, bytes: second)
     }
 
     private static func validatedValue(_ value: SecretBytes, for variable: String, from origin: String)

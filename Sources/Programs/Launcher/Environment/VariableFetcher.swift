@@ -62,49 +62,22 @@ struct VariableFetcher: Sendable {
             }
         }
         versions = try await client.read(listed, adding: versions)
-        var variables = try makeVariables(from: versions, listings: listings)
+        var variables = try makeVariables(from: versions, listings: listings, replacing: current)
         variables.warnings += warnings
         return variables
     }
 
-    private func makeVariables(from versions: FetchedVersions, listings: [SecretSelection.Group: [ValueReference]])
-        throws(ClientFailure) -> SecretVariables
-    {
-        var variables = SecretVariables(inheritedNames: program.inheritedNames, rules: rules)
-        for assignment in selection.explicitAssignments {
-            let reference = assignment.reference
-            do throws(ClientFailure) {
-                var entry = SecretVariables.Entry(
-                    name: assignment.variable, value: try versions.value(of: reference),
-                    origin: Self.origin(reference, reference.member))
-                if let member = reference.member { entry.isNull = try versions.version(of: reference).isNull(member) }
-                try variables.set(entry)
-            } catch { throw assignment.location.map(error.withContext) ?? error }
-        }
-        for group in selection.groups.reversed() {
-            var entries: [SecretVariables.Entry] = []
-            switch group {
-            case .members(let reference):
-                entries = try versions.version(of: reference).members().map {
-                    .init(name: $0.name, value: $0.value, origin: Self.origin(reference, $0.name), isNull: $0.isNull)
-                }
-            case .folder(let prefix), .parameterPath(let prefix):
-                for reference in listings[group] ?? [] {
-                    // The name of a top-level parameter is returned without a leading slash.
-                    let name = String(reference.source.id.trimmingPrefix(prefix))
-                    let origin = Self.origin(reference)
-                    do throws(ClientFailure) {
-                        let value = try versions.value(of: reference)
-                        entries.append(.init(name: name, value: value, origin: origin, listedSource: reference.source))
-                    } catch {
-                        // Terraform, for one, creates a secret before it writes the first value.
-                        guard error.code == "ResourceNotFoundException" else { throw error }
-                        variables.warnings.append("\(origin) is left out: it has no value")
-                    }
-                }
-            }
-            try variables.addGroup(entries)
-        }
+    private func makeVariables(
+        from versions: FetchedVersions, listings: [SecretSelection.Group: [ValueReference]],
+        replacing current: SecretVariables?
+    ) throws(ClientFailure) -> SecretVariables {
+        // A variable that the program already gets from a secret keeps following it.
+        let replaceableNames = connectionVariables.replaceableRegionNames.union((current?.values ?? [:]).keys)
+        var variables = SecretVariables(
+            inheritedNames: program.inheritedNames.subtracting(replaceableNames), rules: rules)
+        try VariableBuilder(selection: selection, versions: versions, listings: listings).addVariables(to: &variables)
+        connectionVariables.applyRegion(to: &variables)
+        try variables.addEnvironmentMarker()
         if let warning = connectionVariables.warning(
             for: Set(variables.values.keys), inheritedNames: program.inheritedNames)
         {
@@ -173,11 +146,10 @@ struct VariableFetcher: Sendable {
             {
                 text += ". You can request access: conclave access request NAME --reason TEXT"
             }
+        } else if let variable = selection.projectVariables.first(where: { $0.template.references.contains(reference) })
+        {
+            text = failure.withContext(variable.location).description
         }
         return ClientFailure(text + (suggestion.map { (text.hasSuffix(".") ? " " : ". ") + $0 } ?? ""))
-    }
-
-    private static func origin(_ reference: ValueReference, _ member: String? = nil) -> String {
-        member.map { "the member '\($0.asOneLine)' of '\(reference.source.id)'" } ?? reference.source.displayName
     }
 }

@@ -8,8 +8,12 @@ struct VariableRules: Sendable {
 
     var names: Names?
     var nulls: Nulls?
-    /// Whether `--secret` and `--prefix` replace inherited variables.
+    /// Whether `--secret`, `--prefix` and the project file replace inherited variables.
     var overridesInherited = false
+    /// Whether ``overridesInherited`` comes from the project file, and so may surprise the user.
+    var warnsOfOverrides = false
+    /// Nil without a project file.
+    var environment: EnvironmentMarker?
 
     /// Returns the variable for a member, or for a secret in a folder. Nil for an empty name.
     func variable(for name: String) -> String? { (names ?? .upper).variable(for: name) }

@@ -20,8 +20,9 @@ struct MaskedOutput {
     /// Returns the pipes for the program by the descriptors that they replace. Release them once it has started.
     mutating func open(masking newVariables: SecretVariables) throws(CommandFailure) -> [CInt: OwnedDescriptor] {
         replaceVariables(with: newVariables)
-        if let warning = MaskPatterns.warning(for: newVariables.values) { logger.warning("\(warning)") }
-        let values = Array(newVariables.values.values) + replacedValues
+        let secrets = newVariables.values.filter { newVariables.maskedValues[$0.key] != nil }
+        if let warning = MaskPatterns.warning(for: secrets) { logger.warning("\(warning)") }
+        let values = Array(newVariables.maskedValues.values.joined()) + replacedValues
         let matcher = PatternMatcher(values.flatMap(MaskPatterns.patterns))
         var pipes: [CInt: OwnedDescriptor] = [:]
         for descriptors in Self.destinations {
@@ -45,7 +46,7 @@ struct MaskedOutput {
 
     private mutating func replaceVariables(with newVariables: SecretVariables) {
         if let variables {
-            replacedValues += variables.names(differingIn: newVariables).compactMap { variables.values[$0] }
+            replacedValues += variables.names(differingIn: newVariables).flatMap { variables.maskedValues[$0] ?? [] }
         }
         var byteCount = replacedValues.reduce(0) { $0 + $1.count }
         while byteCount > RunLimits.replacedByteCountMax { byteCount -= replacedValues.removeFirst().count }

@@ -1,0 +1,75 @@
+internal import AgentConfig
+internal import CommandLine
+internal import Crypto
+
+/// One entry of a project file's `env` map. Messages quote no literal, since a user may have put a secret there.
+package struct ProjectVariable: Sendable {
+    package let name: String
+    /// The value as the file has it.
+    package let text: String
+    /// Like "line 3 of '.conclave.yaml'".
+    package let location: String
+    /// Has no references if the value is a literal.
+    package let template: Template
+
+    init(name: String, value: YAMLValue, line: Int, path: String) throws(CommandFailure) {
+        let location = "line \(line) of '\(path)'"
+        func failure(_ reason: String) -> CommandFailure { CommandFailure("'\(name)' (\(location)) \(reason)") }
+        guard VariableName.preserved(from: name) == name else {
+            throw CommandFailure("\(location) has no variable's name; write NAME: VALUE, with letters, digits and '_'")
+        }
+        guard case .scalar(let scalar) = value, let text = value.text else {
+            throw failure("is a list or mapping; put a value that begins with { or [ into quotes")
+        }
+        guard scalar.tag == nil || scalar.tag == "tag:yaml.org,2002:str" else {
+            throw failure("has a YAML tag; put a value that begins with ! into quotes")
+        }
+        guard !value.isNull || text.isEmpty else {
+            throw failure("is null; write \"\" for an empty value, or put the text into quotes")
+        }
+        guard !text.utf8.contains(0) else { throw failure("has a NUL byte, which no variable can hold; remove it") }
+        self.name = name
+        self.text = text
+        self.location = location
+        template = try Template(text, path: path, line: line)
+    }
+
+    /// Returns the possible mistakes in the value.
+    ///
+    /// - Parameter folders: The environment's folders, by which a secret's name is recognized.
+    package func warnings(folders: [String]) -> [String] {
+        var warnings = template.blankText == nil ? template.warnings : []
+        if resemblesReference(folders: folders) {
+            warnings.append(
+                "\(location): \(name) is plain text, but resembles a reference; "
+                    + "to read a value, write \"{{secret:NAME#member}}\" or \"{{ssm:NAME}}\"")
+        }
+        if hasUnescapedUserInfo {
+            warnings.append(
+                "\(location): a password with @, / or % would break the URL in \(name); "
+                    + "end each placeholder before the @ with |url")
+        }
+        return warnings
+    }
+
+    private func resemblesReference(folders: [String]) -> Bool {
+        guard template.references.isEmpty else { return false }
+        if (["secret:", ValueReference.parameterPrefix] + folders).contains(where: text.hasPrefix) { return true }
+        let id = String(text.prefix { $0 != "#" })
+        return id != text && id.first?.isLetter == true && id.contains("/") && id.hasOnlySecretNameCharacters
+    }
+
+    /// Whether a placeholder without the `url` filter stands between a URL's `://` and its `@`.
+    private var hasUnescapedUserInfo: Bool {
+        let outline = template.parts.flatMap { part -> ArraySlice<UInt8> in
+            switch part {
+            case .text(let text): text
+            case .placeholder(let placeholder): placeholder.filters.contains(.url) ? [] : [Placement.marker]
+            }
+        }
+        return outline.ranges(of: Array("://".utf8)).contains { separator in
+            let authority = outline[separator.upperBound...].prefix { !$0.isOne(of: "/?# ") }
+            return authority.drop { $0 != Placement.marker }.contains(UInt8(ascii: "@"))
+        }
+    }
+}

@@ -1,0 +1,112 @@
+internal import AgentConfig
+internal import CommandLine
+internal import Crypto
+internal import HTTPClient
+internal import SecretReader
+
+/// Turns the fetched values of a selection into variables, from the highest precedence to the lowest.
+struct VariableBuilder {
+    private typealias Entry = SecretVariables.Entry
+
+    let selection: SecretSelection
+    let versions: FetchedVersions
+    /// The contents of each folder and parameter path.
+    let listings: [SecretSelection.Group: [ValueReference]]
+
+    func addVariables(to variables: inout SecretVariables) throws(ClientFailure) {
+        for assignment in selection.explicitAssignments {
+            do throws(ClientFailure) { try variables.set(try entry(for: assignment)) } catch {
+                throw assignment.location.map(error.withContext) ?? error
+            }
+        }
+        try addProjectVariables(to: &variables)
+        for group in selection.groups.reversed() {
+            let entries =
+                switch group {
+                case .members(let reference): try memberEntries(of: reference)
+                case .folder(let prefix), .parameterPath(let prefix):
+                    try listedEntries(listings[group] ?? [], below: prefix, warnings: &variables.warnings)
+                }
+            try variables.addGroup(entries)
+        }
+    }
+
+    private func entry(for assignment: VariableAssignment) throws(ClientFailure) -> Entry {
+        let reference = assignment.reference
+        var entry = Entry(
+            name: assignment.variable, value: try versions.value(of: reference),
+            origin: Self.origin(reference, reference.member))
+        if let member = reference.member { entry.isNull = try versions.version(of: reference).isNull(member) }
+        return entry
+    }
+
+    private func addProjectVariables(to variables: inout SecretVariables) throws(ClientFailure) {
+        var byteCount = 0
+        for variable in selection.projectVariables {
+            var parts: [SecretBytes] = []
+            let value = try variable.template.render(versions) { part in
+                byteCount += part.count
+                if byteCount <= Template.byteCountMax { parts.append(part) }
+            }
+            guard byteCount <= Template.byteCountMax else {
+                throw ClientFailure(
+                    "\(variable.location): the values of 'env' are too large for the environment; "
+                        + "put large values into files with 'conclave agent'")
+            }
+            try variables.addProjectVariable(
+                Entry(
+                    name: variable.name, value: value, origin: variable.location, kind: .projectVariable,
+                    sourceARNs: arns(of: variable.template.references), substitutedValues: parts))
+        }
+    }
+
+    private func memberEntries(of reference: ValueReference) throws(ClientFailure) -> [Entry] {
+        let version = try versions.version(of: reference)
+        let kind: Entry.Kind = Self.isLogin(version) ? .loginMember : .member
+        return try version.members().map {
+            Entry(
+                name: $0.name, value: $0.value, origin: Self.origin(reference, $0.name), isNull: $0.isNull, kind: kind,
+                sourceARNs: [version.arn])
+        }
+    }
+
+    /// Leaves out a login that the `env` map reads, since the map says in which form the program needs it.
+    private func listedEntries(_ references: [ValueReference], below prefix: String, warnings: inout [String])
+        throws(ClientFailure) -> [Entry]
+    {
+        let mappedARNs = arns(of: selection.projectVariables.flatMap(\.template.references))
+        var entries: [Entry] = []
+        for reference in references {
+            let origin = Self.origin(reference)
+            do throws(ClientFailure) {
+                let version = try versions.version(of: reference)
+                if mappedARNs.contains(version.arn), Self.isLogin(version) { continue }
+                // The name of a top-level parameter is returned without a leading slash.
+                entries.append(
+                    Entry(
+                        name: String(reference.source.id.trimmingPrefix(prefix)),
+                        value: try versions.value(of: reference), origin: origin, listedSource: reference.source,
+                        kind: .listed, sourceARNs: [version.arn]))
+            } catch {
+                // Terraform, for one, creates a secret before it writes the first value.
+                guard error.code == "ResourceNotFoundException" else { throw error }
+                warnings.append("\(origin) is left out: it has no value")
+            }
+        }
+        return entries
+    }
+
+    private func arns(of references: [ValueReference]) -> Set<String> {
+        Set(versions.distinctVersions(of: references).map(\.arn))
+    }
+
+    /// Letter case counts, since an imported `.env` file may have `USERNAME`, `PASSWORD` and its own `PORT`.
+    private static func isLogin(_ version: FetchedVersion) -> Bool {
+        let names = Set((try? version.members())?.map(\.name) ?? [])
+        return names.contains("password") && !names.isDisjoint(with: ["engine", "username", "host"])
+    }
+
+    private static func origin(_ reference: ValueReference, _ member: String? = nil) -> String {
+        member.map { "the member '\($0.asOneLine)' of '\(reference.source.id)'" } ?? reference.source.displayName
+    }
+}
