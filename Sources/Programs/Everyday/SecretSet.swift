@@ -74,6 +74,10 @@ struct SecretSet: AsyncParsableCommand {
         // Read a pipe before asking, since the program that writes it may use the terminal too.
         let suppliedValue = try readOrGenerateValue()
         try name?.confirmOrWarn(mayAsk: options.format == .text || suppliedValue == nil)
+        // The warning precedes the prompt, so that the user can still cancel.
+        if name == nil, let warning = OutsideProjectWarning.message(for: reference) {
+            FileHandles.printToStandardError(warning)
+        }
         let bytes = try suppliedValue ?? HiddenPrompt.ask("Value of \(name?.maskedName ?? secret) (hidden): ")
         guard bytes.count > 0 || isMember else {
             throw CommandFailure("the value is empty, and a secret needs at least one byte")
