@@ -22,9 +22,9 @@ struct FileReader {
             policy: skipsPlaceholders ? .skip : isForced ? .store : .refuse, fileGuard: fileGuard, warnings: warnings)
     }
 
-    /// - Parameter skipsEmpty: Whether to leave out empty values with a warning, unless the file has no others.
+    /// - Parameter skipsEmpty: Whether to return empty variables only as `emptyNames`, unless the file has no others.
     func environment(_ text: SecretBytes, dialect: EnvironmentDialect?, skipsEmpty: Bool = false) throws(InvalidValue)
-        -> (items: [ImportItem], entries: [EnvironmentReader.Entry])
+        -> (items: [ImportItem], entries: [EnvironmentReader.Entry], emptyNames: [String])
     {
         var entries: [EnvironmentReader.Entry] = []
         for entry in EnvironmentReader.read(text, dialect: dialect, allowsEncrypted: fileGuard.allowsEncrypted) {
@@ -44,16 +44,13 @@ struct FileReader {
                 FileHandles.printToStandardError("Warning: " + warning)
             }
         }
+        var emptyNames: [String] = []
         if skipsEmpty, !entries.allSatisfy(\.hasEmptyValue) {
-            for name in entries.filter(\.hasEmptyValue).compactMap(\.name) {
-                warnings.add(
-                    "left out, since a secret cannot be empty; if the program needs an empty variable, write NAME= "
-                        + "before 'conclave run'", at: name)
-            }
+            emptyNames = entries.filter(\.hasEmptyValue).compactMap(\.name)
             entries.removeAll(where: \.hasEmptyValue)
         }
         let items = entries.map { ImportItem($0, prefix: keyPrefix, allowsEncrypted: fileGuard.allowsEncrypted) }
-        return (combined(items, noun: "variables"), entries)
+        return (combined(items, noun: "variables"), entries, emptyNames)
     }
 
     func json(_ text: SecretBytes) throws(InvalidValue) -> [ImportItem] {

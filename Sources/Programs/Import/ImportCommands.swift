@@ -281,7 +281,7 @@ package struct ImportCommands: AsyncParsableCommand {
         @Flag(
             help: """
                 Add the environment to .conclave.yaml in this directory, so that 'conclave run' needs no options. \
-                Without --secret, empty values are left out.
+                Without --secret, a new environment gets the empty values in its 'env' map.
                 """)
         var writeProjectFile = false
         @OptionGroup var target: TargetOptions
@@ -293,7 +293,7 @@ package struct ImportCommands: AsyncParsableCommand {
         }
 
         func run() async throws {
-            let (items, entries) = try file.read(as: .env) { reader, text throws(InvalidValue) in
+            let (items, entries, emptyNames) = try file.read(as: .env) { reader, text throws(InvalidValue) in
                 try reader.environment(text, dialect: dialect, skipsEmpty: writeProjectFile && file.secret == nil)
             }
             for warning in entries.compactMap(\.warning) { FileHandles.printToStandardError("Warning: " + warning) }
@@ -302,8 +302,10 @@ package struct ImportCommands: AsyncParsableCommand {
             if writeProjectFile {
                 project = try ProjectFileUpdate(
                     adding: secretName ?? file.prefix, as: secretName == nil ? .folders : .secrets,
+                    emptyVariables: emptyNames,
                     to: try ProjectFile.readOwned(at: ProjectFile.name, advice: "import without --write-project-file"))
             }
+            for warning in project?.warnings ?? [] { FileHandles.printToStandardError(warning) }
             let advice = RunAdvice(
                 entries, secret: secretName, prefix: file.prefix, arguments: CommandLine.arguments, project: project)
             try await target.importAll(FileImportSource(items), runAdvice: advice)

@@ -14,7 +14,7 @@ from support.marks import LONG
 from support.operator import conclave
 from support.parameters import new_path, put
 
-pytestmark = pytest.mark.about("launcher", "import")
+pytestmark = pytest.mark.about("launcher", "import", "everyday")
 
 
 @pytest.fixture
@@ -54,16 +54,58 @@ def test_import_writes_the_file_only_on_request(node, file, name):
     variables, log = program_variables(node)
     assert (variables["A"], log) == ("dev", f"conclave run: using the environment dev of {file}: dev/{name}\n")
     assert program_variables(node, "--environment", "prod")[0]["A"] == "prod"
-    assert "prod (line 5), dev (line 7)" in startup_error(node, "--environment", "staging")
+    assert "prod (line 4), dev (line 6)" in startup_error(node, "--environment", "staging")
 
 
-def test_empty_values_are_left_out_of_a_folder(node, file, name):
+def test_empty_values_reach_the_program_and_own_variables_win(node, file, name):
     options = ["--prefix", f"dev/{name}/", "--write-project-file"]
     assert import_env(node, file, "DSN=", *options).returncode == 1 and not file.exists()
-    done = import_env(node, file, 'A=1\nDSN=\nKEY=""\n', *options)
-    assert done.returncode == 0 and "Warning: DSN, KEY: left out" in done.stderr
-    variables = program_variables(node, KEY="")[0]
-    assert [variables.get(variable) for variable in ("A", "DSN", "KEY")] == ["1", None, ""]
+    done = import_env(node, file, 'A=1\nPORT=3000\nDSN=\nKEY=""\nnull=\nNODE_OPTIONS=\n', *options)
+    assert done.returncode == 0 and "Warning: NODE_OPTIONS: left out" in done.stderr
+    variables = program_variables(node, KEY="own", PORT="4000")[0]
+    assert {"A": "1", "PORT": "4000", "DSN": "", "KEY": "own", "null": ""}.items() <= variables.items()
+
+    text = file.read_text()
+    assert "Warning: NEW: left out" in import_env(node, file, "A=1\nDSN=\nNEW=", *options).stderr
+    assert file.read_text() == text
+
+
+def test_import_keeps_the_options_and_variables_of_a_file(node, project, name):
+    text = "env: {SHARED: kept}\n" + project.read_text() + "    env:\n      OWN: |\n        dev\n"
+    project.write_text(text)
+    import_env(node, project, "A=1\nSHARED=\nOWN=", "--prefix", f"prod/{name}/", "--write-project-file")
+    assert project.read_text().startswith(text)
+    variables = program_variables(node, "--environment", "prod", A="own")[0]
+    assert {"A": "1", "SHARED": "kept", "OWN": ""}.items() <= variables.items()
+
+
+def test_an_environment_can_merge_another(node, sm, file, name):
+    store(sm, "prod", f"{name}/stage")
+    file.write_text(f"environments:\n  dev: &dev {{names: keep, folders: a/}}\n  prod: {{<<: *dev, folders: {name}/}}")
+    assert program_variables(node, "--environment", "prod")[0]["stage"] == "prod"
+
+
+@pytest.mark.parametrize(
+    "environment, argument, advice",
+    [
+        ("folders: [common/, dev/shop/*, 'ssm:/dev/']", "KEY", "conclave secret set dev/shop/KEY\n"),
+        ("folders: dev/shop/, secrets: db", "KEY#a", "conclave secret set 'dev/shop/KEY#a'\n"),
+        ("secrets: dev/shop", "KEY", "conclave secret set 'dev/shop#KEY'\n"),
+        ("folders: dev/shop/, env: {KEY: '{{secret:dba/db#password}}'}", "KEY", "sets KEY from dba/db"),
+        ("folders: dev/shop/", "other/KEY", ""),
+        ("secrets: KEY", "KEY#a", ""),
+        ("env: {A: '{{secret:KEY}}'}", "KEY", ""),
+        ("misspelled: dev/shop/", "KEY", ""),
+    ],
+)
+def test_set_without_a_folder_names_the_projects_secret(node, file, environment, argument, advice):
+    key = f"K{os.urandom(8).hex()}"
+    file.write_text(
+        f"default: dev\nenvironments:\n  prod: {{folders: prod/}}\n  dev: {{{environment}}}".replace("KEY", key)
+    )
+    done = conclave("secret", "set", argument.replace("KEY", key), "--generate", **node.client_environment())
+    assert done.returncode == 0 and bool(done.stderr) == bool(advice)
+    assert advice.replace("KEY", key) in done.stderr and "prod/" not in done.stderr
 
 
 def test_advised_option_for_a_protected_variable_keeps_the_others(node, file, name):

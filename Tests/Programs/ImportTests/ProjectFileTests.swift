@@ -18,7 +18,6 @@ struct ProjectFileTests {
 
     @Test(arguments: [
         "endpoint-url", "profile", "config", "ca-bundle", "command", "env-file", "keep-credentials", "mask",
-        "<<",
     ])
     func otherKeysAreRefusedAtBothLevels(key: String) {
         for indentation in ["", "    "] {

@@ -27,7 +27,7 @@ package struct ProjectFile {
     package private(set) var environments: [Environment] = []
     package private(set) var defaultName: String?
     package private(set) var sharedOptions = RunOptions()
-    private var sharedVariables: [ProjectVariable] = []
+    package private(set) var sharedVariables: [ProjectVariable] = []
     private var variableByteCount = 0
 
     package init(text: String, path: String) throws(CommandFailure) {

@@ -7,8 +7,9 @@ internal import SecretReader
 ///
 /// It only inserts lines, so that comments and layout stay.
 struct ProjectFileUpdate {
-    /// With these, a program gets the variables as the `.env` file had them.
-    private static let options = RunOptions(names: .keep, override: true, connectionVariables: .drop)
+    /// With these, a program gets the variables as the `.env` file had them, and the user's own variables win.
+    private static let options = RunOptions(names: .keep, connectionVariables: .drop)
+    private static let envHeading = "env: # these win over secrets of the same name"
     /// The only environments that become the default, since any other name may stand for production.
     private static let developmentNames = ["dev", "development", "local"]
     /// The console recognizes the same names, in stages.js.
@@ -23,11 +24,32 @@ struct ProjectFileUpdate {
     /// The file after the update.
     let file: ProjectFile
     let isChanged: Bool
+    private let emptyVariables: [String]
 
-    init(adding source: String, as kind: ProjectFile.SourceKind, to existing: ProjectFile?) throws(CommandFailure) {
+    /// Names the empty variables that the file does not set.
+    var warnings: [String] {
+        let variables = file.environments.first { $0.name == environment }?.variables ?? []
+        let mapped = Set(variables.map(\.name))
+        let warnings = ImportWarnings()
+        for name in emptyVariables where !mapped.contains(name) {
+            let remedy =
+                Self.canMap(name)
+                ? "add NAME: \"\" under 'env' in \(ProjectFile.name)" : "write NAME= before 'conclave run'"
+            warnings.add(
+                "left out, since a secret cannot be empty; if the program needs an empty variable, \(remedy)", at: name)
+        }
+        return warnings.lines
+    }
+
+    /// - Parameter emptyVariables: Become literals of a new environment. An existing environment gets none, since they
+    ///   would hide the values that its folder has by now.
+    init(
+        adding source: String, as kind: ProjectFile.SourceKind, emptyVariables: [String] = [], to existing: ProjectFile?
+    ) throws(CommandFailure) {
         let name = Self.environmentName(in: source)
         let entry = "\(kind.rawValue): [\(Self.scalar(source))]"
         environment = name
+        self.emptyVariables = emptyVariables
         if let existing, let present = existing.environments.first(where: { $0.name == name }) {
             guard present.sources.contains(where: { NameSelection($0.setting.text).folderText == source }) else {
                 throw Self.refusal("has the environment '\(name)' with other secrets (line \(present.line))", entry)
@@ -41,7 +63,10 @@ struct ProjectFileUpdate {
         // Options that the file already shares are its author's choice.
         let shared = existing?.sharedOptions ?? Self.options
         let ownOptions = shared.withDefaults(Self.options).yamlLines.filter { !shared.yamlLines.contains($0) }
-        let block = ["\(Self.scalar(name)):"] + ([entry] + ownOptions).map { "  " + $0 }
+        let sharedNames = Set(existing?.sharedVariables.map(\.name) ?? [])
+        let literals = emptyVariables.filter { Self.canMap($0) && !sharedNames.contains($0) }
+        let envLines = literals.isEmpty ? [] : [Self.envHeading] + literals.map { "  \(Self.scalar($0)): \"\"" }
+        let block = ["\(Self.scalar(name)):"] + ([entry] + ownOptions + envLines).map { "  " + $0 }
         let newFile = defaultLines + shared.yamlLines + ["environments:"] + block.map { "  " + $0 } + [""]
         let text =
             existing.map { Self.text(of: $0, adding: block, topLevelLines: defaultLines) }
@@ -71,6 +96,10 @@ struct ProjectFileUpdate {
         let bytes = Array(file.text.utf8)
         try output.write(bytes.span.bytes)
         try output.publish()
+    }
+
+    private static func canMap(_ variable: String) -> Bool {
+        VariableName.preserved(from: variable) == variable && !VariableName.isProtected(variable)
     }
 
     /// Returns the first part that has a usual environment name as a word, as in `shop/prod-eu/`, or else the first part.

@@ -41,7 +41,7 @@ struct RunAdvice: Encodable {
         let selection =
             project?.runArguments(allowingEnv: variables.contains(where: VariableName.isProtected))
             ?? (secret.map { ["--secret", $0] } ?? ["--prefix", prefix])
-            + ["--names", "keep", "--override", "--connection-variables", "drop"]
+            + ["--names", "keep", "--connection-variables", "drop"]
         let words = ["conclave", "run"] + Self.connectionOptions(in: arguments) + selection + ["--", "PROGRAM"]
         command = words.map(\.asShellWord).joined(separator: " ")
         withheld = variables.filter(VariableName.isProtected).map { variable in
