@@ -2,6 +2,7 @@ internal import Operator
 
 /// The codes of the findings that this capability reports.
 enum RotationFindingCode: String, FindingCode {
+    case rotationLockout = "rotation-lockout"
     case rotationFailing = "rotation-failing"
     case rotationOverdue = "rotation-overdue"
     case rotationNoRunner = "rotation-no-runner"
@@ -21,6 +22,14 @@ enum RotationFindingCode: String, FindingCode {
 
     var entry: FindingEntry {
         switch self {
+        case .rotationLockout:
+            FindingEntry(
+                .critical,
+                meaning: """
+                    A built-in function has changed a database user's only password, and the rotation has not \
+                    finished, so [applications cannot log in](docs/use/databases.md#a-lockout).
+                    """,
+                fix: "Fix the cause that the finding names, then run `conclave secret rotate`.")
         case .rotationFailing:
             FindingEntry(
                 .warning,

@@ -74,6 +74,12 @@ package struct NewFunction {
         return view
     }
 
+    /// Deletes the function and its generated role.
+    package func remove(using client: APIClient) async throws {
+        try await client.lambda(.DELETE, path).successBody()
+        try await RotationRole(function: name, client: client).remove()
+    }
+
     private func addInvokePermission(using client: APIClient) async throws -> SecretsAnswer {
         let permission =
             #"{"StatementId":"rotation","Action":"lambda:InvokeFunction","Principal":"secretsmanager.amazonaws.com"}"#

@@ -23,6 +23,11 @@ package struct RotationWaiter {
         initialStatus = answer.code == "AccessDeniedException" ? nil : try answer.successBody()
     }
 
+    package static func lockoutWarning(for secret: String) -> String {
+        "The database has a new password that is not current, so applications cannot log in until "
+            + "'conclave secret rotate \(secret)' succeeds."
+    }
+
     /// Returns once the rotation to `version` has succeeded.
     ///
     /// - Throws: ``CommandFailure`` with the cause, and with what the cluster does next.
@@ -77,7 +82,7 @@ package struct RotationWaiter {
 
     private func isCurrent(_ version: String) async throws(ClientFailure) -> Bool {
         let description = try await client.call("DescribeSecret") { $0.member("SecretId", secret) }.successBody()
-        return description["VersionIdsToStages"]?.list(version).contains { $0.text == VersionPlan.currentLabel } == true
+        return PendingRevision.currentVersion(of: version, in: description) != nil
     }
 
     /// - Throws: If the attempt has failed, or cannot go on without an operator.
@@ -96,6 +101,7 @@ package struct RotationWaiter {
         if failureCount(status) > failureCount(initialStatus), let event = lastEvent("stepFailed") {
             throw ClientFailure(
                 "\(event["Step"]?.text ?? "a step") failed: \((event["Detail"]?.text ?? "").asOneLine)\n"
+                    + (status["LockedOut"] == nil ? "" : Self.lockoutWarning(for: secret) + "\n")
                     + "The cluster keeps retrying. Fix the cause, and run this command again to retry at once.")
         }
         guard status["State"]?.text != "paused" else {

@@ -47,6 +47,11 @@ package struct ReplicasSecretObserver: SecretObserver {
         -> Outcome?
     { nil }
 
+    package func adjustPendingLabel(
+        of record: inout SecretRecord, formerHolder: VersionID, in transition: Transition,
+        _ txn: borrowing WriteTransaction
+    ) {}
+
     package func didCreate(_ record: SecretRecord, in transition: inout Transition, _ txn: inout WriteTransaction)
         throws
     {

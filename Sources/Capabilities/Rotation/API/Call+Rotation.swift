@@ -5,6 +5,7 @@ internal import JSON
 internal import KMS
 internal import Keyring
 internal import Policies
+internal import RotationClient
 package import Secrets
 internal import State
 
@@ -104,7 +105,9 @@ extension Call {
         let id = InvocationID(rotationToken.withUnsafeBytes { String(decoding: $0, as: UTF8.self) })
         return try requireLive(secret).flatMap { record throws(APIError) in
             try read { try $0.functions.invocation(id, of: record.account) }.map { invocation throws(APIError) in
-                guard case .rotationStep(_, record.reference, version, _)? = invocation?.purpose else {
+                guard case .rotationStep(_, record.reference, let token, _)? = invocation?.purpose,
+                    PendingRevision.isVersion(version.rawValue, of: token.rawValue)
+                else {
                     throw APIError(
                         .invalidRequest,
                         "The RotationToken is not that of a step which runs for this version of this secret.")

@@ -22,6 +22,8 @@ enum ReceiveInvocations: Operation {
         let functions: [String]?
         let maxResults: Int
         let waitSeconds: Int64
+        /// Whether the runner's database functions write a ``PendingRevision``, as they do since release 0.12.0.
+        let supportsRevisions: Bool
 
         init(reading members: inout Members) {
             receiptID = members.required("ReceiptId", Shapes.clientRequestToken)
@@ -29,6 +31,7 @@ enum ReceiveInvocations: Operation {
             functions = members.optional("Functions", StringListShape(count: 1...1_000, element: StringShape(1...64)))
             maxResults = Int(members.optional("MaxResults", IntegerShape(range: 1...32)) ?? 1)
             waitSeconds = members.optional("WaitSeconds", IntegerShape(range: 0...20)) ?? 0
+            supportsRevisions = members.flag("SupportsRevisions")
         }
     }
 
@@ -61,12 +64,12 @@ enum ReceiveInvocations: Operation {
                 (own: try claimedInvocations(by: input, call, $0), next: try claimCommands(for: input, call, $0))
             }.flatMap { work throws(APIError) in
                 // This is a retry after a lost response, so return the invocations that this receipt already claimed.
-                guard work.own.isEmpty else { return try assign(work.own, call) }
+                guard work.own.isEmpty else { return try assign(work.own, input, call) }
                 guard work.next.isEmpty else {
                     return try call.propose(work.next).flatMap { _ throws(APIError) in
                         try call.read { try claimedInvocations(by: input, call, $0) }
                     }
-                    .flatMap { claimedNow throws(APIError) in try assign(claimedNow, call) }
+                    .flatMap { claimedNow throws(APIError) in try assign(claimedNow, input, call) }
                 }
                 // New work only ends the long poll. The next call claims it, since this call's runner may be gone by
                 // then. Scheduled work also ends the poll, because it becomes an invocation only through a log entry
@@ -107,15 +110,15 @@ enum ReceiveInvocations: Operation {
     }
 
     /// Builds the response. An invocation that cannot run is completed here as a failure, with the reason.
-    private static func assign(_ claimed: [(Invocation, LambdaFunction?)], _ call: Call) throws(APIError) -> Reply<
-        Output
-    > {
+    private static func assign(_ claimed: [(Invocation, LambdaFunction?)], _ input: Input, _ call: Call)
+        throws(APIError) -> Reply<Output>
+    {
         var output = Output()
         var completions: [FunctionCommand] = []
         for (invocation, function) in claimed {
             guard let id = InvocationID(invocation) else { continue }
             do throws(APIError) {
-                if let assignment = try InvocationAssignment(invocation, id, function, call) {
+                if let assignment = try InvocationAssignment(invocation, id, function, input, call) {
                     output.assignments.append(assignment)
                 }
             } catch {
@@ -141,13 +144,17 @@ struct InvocationAssignment: OutputStructure {
     private let id: InvocationID
     private let payload: String
     private var isTest = false
+    private var versions: StepVersions?
     private let function: LambdaFunction
     private let session: NewSession
 
     /// Evaluates the function, its permission and its role as they are now, separately for each step.
     ///
     /// - Returns: Nil if the invocation has completed or timed out.
-    fileprivate init?(_ invocation: Invocation, _ id: InvocationID, _ function: LambdaFunction?, _ call: Call)
+    fileprivate init?(
+        _ invocation: Invocation, _ id: InvocationID, _ function: LambdaFunction?, _ input: ReceiveInvocations.Input,
+        _ call: Call
+    )
         throws(APIError)
     {
         guard let deadline = invocation.deadline, deadline > call.now else { return nil }
@@ -159,10 +166,21 @@ struct InvocationAssignment: OutputStructure {
             let arn = call.state.arn(of: secret)
             guard function.canRotate(arn) else { throw .cannotInvoke }
             self.isTest = isTest
+            let address = SecretAddress(
+                key: SecretKey(account: invocation.key.account, name: secret.name), suffix: secret.suffix)
+            let versions = try call.store.runQuery { try StepVersions(token: token, of: address, in: $0) }
+            // An older runner would change the password, and then test it with the outdated settings.
+            if step == .setSecret, versions.isEditedBeforeSet, !input.supportsRevisions {
+                throw APIError(
+                    .invalidRequest,
+                    "The secret was edited during its rotation, which this runner cannot handle. Upgrade the runner, "
+                        + "or run 'conclave rotation abandon' and rotate again.")
+            }
+            self.versions = versions
             payload = JSONWriter.text { json in
                 json.member("Step", "\(step)")
                 json.member("SecretId", arn.description)
-                json.member("ClientRequestToken", token.rawValue)
+                json.member("ClientRequestToken", versions.version.rawValue)
                 json.member("RotationToken", id.description)
             }
         }
@@ -178,6 +196,7 @@ struct InvocationAssignment: OutputStructure {
         json.member("Id", id.description)
         json.member("Payload", payload)
         json.member("IsTest", isTest)
+        versions?.write(to: &json)
         json.object("Function") { function.write(to: &$0) }
         json.object("Credentials") { session.write(to: &$0) }
     }

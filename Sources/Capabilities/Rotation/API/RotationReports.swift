@@ -14,7 +14,7 @@ enum DescribeRotation: SecretOperation {
     > {
         try call.require(secret).flatMap { record throws(APIError) in
             let gate = call.services.state.rotationGate
-            return try call.read { try RotationStatus(of: record, hasDetails: true, gate: gate, in: $0) }
+            return try call.read { try RotationStatus(of: record, hasDetails: true, gate: gate, at: call.now, in: $0) }
         }
     }
 }
@@ -53,7 +53,7 @@ enum ListRotations: Operation {
         { page throws(APIError) in
             try call.read { store in
                 let statuses = try page.records.map {
-                    try RotationStatus(of: $0, hasDetails: false, gate: gate, in: store)
+                    try RotationStatus(of: $0, hasDetails: false, gate: gate, at: call.now, in: store)
                 }
                 return ClosureOutput { json in
                     json.member("Rotations", objects: statuses)
@@ -76,7 +76,7 @@ enum ListRotations: Operation {
             try store.secrets.record(
                 at: SecretAddress(key: SecretKey(account: account, name: arn.name), suffix: arn.suffix)
             )
-            .map { try RotationStatus(of: $0, hasDetails: false, gate: gate, in: store) }
+            .map { try RotationStatus(of: $0, hasDetails: false, gate: gate, at: now, in: store) }
         }
         return ClosureOutput { json in
             json.member("Rotations", objects: statuses)
@@ -92,11 +92,19 @@ struct RotationStatus: OutputStructure {
     /// The standby region for which this node holds the rotation.
     private var awaitedStandby: String?
     private var isSwitchingOver = false
+    private var isLockedOut = false
 
-    init(of record: SecretRecord, hasDetails: Bool, gate: (any RotationGate)?, in store: StateStore) throws {
+    init(of record: SecretRecord, hasDetails: Bool, gate: (any RotationGate)?, at now: Timestamp, in store: StateStore)
+        throws
+    {
         report = try store.rotations.report(of: record)
         arn = store.secrets.arn(of: record)
         self.hasDetails = hasDetails
+        if report.state != .replica {
+            isLockedOut = try store.environment.read { txn in
+                try store.rotations.isLockedOut(report.rotation, at: now, in: txn)
+            }
+        }
         guard let gate, report.state != .off, report.state != .paused else { return }
         awaitedStandby = try gate.currentHold()?.awaitedRegion(for: record.key, in: store)
         isSwitchingOver = try store.environment.read { txn in try gate.isSwitchingOver(record.key, in: txn) }
@@ -109,6 +117,7 @@ struct RotationStatus: OutputStructure {
         if report.isClusterPaused { json.member("ClusterPaused", true) }
         if let awaitedStandby { json.member("AwaitedStandby", awaitedStandby) }
         if isSwitchingOver { json.member("SwitchingOver", true) }
+        if isLockedOut { json.member("LockedOut", true) }
         if rotation.isDormant { json.member("Dormant", true) }
         RotationSummary(rotation).write(to: &json)
         if let due = rotation.dueAt(secret: report.record.number) { json.member("NextTryDate", due) }

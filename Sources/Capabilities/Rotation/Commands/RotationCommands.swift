@@ -109,27 +109,19 @@ struct RotationCommands: AsyncParsableCommand {
 
         func run() async throws {
             let client = try target.options.client()
-            let members = ["SecretId": target.secret, "FunctionName": function, "WhileFailing": "Check"]
-            let version = try await client.callConclave("TestRotation", members)["VersionId"]?.text
-            var waitingSince = ContinuousClock.now
-            var view = try await target.fetchStatus(client)
-            func latestTestEvent() -> RotationView.Event? {
-                view.events.last { $0.versionId == version && $0.isTestEvent }
+            let test = try await RotationTest(of: target.secret, function: function, client: client)
+            guard let view = try await test.wait().map(RotationView.init) else {
+                throw ClientFailure(
+                    "no runner has fetched the test: start 'conclave function runner' with a key of this account")
             }
-            while view.checking != nil || latestTestEvent()?.kind == .testStarted {
-                if view.state != .waiting { waitingSince = .now }
-                guard .now - waitingSince < RotationWaiter.claimTimeout else {
-                    throw ClientFailure(
-                        "no runner has fetched the test: start 'conclave function runner' with a key of this account")
-                }
-                try await Task.sleep(for: .milliseconds(200))
-                view = try await target.fetchStatus(client)
+            guard let lastEvent = view.events.last(where: { $0.versionId == test.version && $0.isTestEvent }) else {
+                throw ClientFailure("the test is gone; check again")
             }
-            guard let lastEvent = latestTestEvent() else { throw ClientFailure("the test is gone; check again") }
             target.options.printResult(lastEvent, lastEvent.summary + "\n")
-            if view.versionId == version, view.state != .paused, target.options.format == .text {
+            if view.versionId == test.version, view.state != .paused, target.options.format == .text {
                 FileHandles.print("The rotation is unfinished; 'conclave rotation retry' retries it now.\n")
             }
+            if view.lockedOut != nil { FileHandles.printToStandardError(RotationWaiter.lockoutWarning(for: view.name)) }
             if lastEvent.kind != .testSucceeded { throw ExitCode.failure }
         }
     }

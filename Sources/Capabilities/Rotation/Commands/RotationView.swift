@@ -66,6 +66,8 @@ struct RotationView: Encodable {
     let awaitedStandby: String?
     /// Nil unless a switch-over holds the rotation.
     let switchingOver: Bool?
+    /// Nil unless the database's only password is one that is not current.
+    let lockedOut: Bool?
 
     init(_ json: JSONValue) {
         name = json["Name"]?.text ?? ""
@@ -83,6 +85,7 @@ struct RotationView: Encodable {
         dormant = json["Dormant"] == nil ? nil : true
         awaitedStandby = json["AwaitedStandby"]?.text
         switchingOver = json["SwitchingOver"] == nil ? nil : true
+        lockedOut = json["LockedOut"] == nil ? nil : true
         login = json["Login"]?.text
         failures = json["Failures"]?.integer(in: 0...Int.max) ?? 0
         events = json.list("Events").map { event in
@@ -122,14 +125,17 @@ struct RotationView: Encodable {
 
     private var stateWithNotes: String {
         state.rawValue + (dormant == nil ? "" : ", dormant") + (holdReason == nil ? "" : ", held")
-            + (login.map { ", login \($0)" } ?? "")
+            + (login.map { ", login \($0)" } ?? "") + (lockedOut == nil ? "" : ", locked out")
     }
 
     private var pauseNotice: String { clusterPaused == nil ? "" : "\n\(RotationCapability.pauseNotice())\n" }
 
     var text: String {
+        let lockout =
+            lockedOut == nil ? nil : "applications cannot log in until 'conclave secret rotate \(name)' succeeds"
         let fields = [
-            ("state", stateDescription), ("held", holdReason), ("login", login), ("function", function),
+            ("state", stateDescription), ("locked out", lockout), ("held", holdReason), ("login", login),
+            ("function", function),
             ("schedule", schedule),
             ("last rotated", lastRotated),
             ("next try", nextTry),
@@ -145,6 +151,7 @@ struct RotationView: Encodable {
     }
 
     private var colour: ColouredText.Colour? {
+        if lockedOut != nil { return .bad }
         // Check `failures`, not the state: a failing rotation is `waiting` or `running` during each retry.
         if failures > 0, state != .paused { return .bad }
         if dormant != nil || holdReason != nil { return .warning }

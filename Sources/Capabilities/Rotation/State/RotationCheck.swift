@@ -26,7 +26,7 @@ extension SecretRotation {
     }
 
     /// Whether `setSecret` has succeeded for the current run. Its event is still there, because
-    /// ``retainEssentialEvents(of:)`` keeps it from being evicted.
+    /// ``retainEssentialEvents(of:_:)`` keeps it from being evicted.
     package var hasSetPassword: Bool {
         events.contains { $0.token == run?.token && $0.kind == .stepDone && $0.step == .setSecret }
     }
@@ -41,15 +41,23 @@ extension SecretRotation {
     }
 
     /// Keeps two events of the current run that retries and checks would otherwise evict: the successful `setSecret`
-    /// and the last error. The oldest other events are dropped instead.
-    mutating func retainEssentialEvents(of old: SecretRotation) {
-        guard let token = run?.token, events.count == StateLimits.rotationEventsMax else { return }
+    /// and the last error. Also keeps ``abandonedRotationEvents``. The oldest other events are dropped instead.
+    mutating func retainEssentialEvents(of old: SecretRotation, _ level: FeatureLevel) {
+        guard events.count == StateLimits.rotationEventsMax else { return }
+        let keepsAbandoned = level >= .v0_12
+        let token = run?.token
+        guard token != nil || keepsAbandoned else { return }
         let allEvents = old.events.filter { !events.contains($0) } + events
         let runIndices = allEvents.indices.filter { allEvents[$0].token == token }
-        let essentialIndices = [
+        var essentialIndices = [
             runIndices.last { allEvents[$0].kind == .stepDone && allEvents[$0].step == .setSecret },
             runIndices.last { allEvents[$0].kind == .stepFailed },
         ]
+        if keepsAbandoned {
+            var untrimmed = self
+            untrimmed.events = allEvents
+            essentialIndices += untrimmed.abandonedRotationEvents.map(allEvents.firstIndex)
+        }
         let droppedIndices = allEvents.indices.filter { !essentialIndices.contains($0) }.prefix(
             allEvents.count - events.count)
         events = allEvents.indices.filter { !droppedIndices.contains($0) }.map { allEvents[$0] }

@@ -3,7 +3,7 @@ internal import LMDB
 internal import Secrets
 package import State
 
-/// Indexes enabled and dormant rotations by account and by the kind of problem that they may have.
+/// Indexes rotations by account and by the kind of problem that they may have.
 struct RotationGroup: RowGroup {
     enum Kind {
         /// An attempt has failed, or the rotation was abandoned after the database got the new password. Ordered by
@@ -25,6 +25,9 @@ struct RotationGroup: RowGroup {
         case dormant
         /// The secret is a replica, and its primary's rotation is dormant.
         case dormantAtPrimary
+        /// The database has a password that is not current, whether or not rotation is still enabled. Ordered by
+        /// ``SecretRotation/unfinishedPasswordSetAt``.
+        case passwordNotCurrent
     }
 
     let kind: Kind
@@ -41,11 +44,13 @@ struct RotationGroup: RowGroup {
             let kind: Kind = dormancy.role == .replica ? .dormantAtPrimary : .dormant
             return [Self(kind: kind, account: dormancy.account): dormancy.since]
         }
-        // Skips disabled rotations, and also replica secrets, whose function ARN names another region.
-        guard let settings = rotation.settings, settings.isEnabled,
+        // Skips replica secrets, whose function ARN names another region.
+        guard let settings = rotation.settings,
             let account = FunctionARN(settings.function, in: store.scope)?.key.account
         else { return [:] }
         var groups: [Self: Timestamp] = [:]
+        groups[Self(kind: .passwordNotCurrent, account: account)] = rotation.unfinishedPasswordSetAt
+        guard settings.isEnabled else { return groups }
         groups[Self(kind: .scheduled, account: account)] = rotation.window?.upperBound
         if rotation.window == nil {
             groups[Self(kind: .unscheduled, account: account)] = Timestamp(millisecondsSince1970: 0)

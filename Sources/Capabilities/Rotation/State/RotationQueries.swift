@@ -51,7 +51,8 @@ package struct RotationQueries: Sendable {
                 case .failing: counts.failingCount += entries.count
                 case .inProgress: counts.failingCount += index.entries(of: group, before: stuckCutoff).count
                 case .scheduled: counts.overdueCount += index.entries(of: group, before: now).count
-                case .unscheduled, .loginRefused, .loginUnchecked, .loginCheckPending, .dormant, .dormantAtPrimary:
+                case .unscheduled, .loginRefused, .loginUnchecked, .loginCheckPending, .dormant, .dormantAtPrimary,
+                    .passwordNotCurrent:
                     break
                 }
             }

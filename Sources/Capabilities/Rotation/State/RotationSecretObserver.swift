@@ -21,6 +21,13 @@ package struct RotationSecretObserver: SecretObserver {
         return try transition.execute(.abandon, on: move.secret, in: &txn)
     }
 
+    package func adjustPendingLabel(
+        of record: inout SecretRecord, formerHolder: VersionID, in transition: Transition,
+        _ txn: borrowing WriteTransaction
+    ) throws {
+        try transition.adjustPendingLabel(of: &record, formerHolder: formerHolder, in: txn)
+    }
+
     package func didCreate(_ record: SecretRecord, in transition: inout Transition, _ txn: inout WriteTransaction) {}
 
     package func didChange(_ record: SecretRecord, in transition: inout Transition, _ txn: inout WriteTransaction)

@@ -8,6 +8,8 @@ internal import State
 extension SecretRotation {
     private static let backoffMillisecondsMin: Int64 = 2_000
     private static let backoffMillisecondsMax: Int64 = 3_600_000
+    /// The longest backoff while the database refuses the current password.
+    private static let lockoutBackoffMillisecondsMax: Int64 = 30_000
 
     /// Sets the next window, counted from `time`.
     mutating func scheduleNextWindow(after time: Timestamp) {
@@ -62,18 +64,22 @@ extension SecretRotation {
     }
 
     /// Advances the run according to the result of its invocation.
-    mutating func handleResult(_ result: InvocationResult, at now: Timestamp) {
+    mutating func handleResult(
+        _ result: InvocationResult, rules: DatabaseFunctionKind?, at now: Timestamp, _ level: FeatureLevel
+    ) {
         invocation = nil
         guard let run, run.phase == .invoked else { return }
         if run.isTest {
             recordManualTest(result, by: run.function, at: now)
             return endRun(result.isError ? .testFailed : .testSucceeded, result.text, at: now)
         }
-        if result.isError { return recordFailure(result.text, at: now) }
+        if result.isError {
+            return recordFailure(result.text, isLockedOut: rules == .replacesPassword && hasSetPassword, at: now)
+        }
         // The function has logged in with the value that is about to become current.
         if run.step == .testSecret { login = nil }
         guard let nextStep = RotationStep(rawValue: run.step.rawValue + 1) else {
-            return currentVersion == run.token
+            return run.owns(currentVersion, at: level)
                 ? recordSuccess(at: now)
                 : recordFailure("The function has not moved AWSCURRENT to the new version.", at: now)
         }
@@ -83,23 +89,27 @@ extension SecretRotation {
     }
 
     /// Updates the rotation after any change to the secret, whether or not the rotation function made it.
-    mutating func handleSecretChange(_ record: SecretRecord, at now: Timestamp) {
+    mutating func handleSecretChange(
+        _ record: SecretRecord, rules: DatabaseFunctionKind?, at now: Timestamp, _ level: FeatureLevel
+    ) {
         if record.deletion != nil { disable(at: now) }
         let previousVersionID = currentVersion
         currentVersion = record.version(labelled: .current)?.id
         if currentVersion != previousVersionID { login?.requestCheck() }
         if let run, !run.isTest {
             let pendingVersionID = record.version(labelled: .pending)?.id
-            if run.token == currentVersion || run.token == pendingVersionID {
+            if run.owns(currentVersion, at: level) || run.owns(pendingVersionID, at: level) {
                 self.run?.hasValue = true
                 // Succeeds in the same mutation that moves AWSCURRENT, so that no crash can separate the two.
-                if run.token == currentVersion, previousVersionID != currentVersion,
+                if run.owns(currentVersion, at: level), previousVersionID != currentVersion,
                     run.step == .finishSecret || !run.isAttemptInProgress
                 {
                     recordSuccess(at: now)
                 }
                 return
             }
+            // A database function has yet to create its version, and does so from the edited value.
+            if rules != nil, !run.hasValue, pendingVersionID == nil { return }
             if run.hasValue || pendingVersionID != nil || currentVersion != previousVersionID {
                 abandon("Somebody has written another value, or moved AWSPENDING.", at: now)
             }
@@ -111,13 +121,13 @@ extension SecretRotation {
 
     /// Schedules a retry with exponential backoff. Retries never stop by themselves, since the database may already
     /// have the new password.
-    private mutating func recordFailure(_ reason: String, at now: Timestamp) {
+    private mutating func recordFailure(_ reason: String, isLockedOut: Bool = false, at now: Timestamp) {
         guard let count = run?.failureCount else { return }
         appendEvent(.stepFailed, reason, at: now)
         run?.failureCount = count &+ 1
+        let limit = isLockedOut ? Self.lockoutBackoffMillisecondsMax : Self.backoffMillisecondsMax
         run?.phase = .backingOff(
-            until: now.adding(
-                milliseconds: min(Self.backoffMillisecondsMin << min(count, 20), Self.backoffMillisecondsMax)))
+            until: now.adding(milliseconds: min(Self.backoffMillisecondsMin << min(count, 20), limit)))
     }
 
     private mutating func recordSuccess(at now: Timestamp) {

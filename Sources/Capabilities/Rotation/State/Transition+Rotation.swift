@@ -71,6 +71,7 @@ extension Transition {
     ) throws -> VersionID? {
         let previousSettings = update.rotation.settings
         update.abandonTest(at: mutation.at)
+        let resumesEditedRun = try resumesEditedRun(update, start, in: txn)
         update.rotation.settings = RotationSettings(
             function: function, rules: rules ?? previousSettings?.rules, isEnabled: true)
         update.rotation.dormancy = nil
@@ -81,7 +82,8 @@ extension Transition {
         if let unfinishedToken = update.rotation.run?.token ?? update.record.unfinishedVersion {
             // An unfinished rotation resumes when given its own token or, after a cancellation, any token (behaviour
             // 3.14).
-            guard start == .now(token: unfinishedToken) || previousSettings?.isEnabled == false else {
+            guard start == .now(token: unfinishedToken) || previousSettings?.isEnabled == false || resumesEditedRun
+            else {
                 throw StoreFailure.rotation(.unfinished)
             }
             if update.rotation.run == nil {
@@ -103,6 +105,19 @@ extension Transition {
             if let copy { try startTest(&update, by: function, on: copy, in: txn) }
             return copy?.id
         }
+    }
+
+    /// Whether RotateSecret resumes a run that has outlasted an edit. Any token does so after a new value, since AWS
+    /// would have ended the run, and callers expect to rotate again.
+    private func resumesEditedRun(
+        _ update: RotationUpdate, _ start: RotationCommand.Start, in txn: borrowing WriteTransaction
+    ) throws -> Bool {
+        guard let run = update.rotation.run else { return false }
+        if case .now(let token) = start, run.owns(token, at: mutation.level) { return true }
+        guard let current = update.record.version(labelled: .current), current.createdAt > run.startedAt else {
+            return false
+        }
+        return try databaseRules(for: update.rotation, in: txn) != nil
     }
 
     /// Adds `copy` as the AWSPENDING version, and begins a test of the rotation function on it.
@@ -136,7 +151,8 @@ extension Transition {
         } else {
             guard oldRotation.invocation == key else { return }
             if oldRotation.run?.phase == .invoked { update.dropTestCopy() }
-            update.rotation.handleResult(result, at: mutation.at)
+            update.rotation.handleResult(
+                result, rules: try databaseRules(for: oldRotation, in: txn), at: mutation.at, mutation.level)
         }
         try save(update, replacing: record, oldRotation, in: &txn)
     }
@@ -148,7 +164,8 @@ extension Transition {
         guard let oldRotation = try store.rotations.rotation(of: record.number, in: txn) else { return }
         guard try store.secrets.primaryRegion(of: record, in: txn) == nil else { return }
         var newRotation = oldRotation
-        newRotation.handleSecretChange(record, at: mutation.at)
+        newRotation.handleSecretChange(
+            record, rules: try databaseRules(for: oldRotation, in: txn), at: mutation.at, mutation.level)
         try save(newRotation, of: record, replacing: oldRotation, in: &txn)
     }
 
@@ -197,7 +214,7 @@ extension Transition {
         if let key = newRotation.invocation, newRotation.run?.phase != .invoked, try cancelIfUnclaimed(key, in: &txn) {
             newRotation.invocation = nil
         }
-        if mutation.level >= .v0_9 { newRotation.retainEssentialEvents(of: oldRotation) }
+        if mutation.level >= .v0_9 { newRotation.retainEssentialEvents(of: oldRotation, mutation.level) }
         try advanceCheck(&newRotation, of: record, in: &txn)
         try advanceLoginCheck(&newRotation, of: record, in: &txn)
         auditRotationEvents(of: newRotation, since: oldRotation, record)

@@ -25,9 +25,13 @@ final class RotationFindings: Sendable {
     }
 
     private let store: StateStore
+    private let lockouts: LockoutFindings
     private let queueHeads = Mutex<[AccountID: QueueHead]>([:])
 
-    init(store: StateStore) { self.store = store }
+    init(store: StateStore) {
+        self.store = store
+        lockouts = LockoutFindings(store: store)
+    }
 
     /// - Parameter instant: The same moment as `now`, on the monotonic clock.
     func findings(at now: Timestamp, _ instant: ContinuousClock.Instant, hold: (any RotationHold)? = nil) throws
@@ -42,10 +46,11 @@ final class RotationFindings: Sendable {
             + overdueDeletionFindings(at: now) + dormancyFindings() + awaitedStandbyFindings(hold)
     }
 
-    /// Returns the per-secret findings: rotations that are failing or overdue, and logins that are in doubt.
+    /// Returns the per-secret findings: lockouts, rotations that are failing or overdue, and logins in doubt.
     func findings(in scope: FindingScope, at now: Timestamp) throws -> [Finding] {
-        try store.withIndex(RotationGroup.self) { index, txn in
-            var findings: [Finding] = []
+        let lockoutFindings = try lockouts.findings(in: scope, at: now)
+        return try store.withIndex(RotationGroup.self) { index, txn in
+            var findings = lockoutFindings
             for (group, entries) in index.entries where scope.includes(group.account) {
                 switch group.kind {
                 case .failing: findings += try makeFindings(entries[...], of: group, limit: scope.listedMax, in: txn)
@@ -54,7 +59,8 @@ final class RotationFindings: Sendable {
                         index.entries(of: group, before: now), of: group, limit: scope.listedMax, in: txn)
                 case .loginRefused, .loginUnchecked:
                     findings += try loginFindings(entries, of: group, limit: scope.listedMax, in: txn)
-                case .inProgress, .unscheduled, .loginCheckPending, .dormant, .dormantAtPrimary: break
+                case .inProgress, .unscheduled, .loginCheckPending, .dormant, .dormantAtPrimary, .passwordNotCurrent:
+                    break
                 }
             }
             return findings

@@ -28,6 +28,12 @@ package protocol SecretObserver: Sendable {
     func apply(_ move: UpdateSecretVersionStage, in transition: inout Transition, _ txn: inout WriteTransaction) throws
         -> Outcome?
 
+    /// Called before the record is stored with another current version, if some version had AWSPENDING. The observer
+    /// may restore or remove that label.
+    func adjustPendingLabel(
+        of record: inout SecretRecord, formerHolder: VersionID, in transition: Transition,
+        _ txn: borrowing WriteTransaction) throws
+
     // MARK: After a change
 
     /// Called after CreateSecret has stored a new record.

@@ -52,7 +52,7 @@ package struct FeatureLevel: RawRepresentable, Comparable, Hashable, Sendable {
     package static let v0_10 = Self(rawValue: 9)
     /// Every leader refuses a forwarded write that arrives late.
     package static let v0_11 = Self(rawValue: 10)
-    /// Has the formats and rules of ``v0_11``.
+    /// The rotation of a built-in database function continues when its secret is edited.
     ///
     /// This level is not released, so its formats may change. All earlier levels are frozen.
     package static let v0_12 = Self(rawValue: 11)

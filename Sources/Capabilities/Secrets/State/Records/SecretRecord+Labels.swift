@@ -24,7 +24,7 @@ extension SecretRecord {
     }
 
     /// Puts a label on a version, off the one that had it.
-    mutating func attach(_ label: StagingLabel, to index: Int) {
+    package mutating func attach(_ label: StagingLabel, to index: Int) {
         detach(label)
         guard versions[index].isLabelled else { return versions[index].labels = label.singletonArray }
         let place = versions[index].labels.firstIndex { label < $0 } ?? versions[index].labels.endIndex

@@ -35,7 +35,9 @@ extension Transition {
     ) throws -> Outcome {
         var record = try requireLiveSecret(secret, with: version, in: txn)
         let place = SecretSortKeys(record)
+        let oldLabels = record.rotationLabels
         guard try body(&record) else { return .secret(arn(record)) }
+        try adjustPendingLabel(of: &record, since: oldLabels, in: txn)
         record.touch(at: mutation.at)
         try save(&record, replacing: place, in: &txn)
         return .secret(arn(record))

@@ -122,7 +122,9 @@ extension Transition {
         let sortKeys = SecretSortKeys(record)
         try checkKey(version.value.keyReference, isOf: record, in: txn)
         let evictedVersions = try evictOldVersions(in: &record, in: txn)
+        let oldLabels = record.rotationLabels
         try record.add(version, stages: stages, valueNumber: nextValueNumber, at: mutation.at, mutation.level)
+        try adjustPendingLabel(of: &record, since: oldLabels, in: txn)
         record.touch(at: mutation.at)
         let valueNumber = takeValueNumber()
         for version in evictedVersions { try remove(version, in: &txn) }

@@ -1,0 +1,44 @@
+internal import JSON
+internal import LMDB
+internal import RotationClient
+internal import Secrets
+internal import State
+
+/// The versions that a rotation step works with, as they are when a runner claims it.
+struct StepVersions {
+    /// The event's `ClientRequestToken`: the rotation's token, or its newest ``PendingRevision``.
+    private(set) var version: VersionID
+    /// Nil unless the function may write a revision.
+    private var revisionPrefix: String?
+    /// The versions of abandoned rotations, whose password the database may have.
+    private var abandonedVersions: [VersionID] = []
+    /// Whether the login was edited after the pending version was written, and before its password was set.
+    private(set) var isEditedBeforeSet = false
+
+    init(token: VersionID, of secret: SecretAddress, in store: StateStore) throws {
+        version = token
+        guard let record = try store.secrets.record(at: secret) else { return }
+        let rotation = try store.rotations.report(of: record).rotation
+        guard let run = rotation.run, run.token == token, !run.isTest else { return }
+        let level = try store.level()
+        let current = record.version(labelled: .current)
+        let pending = record.version(labelled: .pending)
+        version = [current, pending].compactMap { $0?.id }.first { run.owns($0, at: level) } ?? token
+        let kind = try store.environment.read { txn in try store.rotations.databaseFunctionKind(of: rotation, in: txn) }
+        guard kind != nil else { return }
+        abandonedVersions = rotation.abandonedRotationEvents.map(\.token)
+        guard level >= .v0_12, let current, let pending else { return }
+        let isEdited = current.createdAt > pending.createdAt
+        isEditedBeforeSet = isEdited && !rotation.hasSetPassword
+        // A version that somebody has staged by hand may differ on purpose, so the first attempt takes it as it is.
+        let isStaged = pending.createdAt < run.startedAt && !isEdited && run.failureCount == 0
+        if !isStaged { revisionPrefix = PendingRevision.idPrefix(for: token.rawValue) }
+    }
+
+    func write(to json: inout JSONWriter) {
+        json.member("RevisionPrefix", ifPresent: revisionPrefix)
+        if !abandonedVersions.isEmpty {
+            json.array("AbandonedVersionIds", abandonedVersions) { $0.string($1.rawValue) }
+        }
+    }
+}

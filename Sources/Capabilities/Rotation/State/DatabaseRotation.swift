@@ -1,0 +1,93 @@
+internal import LMDB
+internal import RotationClient
+internal import Secrets
+internal import State
+
+/// What a built-in database function does to the current login. These functions deviate from AWS's rules for labels:
+/// an edit of the secret does not end their rotation, since the database may have the pending password.
+enum DatabaseFunctionKind {
+    /// The current password stops working in `setSecret`.
+    case replacesPassword
+    /// The current login keeps working beside the pending one.
+    case addsLogin
+
+    /// Part of `apply`, so a new handler needs a feature level.
+    fileprivate init?(handler: String) {
+        switch handler {
+        case "conclave.postgresql-single-user", "conclave.mysql-single-user": self = .replacesPassword
+        case "conclave.postgresql-alternating-users", "conclave.mysql-alternating-users", "conclave.valkey":
+            self = .addsLogin
+        default: return nil
+        }
+    }
+}
+
+extension RotationQueries {
+    /// Returns nil unless a built-in database function rotates the secret, or did before a takeover.
+    func databaseFunctionKind(
+        of rotation: SecretRotation, in txn: borrowing some Transaction & ~Copyable
+    ) throws -> DatabaseFunctionKind? {
+        guard let source = rotation.functionSource else { return nil }
+        var function: LambdaFunction?
+        if source.region != store.scope.region { function = try store.functions.functionCopy(source, in: txn) }
+        if function == nil, let stored = try store.get(StoredFunction.key(source.key), in: txn) {
+            function = try LambdaFunction(stored, of: source.key.account, in: store.scope)
+        }
+        return function.flatMap { DatabaseFunctionKind(handler: $0.content.handler) }
+    }
+}
+
+extension Transition {
+    /// Returns nil if AWS's rules apply to the rotation, as they do to all rotations before level `.v0_12`.
+    func databaseRules(for rotation: SecretRotation, in txn: borrowing WriteTransaction) throws
+        -> DatabaseFunctionKind?
+    {
+        guard mutation.level >= .v0_12 else { return nil }
+        return try store.rotations.databaseFunctionKind(of: rotation, in: txn)
+    }
+
+    /// Makes all ways to replace a login's current value alike: an unfinished rotation keeps AWSPENDING, and a finished
+    /// one loses it. After two edits, a leftover label would look like an unfinished rotation.
+    func adjustPendingLabel(of record: inout SecretRecord, formerHolder: VersionID, in txn: borrowing WriteTransaction)
+        throws
+    {
+        guard let rotation = try store.rotations.rotation(of: record.number, in: txn), rotation.run?.isTest != true,
+            try databaseRules(for: rotation, in: txn) != nil, let index = record.index(of: formerHolder)
+        else { return }
+        let holder = record.version(labelled: .pending)?.id
+        if rotation.run == nil, record.versions[index].labels.contains(.previous) {
+            if holder == formerHolder { record.detach(.pending) }
+        } else if holder == nil, rotation.run != nil || rotation.dormancy != nil {
+            record.attach(.pending, to: index)
+        }
+    }
+}
+
+extension RotationRun {
+    /// Whether the run has written this version, as its first or as a ``PendingRevision``.
+    func owns(_ version: VersionID?, at level: FeatureLevel) -> Bool {
+        guard let version, level >= .v0_12 else { return version == token }
+        return PendingRevision.isVersion(version.rawValue, of: token.rawValue)
+    }
+}
+
+extension SecretRotation {
+    /// Limits the failed logins of one attempt, which tries the password of each of these rotations.
+    private static let abandonedRotationsMax = 2
+
+    /// One event for each recent rotation that was abandoned although the database may have its password. Those that
+    /// have passed `setSecret` come first, and then the newest.
+    var abandonedRotationEvents: [RotationEvent] {
+        let steps = eventsSinceLastSuccess.filter { $0.kind == .stepDone && $0.token != run?.token }
+        var tokens: Set<VersionID> = []
+        let candidates = steps.filter { $0.step == .setSecret } + steps.filter { $0.step == .createSecret }
+        return Array(candidates.filter { tokens.insert($0.token).inserted }.prefix(Self.abandonedRotationsMax))
+    }
+
+    /// When `setSecret` gave the database a password that has not become current; nil if there is none.
+    var unfinishedPasswordSetAt: Timestamp? {
+        guard run?.owns(currentVersion, at: .newest) != true else { return nil }
+        return (abandonedRotationEvents + events.filter { $0.token == run?.token })
+            .filter { $0.kind == .stepDone && $0.step == .setSecret && $0.token != currentVersion }.map(\.at).min()
+    }
+}

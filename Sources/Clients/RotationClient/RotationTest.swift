@@ -1,0 +1,42 @@
+package import AWSClient
+internal import HTTPClient
+package import JSON
+
+/// A test of a rotation function, which changes no password.
+package struct RotationTest {
+    private let client: APIClient
+    private let secret: String
+    /// The version ID that the test's events carry.
+    package let version: String?
+
+    /// Starts the test.
+    ///
+    /// - Parameter function: A name or an ARN; nil for the function that rotates the secret.
+    package init(of secret: String, function: String?, client: APIClient) async throws {
+        self.client = client
+        self.secret = secret
+        let members = ["SecretId": secret, "FunctionName": function, "WhileFailing": "Check"]
+        version = try await client.callConclave("TestRotation", members)["VersionId"]?.text
+    }
+
+    /// Returns DescribeRotation's response once the test has ended. Returns nil at the deadline, or if no runner
+    /// claims the test in time.
+    package func wait(until deadline: ContinuousClock.Instant? = nil) async throws -> JSONValue? {
+        var waitingSince = ContinuousClock.now
+        while true {
+            let status = try await client.callConclave("DescribeRotation", ["SecretId": secret])
+            guard status["Checking"] != nil || lastEvent(in: status)?["Kind"]?.text == "testStarted" else {
+                return status
+            }
+            if status["State"]?.text != "waiting" { waitingSince = .now }
+            guard .now - waitingSince < RotationWaiter.claimTimeout, deadline.map({ .now < $0 }) ?? true else {
+                return nil
+            }
+            try await Task.sleep(for: .milliseconds(200))
+        }
+    }
+
+    package func lastEvent(in status: JSONValue) -> JSONValue? {
+        status.list("Events").last { $0["VersionId"]?.text == version && $0["Kind"]?.text?.hasPrefix("test") == true }
+    }
+}
