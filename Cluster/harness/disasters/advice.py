@@ -147,7 +147,7 @@ class Operator:
         if "If you know that the region has not taken over" in text:
             standby = world.in_region(finding.subject.split()[-1])
             return site.region == world.primary.region and not world.are_linked(site, standby)
-        if finding.code in ("standby-name-conflict", "rotation-login-refused", "rotation-failing"):
+        if finding.code in ("standby-name-conflict", "rotation-login-refused", "rotation-failing", "rotation-lockout"):
             return site is not world.copy and (site is world.primary or finding.code == "standby-name-conflict")
         # A node that is down will return, so the operator removes none.
         return not re.search(r"conclave cluster (remove|recover)", finding.advice)

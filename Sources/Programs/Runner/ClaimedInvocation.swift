@@ -13,6 +13,10 @@ struct ClaimedInvocation: Sendable {
     let payload: String
     /// Whether this is a dry run, which must not change anything.
     let isDryRun: Bool
+    /// What the ID of a revised pending version must begin with; nil if the cluster would not accept one.
+    let revisionPrefix: String?
+    /// The versions of abandoned rotations, whose password the database may have.
+    let abandonedVersionIDs: [String]
     let credentials: AccessCredentials
     let claimDeadline: ContinuousClock.Instant
 
@@ -41,6 +45,8 @@ struct ClaimedInvocation: Sendable {
         timeoutSeconds = timeout
         memoryMiB = memory
         isDryRun = if case .bool(true)? = json["IsTest"] { true } else { false }
+        revisionPrefix = json["RevisionPrefix"]?.text
+        abandonedVersionIDs = json.list("AbandonedVersionIds").compactMap(\.text)
         credentials = AccessCredentials(
             accessKeyID: keyID, secret: SecretBytes(utf8: secret), sessionToken: key["SessionToken"]?.text)
         claimDeadline = .now + .seconds(timeout + Self.marginSeconds)

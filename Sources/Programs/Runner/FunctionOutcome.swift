@@ -65,6 +65,8 @@ struct FunctionFailure: Error, Equatable, CustomStringConvertible {
 
     let type: String
     let message: String
+    /// Whether a database has refused a password, so that another one might work.
+    var isWrongPassword = false
 
     init(_ type: String, _ message: String) {
         self.type = type

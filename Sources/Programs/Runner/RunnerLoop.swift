@@ -109,6 +109,7 @@ struct RunnerLoop: Sendable {
             json.member("ReceiptId", receiptID)
             json.member("MaxResults", Int64(count))
             json.member("WaitSeconds", Self.longPollSeconds)
+            json.member("SupportsRevisions", true)
             json.member("Runner", cluster.settings.sessionName)
             if !functionNames.isEmpty { json.member("Functions", value: .array(functionNames.map(JSONValue.string))) }
         }

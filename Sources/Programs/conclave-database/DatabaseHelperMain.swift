@@ -5,7 +5,7 @@ import Glibc
 /// `Request` from standard input, writes `{"message": ...}` to standard output, and exits with 0 or 1.
 @main
 enum DatabaseHelperMain {
-    /// Allows for four secret values of 64 KiB each, plus JSON escaping.
+    /// Allows for six secret values of 64 KiB each, plus JSON escaping.
     private static let inputBytesMax = 2 << 20
 
     static func main() {
@@ -22,7 +22,7 @@ enum DatabaseHelperMain {
             case .valkey: printResult(try ValkeySteps(request: request).perform())
             }
         } catch {
-            printResult(error.description)
+            printResult(error.description, code: error.isWrongPassword ? "WrongPassword" : nil)
             exit(1)
         }
     }
@@ -42,8 +42,10 @@ enum DatabaseHelperMain {
         throw Failure(.request, "it is longer than \(inputBytesMax) bytes")
     }
 
-    private static func printResult(_ message: String) {
+    private static func printResult(_ message: String, code: String? = nil) {
+        var result = ["message": message]
+        result["code"] = code
         // Strings can always be encoded.
-        print(String(decoding: try! JSONEncoder().encode(["message": message]), as: UTF8.self))
+        print(String(decoding: try! JSONEncoder().encode(result), as: UTF8.self))
     }
 }

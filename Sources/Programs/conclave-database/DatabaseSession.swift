@@ -1,5 +1,3 @@
-import Glibc
-
 /// The timeout for a login and for each statement.
 let serverTimeoutSeconds = 10
 
@@ -8,8 +6,8 @@ typealias Warnings = [String]
 
 /// A logged-in database session. Conforming types hold the engine-specific logic.
 protocol DatabaseSession {
-    /// Logs in. If `caFile` names a CA bundle, uses TLS and verifies the server's certificate and host name; otherwise
-    /// uses plaintext.
+    /// Logs in. If `caFile` names a CA bundle, uses TLS and verifies the server's certificate as the login
+    /// requires; otherwise uses plaintext.
     init(_ login: Login, caFile: String?) throws(Failure)
 
     var isEncrypted: Bool { get }
@@ -51,20 +49,18 @@ extension DatabaseSession {
 
     /// Logs in with the encryption that the secret specifies. `label` identifies the login in error messages.
     static func open(_ login: Login, as label: String) throws(Failure) -> Self {
-        let caFile = getenv("SSL_CERT_FILE").map { String(cString: $0) } ?? "/etc/ssl/certs/ca-certificates.crt"
         do throws(Failure) {
             do throws(Failure) {
-                return try Self(login, caFile: login.encryption == .plaintext ? nil : caFile)
+                return try Self(login, caFile: login.encryption == .plaintext ? nil : Trust.file)
             } catch  where error.stage == .connection && login.encryption == .verifiedTLSOrPlaintext {
                 return try Self(login, caFile: nil)
             }
         } catch {
             let isTLSError =
                 error.stage == .connection && (error.reason.contains("SSL") || error.reason.contains("certificate"))
-            let advice =
-                ". The certificate must name the host, and its authority be in the runner's --trust-file; \"ssl\": false does without TLS"
+                && !error.reason.hasSuffix(Trust.advice)
             var failure = Failure(
-                error.stage, "\(label) at \(login.server): \(error.reason)\(isTLSError ? advice : "")")
+                error.stage, "\(label) at \(login.server): \(error.reason)\(isTLSError ? ". " + Trust.advice : "")")
             failure.isWrongPassword = error.isWrongPassword
             throw failure
         }

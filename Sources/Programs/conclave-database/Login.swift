@@ -4,6 +4,8 @@ import Glibc
 struct Login {
     enum Encryption {
         case verifiedTLS
+        /// Verifies the certificate's authority, but not its host name.
+        case verifiedCA
         case plaintext
         /// Falls back to plaintext. Only for a loopback server, where no attacker in the middle can force the
         /// downgrade.
@@ -14,7 +16,7 @@ struct Login {
     let port: UInt16
     let encryption: Encryption
     var database: String?
-    let user: String
+    var user: String
     var password: String
     let isRedshift: Bool
     /// PostgreSQL: the secret asks for an MD5 hash, for clients that cannot do SCRAM.
@@ -63,7 +65,15 @@ struct Login {
         case .flag(let isOn): encryption = isOn ? .verifiedTLS : .plaintext
         case .text(let text) where text.lowercased() == "true": encryption = .verifiedTLS
         case .text(let text) where text.lowercased() == "false": encryption = .plaintext
-        default: throw invalidField("ssl", "true or false")
+        case .text(let text) where text.lowercased() == "verify-ca":
+            // Anybody can get a certificate from one of the system's authorities.
+            guard Trust.explicitFile != nil else {
+                throw Failure(
+                    .secret,
+                    #""ssl": "verify-ca" in \#(name) needs a runner that has the server's CA as its --trust-file"#)
+            }
+            encryption = .verifiedCA
+        default: throw invalidField("ssl", #"true, false or "verify-ca""#)
         }
 
         switch members["password_encryption"] {
@@ -74,6 +84,21 @@ struct Login {
     }
 
     var server: String { host.contains(":") ? "[\(host)]:\(port)" : "\(host):\(port)" }
+
+    func connectsLike(_ other: Login) -> Bool { encryption == other.encryption && database == other.database }
+
+    /// Returns these connection settings with the user and password of `other`.
+    func withCredentials(of other: Login) -> Login {
+        var login = self
+        (login.user, login.password) = (other.user, other.password)
+        return login
+    }
+
+    /// Describes a connection of this login, for a check's report.
+    func connectionSummary(isEncrypted: Bool) -> String {
+        guard isEncrypted else { return "not encrypted" }
+        return encryption == .verifiedCA ? "TLS, verified except for the host name" : "TLS, verified"
+    }
 
     /// The name of the other user in an alternating pair.
     var alternateUser: String {

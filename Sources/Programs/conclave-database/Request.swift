@@ -13,6 +13,10 @@ struct Request: Decodable {
     let current: DatabaseSecret
     let pending: DatabaseSecret?
     let previous: DatabaseSecret?
+    /// The values of abandoned rotations, whose password the database may have.
+    let abandoned: [DatabaseSecret]?
+    /// Whether a dry run is for a secret that has no rotation function yet.
+    let isFirstRotation: Bool?
     /// The value of the secret that `masterarn` names.
     let administrator: DatabaseSecret?
     /// For Valkey: the secret's newest versions, whose passwords a rotation may remove.

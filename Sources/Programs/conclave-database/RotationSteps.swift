@@ -1,12 +1,15 @@
 /// The engine-independent logic of setSecret, testSecret and the dry run. Each step is safe to repeat or to interrupt
 /// at any point.
 struct RotationSteps<Database: DatabaseSession> {
-    /// The staging label of the version that a login comes from.
+    /// The version that a login comes from.
     private enum Label: String {
         case current = "AWSCURRENT"
         case pending = "AWSPENDING"
         case previous = "AWSPREVIOUS"
+        case abandoned = "the version of an abandoned rotation"
     }
+
+    private typealias Candidate = (login: Login, label: Label)
 
     private let request: Request
     private let currentLogin: Login
@@ -28,23 +31,42 @@ struct RotationSteps<Database: DatabaseSession> {
 
     private func setOwnPassword() throws(Failure) -> String {
         let pending = try pendingLogin()
-        let (session, label) = try logInAsSingleUser(pending: pending)
+        let (session, login, label) = try logInAsCurrent(or: [(pending, .pending)] + abandonedLogins + previousLogins)
         if label != .current { try session.checkNoSameNameAccount(has: currentLogin.password) }
-        let isSet = label == .pending && !session.isPasswordExpired
-        if !isSet { try session.setOwnPassword(pending.password) }
-        return report(
-            isSet ? "The new password is set already." : "The new password is set.", try session.retireOldPassword())
+        guard label != .pending || session.isPasswordExpired else {
+            // Only the pending password logs in, so nothing that is left to do may hold the rotation back.
+            let warnings: Warnings
+            do throws(Failure) { warnings = try session.retireOldPassword() } catch { warnings = [error.reason] }
+            return report("The new password is set already.", warnings)
+        }
+        try checkSettings(of: pending, with: login)
+        try session.setOwnPassword(pending.password)
+        return report("The new password is set.", try session.retireOldPassword())
     }
 
-    /// Never logs in as the other user: its new password fails until it is set, and servers count failed logins.
+    /// Logs in as the other user only if the current one is refused: the new password fails until it is set, and
+    /// servers count failed logins.
     private func setOtherUserPassword() throws(Failure) -> String {
         let pending = try pendingLogin()
-        let administrator = try Database.open(administratorLogin(), as: "the administrator")
+        let administrator = try administratorLogin()
         // Log in as the current user first: naming a user in a secret must not be enough to make the administrator act
         // on it.
+        let (session, _, label) = try logInAsCurrent(or: [(pending, .pending)])
+        guard label == .current else {
+            return report(
+                "The new password is set already.",
+                ["AWSCURRENT is refused, so the two users' rights were not compared"])
+        }
+        try checkSettings(of: pending, with: currentLogin)
         return report(
             "The new password is set.",
-            try administrator.ensureAlternateUser(pending, clonedFrom: logIn(currentLogin, .current)))
+            try Database.open(administrator, as: "the administrator").ensureAlternateUser(pending, clonedFrom: session))
+    }
+
+    /// Fails unless the pending version's settings reach the server, since testSecret and applications will use them.
+    private func checkSettings(of pending: Login, with workingLogin: Login) throws(Failure) {
+        guard !pending.connectsLike(workingLogin) else { return }
+        _ = try Database.open(pending.withCredentials(of: workingLogin), as: "the settings of AWSPENDING")
     }
 
     private func testPendingPassword() throws(Failure) -> String {
@@ -56,11 +78,17 @@ struct RotationSteps<Database: DatabaseSession> {
 
     private func dryRun() throws(Failure) -> String {
         func connectionSummary(_ session: Database, _ label: Label) -> String {
-            "Network: the server answers. Connection: \(session.isEncrypted ? "TLS, verified" : "not encrypted"). Login: \(label.rawValue) works."
+            "Network: the server answers. Connection: \(currentLogin.connectionSummary(isEncrypted: session.isEncrypted)). Login: \(label.rawValue) works."
         }
         guard request.users == .alternating else {
             // A rotation that is failing may have set its password already.
-            let (session, label) = try logInAsSingleUser(pending: try? pendingLogin(), triesPrevious: false)
+            let pending: [Candidate] = (try? [(pendingLogin(), .pending)]) ?? []
+            let (session, _, label) = try logInAsCurrent(
+                or: pending + (request.isFirstRotation == true ? previousLogins : []))
+            guard label != .previous else {
+                // `conclave secret rotate` goes on if it finds "a rotation repairs".
+                throw Failure.refusedLogin("AWSCURRENT is refused but AWSPREVIOUS works, which a rotation repairs")
+            }
             if label != .current { try session.checkNoSameNameAccount(has: currentLogin.password) }
             let warnings =
                 label == .current
@@ -91,26 +119,24 @@ struct RotationSteps<Database: DatabaseSession> {
         return session
     }
 
-    /// Tries the current password first, so that a normal rotation causes no failed login. Then tries the pending
-    /// password, which an earlier attempt may have set, and the previous one, in case the secret was given a password
-    /// that never reached the database. Moves on only after a wrong-password error, and tries no password twice.
-    private func logInAsSingleUser(pending: Login?, triesPrevious: Bool = true) throws(Failure) -> (
-        Database, label: Label
-    ) {
+    /// Tries the current password first, so that a normal rotation causes no failed login. Then tries the
+    /// `fallbacks`. Moves on only after a wrong-password error, and tries no password twice.
+    private func logInAsCurrent(or fallbacks: [Candidate]) throws(Failure) -> (Database, Login, Label) {
         let refusal: Failure
         do throws(Failure) {
-            return (try logIn(currentLogin, .current), .current)
+            return (try logIn(currentLogin, .current), currentLogin, .current)
         } catch {
             guard error.isWrongPassword else { throw error }
             refusal = error
         }
         var refusedPasswords = [Array(currentLogin.password.utf8)]
-        for (login, label) in [(pending, Label.pending), (triesPrevious ? previousLogin : nil, .previous)] {
-            guard let login, !refusedPasswords.contains(Array(login.password.utf8)) else { continue }
+        for (login, label) in fallbacks {
+            guard !refusedPasswords.contains(Array(login.password.utf8)) else { continue }
             do throws(Failure) {
-                return (try logIn(login, label), label)
+                return (try logIn(login, label), login, label)
             } catch {
-                guard error.isWrongPassword else { throw error }
+                // MySQL gives varying errors for an alternate user that does not exist yet.
+                guard error.isWrongPassword || request.users == .alternating else { throw error }
                 refusedPasswords.append(Array(login.password.utf8))
             }
         }
@@ -128,14 +154,25 @@ struct RotationSteps<Database: DatabaseSession> {
         return pending
     }
 
-    /// The previous password with the current connection settings, so that an old version cannot turn TLS off.
-    private var previousLogin: Login? {
+    /// The previous password, in case the secret was given one that never reached the database. It gets the current
+    /// connection settings, so that an old version cannot turn TLS off.
+    private var previousLogins: [Candidate] {
         guard let previous = try? loginOnSameServer(request.previous, named: "AWSPREVIOUS"),
             previous.hasUser(currentLogin.user)
-        else { return nil }
-        var login = currentLogin
-        login.password = previous.password
-        return login
+        else { return [] }
+        return [(currentLogin.withCredentials(of: previous), .previous)]
+    }
+
+    /// The passwords of abandoned rotations with the current settings, since theirs may be why they failed.
+    private var abandonedLogins: [Candidate] {
+        (request.abandoned ?? []).compactMap { value in
+            guard case .text(let user)? = value.members["username"], currentLogin.hasUser(user),
+                case .text(let password)? = value.members["password"]
+            else { return nil }
+            var login = currentLogin
+            login.password = password
+            return (login, .abandoned)
+        }
     }
 
     private func administratorLogin() throws(Failure) -> Login {

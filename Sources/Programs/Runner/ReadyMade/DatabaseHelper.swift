@@ -24,6 +24,8 @@ struct DatabaseHelper: Sendable {
     func send(_ request: SecretBytes, for invocation: ClaimedInvocation) async throws -> String {
         var job = Sandbox.Job(command: [Self.sandboxPath], memoryMiB: invocation.memoryMiB)
         job.input = request
+        // The helper finds the system's authorities by itself, and must not take them for an explicit choice.
+        if !sandbox.hasOwnTrustFile { job.environment["SSL_CERT_FILE"] = nil }
         job.fileSystem.mount(try Self.findExecutable(), at: Self.sandboxPath)
         if let libraries = Self.swiftLibraryDirectory {
             job.fileSystem.mount(libraries, at: Self.sandboxLibraryPath)
@@ -32,12 +34,17 @@ struct DatabaseHelper: Sendable {
         let result = try await sandbox.run(job, ProcessTimer(.seconds(invocation.timeoutSeconds)))
         guard case .exited(let status) = result.exitStatus else { throw result.exitStatus.failure(of: invocation) }
         // Skip lines that are not the helper's JSON, since client libraries print their own warnings.
-        guard let message = result.lines.compactMap({ SecretObject(SecretBytes(utf8: $0))?.string("message") }).last
+        let answer = result.lines.compactMap { SecretObject(SecretBytes(utf8: $0)) }.last { $0.json["message"] != nil }
+        guard let message = answer?.string("message")
         else {
             let hint = status == 127 ? " Are libpq and libmariadb installed?" : ""
             throw FunctionFailure.unavailable("\(Self.name) ended with status \(status) and no answer.\(hint)")
         }
-        guard status == 0 else { throw FunctionFailure("DatabaseError", message) }
+        guard status == 0 else {
+            var failure = FunctionFailure("DatabaseError", message)
+            failure.isWrongPassword = answer?.string("code") == "WrongPassword"
+            throw failure
+        }
         return message
     }
 

@@ -15,20 +15,54 @@ struct DatabaseStrategy: RotationStrategy {
     var alternatesUsers: Bool { userMode == .alternating }
 
     func newValue(for secret: RotatingSecret) async throws -> SecretBytes {
+        try await revisedValue(of: SecretObject(), for: secret).text
+    }
+
+    /// Keeps the pending password, which the database may have, unless that is the current one.
+    func revisedValue(of pending: SecretObject, for secret: RotatingSecret) async throws -> SecretObject {
         var value = try await secret.currentValue()
-        // Validate first: a pending value cannot be changed later, so it must not inherit a missing field.
         for name in ["host", "username", "password"] + (userMode == .alternating ? ["masterarn"] : [])
         where value.secret(name) == nil {
             throw Self.missingField(name)
         }
+        if let password = pending.password(differingFrom: value) {
+            value.set("password", .secret(password))
+            // After a rollback, both versions name the same user, whose password this rotation may have replaced.
+            if namesSameAlternatingUser(pending, value), try await logsIn(value, secret) { return value }
+        } else {
+            let password =
+                Self.isRedshift(value) ? try await Self.redshiftPassword(for: secret) : try await secret.newPassword()
+            value.set("password", .secret(password))
+        }
         if userMode == .alternating {
             value.set("username", .string(try alternateUser(than: value, secret.invocation)))
         }
-        value.set(
-            "password",
-            .secret(
-                Self.isRedshift(value) ? try await Self.redshiftPassword(for: secret) : try await secret.newPassword()))
-        return value.text
+        return value
+    }
+
+    private func namesSameAlternatingUser(_ pending: SecretObject, _ current: SecretObject) -> Bool {
+        userMode == .alternating && pending.string("username") == current.string("username")
+    }
+
+    /// - Throws: Unless the server has either accepted or refused the login.
+    private func logsIn(_ login: SecretObject, _ secret: RotatingSecret) async throws -> Bool {
+        do {
+            _ = try await helper.send(
+                request("test", .single, current: login, pending: login).text, for: secret.invocation)
+            return true
+        } catch let failure as FunctionFailure where failure.isWrongPassword { return false }
+    }
+
+    private func request(_ action: String, _ users: UserMode, current: SecretObject, pending: SecretObject)
+        -> SecretObject
+    {
+        var request = SecretObject()
+        request.set("engine", .string(engine.rawValue))
+        request.set("users", .string(users.rawValue))
+        request.set("action", .string(action))
+        request.set("current", current.json)
+        request.set("pending", pending.json)
+        return request
     }
 
     private static func isRedshift(_ value: SecretObject) -> Bool { value.string("engine") == "redshift" }
@@ -86,12 +120,14 @@ struct DatabaseStrategy: RotationStrategy {
         guard let pending = pendingBytes.flatMap(SecretObject.init) ?? (isDryRun ? current : nil) else {
             throw FunctionFailure.configuration("The secret's pending version does not hold a JSON object.")
         }
-        var request = SecretObject()
-        request.set("engine", .string(engine.rawValue))
-        request.set("users", .string(userMode.rawValue))
-        request.set("action", .string(action))
-        request.set("current", current.json)
-        request.set("pending", pending.json)
+        if action != "check", secret.invocation.revisionPrefix != nil, namesSameAlternatingUser(pending, current) {
+            // `revisedValue` has found that the current user has the pending password, so nothing is left to set.
+            return try await helper.send(
+                request("test", .single, current: current, pending: pending).text, for: secret.invocation)
+        }
+        var request = request(action, userMode, current: current, pending: pending)
+        if action == "set" { request.set("abandoned", .array(await secret.abandonedValues().map(\.json))) }
+        if action == "check" { request.set("isFirstRotation", .bool(try await !secret.hasRotationFunction())) }
         if let previous = try await secret.previousValue().flatMap(SecretObject.init) {
             request.set("previous", previous.json)
         }

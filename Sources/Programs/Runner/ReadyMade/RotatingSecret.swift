@@ -1,10 +1,13 @@
 internal import AWSClient
 internal import Crypto
+internal import FoundationEssentials
 internal import JSON
 
 /// The target-specific part of a built-in rotation function. Each returned string describes what was done.
 protocol RotationStrategy: Sendable {
     func newValue(for secret: RotatingSecret) async throws -> SecretBytes
+    /// Returns what the pending value should be, given the secret's current value, which may have been edited since.
+    func revisedValue(of pending: SecretObject, for secret: RotatingSecret) async throws -> SecretObject
     /// The setSecret step: makes the target accept the pending value.
     func set(_ secret: RotatingSecret) async throws -> String
     /// The testSecret step: checks that the target accepts the pending value.
@@ -18,6 +21,8 @@ protocol RotationStrategy: Sendable {
 
 extension RotationStrategy {
     var alternatesUsers: Bool { false }
+
+    func revisedValue(of pending: SecretObject, for secret: RotatingSecret) -> SecretObject { pending }
 }
 
 /// The secret named in a rotation event, and the four rotation steps on its versions. Every step is idempotent.
@@ -29,10 +34,12 @@ struct RotatingSecret: Sendable {
     private let step: Step
     private let secretID: String
     /// The ID of the version that this rotation creates.
-    private let versionID: String
+    private var versionID: String
     private let rotationToken: String?
     /// Replaces the current value during a dry run, if an unfinished rotation has already set its new password.
     private var currentOverride: SecretObject?
+    /// Replaces the pending value during a dry run, which must not store a revision.
+    private var pendingOverride: SecretBytes?
 
     init(_ invocation: ClaimedInvocation, cluster: APIClient) throws(FunctionFailure) {
         guard let event = SecretObject(SecretBytes(utf8: invocation.payload)),
@@ -60,8 +67,23 @@ struct RotatingSecret: Sendable {
     }
 
     func pendingValue() async throws -> SecretBytes? {
-        try await secrets.value(of: secretID, stage: "AWSPENDING", version: versionID)
+        if let pendingOverride { return pendingOverride }
+        return try await secrets.value(of: secretID, stage: "AWSPENDING", version: versionID)
     }
+
+    /// Skips versions that cannot be read, since a rotation rarely needs them.
+    func abandonedValues() async -> [SecretObject] {
+        var values: [SecretBytes?] = []
+        for version in invocation.abandonedVersionIDs {
+            values.append(try? await secrets.value(of: secretID, stage: nil, version: version))
+        }
+        return values.compactMap { $0.flatMap(SecretObject.init) }
+    }
+
+    func hasRotationFunction() async throws -> Bool {
+        try await secrets.call("DescribeSecret") { $0.member("SecretId", secretID) }.json?["RotationLambdaARN"] != nil
+    }
+
     func previousValue() async throws -> SecretBytes? { try await secrets.value(of: secretID, stage: "AWSPREVIOUS") }
 
     /// Returns the values of the `count` newest versions and of all labelled versions.
@@ -108,19 +130,38 @@ struct RotatingSecret: Sendable {
         if invocation.isDryRun {
             // The value is discarded; generating it proves that the password rules can be met.
             _ = try await strategy.newValue(for: self)
-            return try await performDryRun(strategy, isPending: versionIDs["AWSPENDING"] == versionID)
+            var revised = self
+            revised.pendingOverride = try await revision(by: strategy)
+            return try await revised.performDryRun(strategy, isPending: versionIDs["AWSPENDING"] == versionID)
         }
         guard versionIDs["AWSCURRENT"] != versionID else { return "The version is current already." }
         guard versionIDs["AWSPENDING"] == versionID else {
             throw FunctionFailure(
                 "Function.InvalidEvent", "The version of this rotation does not have the label AWSPENDING.")
         }
-        switch step {
-        case .createSecret: return try await createPendingVersion(strategy)
-        case .setSecret: return try await strategy.set(self)
-        case .testSecret: return try await strategy.test(self)
-        case .finishSecret: return try await finish(replacing: versionIDs["AWSCURRENT"])
+        var secret = self
+        if let prefix = invocation.revisionPrefix, let value = try await revision(by: strategy) {
+            secret.versionID = prefix + UUID().uuidString.lowercased()
+            try await secret.putPending(value)
         }
+        switch step {
+        case .createSecret: return try await secret.createPendingVersion(strategy)
+        case .setSecret: return try await strategy.set(secret)
+        case .testSecret: return try await strategy.test(secret)
+        case .finishSecret:
+            if secret.versionID != versionID { _ = try await strategy.test(secret) }
+            // The labels were read before the values, so this fails if a later edit would be lost.
+            return try await secret.finish(replacing: versionIDs["AWSCURRENT"])
+        }
+    }
+
+    /// Returns the value that must replace the pending one, because the secret was edited during its rotation.
+    private func revision(by strategy: any RotationStrategy) async throws -> SecretBytes? {
+        guard invocation.revisionPrefix != nil, let pending = try await pendingValue().flatMap(SecretObject.init) else {
+            return nil
+        }
+        let (old, new) = (pending.text, try await strategy.revisedValue(of: pending, for: self).text)
+        return isEqualInConstantTime(old.bytes, new.bytes) ? nil : new
     }
 
     /// Performs a dry run. The event's version is the current one, a copy of it, or that of an unfinished rotation
@@ -157,12 +198,17 @@ struct RotatingSecret: Sendable {
     /// Returns the AWSPENDING value regardless of its version ID. During a dry run, that value belongs to a failing
     /// rotation.
     func pendingValueOfAnyVersion() async throws -> SecretBytes? {
-        try await secrets.value(of: secretID, stage: "AWSPENDING")
+        if let pendingOverride { return pendingOverride }
+        return try await secrets.value(of: secretID, stage: "AWSPENDING")
     }
 
     private func createPendingVersion(_ strategy: any RotationStrategy) async throws -> String {
         guard try await pendingValue() == nil else { return "The version has its value already." }
-        let value = try await strategy.newValue(for: self)
+        try await putPending(try await strategy.newValue(for: self))
+        return "The version has a new password."
+    }
+
+    private func putPending(_ value: SecretBytes) async throws {
         try await secrets.call("PutSecretValue") { json in
             json.member("SecretId", secretID)
             json.member("ClientRequestToken", versionID)
@@ -170,7 +216,6 @@ struct RotatingSecret: Sendable {
             json.member("VersionStages", value: .array([.string("AWSPENDING")]))
             if let rotationToken { json.member("RotationToken", rotationToken) }
         }
-        return "The version has a new password."
     }
 
     private func finish(replacing currentVersionID: String?) async throws -> String {

@@ -11,13 +11,18 @@ struct ValkeyStrategy: RotationStrategy {
     let helper: DatabaseHelper
 
     func newValue(for secret: RotatingSecret) async throws -> SecretBytes {
+        try await revisedValue(of: SecretObject(), for: secret).text
+    }
+
+    func revisedValue(of pending: SecretObject, for secret: RotatingSecret) async throws -> SecretObject {
         var value = try await secret.currentValue()
-        // Validate first: a pending value cannot be changed later, so it must not inherit a missing field.
         for name in ["engine", "host", "username", "password"] where value.secret(name) == nil {
             throw Self.missingField(name)
         }
-        value.set("password", .secret(try await secret.newPassword()))
-        return value.text
+        let password =
+            if let kept = pending.password(differingFrom: value) { kept } else { try await secret.newPassword() }
+        value.set("password", .secret(password))
+        return value
     }
 
     private static func missingField(_ name: String) -> FunctionFailure {

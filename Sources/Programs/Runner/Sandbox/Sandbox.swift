@@ -36,6 +36,8 @@ final class Sandbox: Sendable {
         var loopbackName = ""
     }
 
+    /// Whether functions trust `--trust-file`, and not the system's authorities.
+    let hasOwnTrustFile: Bool
     private let trustFile: String?
     private let processesMax: Int
     private let tmpByteCount: Int
@@ -43,6 +45,7 @@ final class Sandbox: Sendable {
 
     /// - Parameter trustFile: The CA bundle; nil for the system's.
     init(trustFile: String?, processesMax: Int, tmpByteCount: Int) {
+        hasOwnTrustFile = trustFile != nil
         self.trustFile = trustFile ?? Self.systemCAFile
         self.processesMax = processesMax
         self.tmpByteCount = tmpByteCount

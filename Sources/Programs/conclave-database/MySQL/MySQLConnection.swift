@@ -28,10 +28,13 @@ final class MySQLConnection {
         for limit in [MYSQL_OPT_CONNECT_TIMEOUT, MYSQL_OPT_READ_TIMEOUT, MYSQL_OPT_WRITE_TIMEOUT] {
             try set(limit, [UInt32(serverTimeoutSeconds)])
         }
-        for option in [MYSQL_OPT_SSL_ENFORCE, MYSQL_OPT_SSL_VERIFY_SERVER_CERT] {
-            try set(option, [my_bool(caFile == nil ? 0 : 1)])
+        try set(MYSQL_OPT_SSL_ENFORCE, [my_bool(caFile == nil ? 0 : 1)])
+        try set(MYSQL_OPT_SSL_VERIFY_SERVER_CERT, [my_bool(caFile == nil || login.encryption == .verifiedCA ? 0 : 1)])
+        if let caFile, login.encryption == .verifiedCA {
+            try set(MARIADB_OPT_TLS_PEER_FP, MySQLCertificate.verifiedFingerprint(for: login, caFile: caFile))
+        } else if let caFile {
+            try set(MYSQL_OPT_SSL_CA, caFile)
         }
-        if let caFile { try set(MYSQL_OPT_SSL_CA, caFile) }
 
         let flags = UInt(CLIENT_CAN_HANDLE_EXPIRED_PASSWORDS)
         guard

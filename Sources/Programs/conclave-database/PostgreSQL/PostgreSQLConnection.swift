@@ -10,7 +10,8 @@ final class PostgreSQLConnection {
         let settings: KeyValuePairs = [
             "host": login.host, "port": String(login.port), "user": login.user, "password": login.password,
             "dbname": login.database ?? "postgres",
-            "sslmode": caFile == nil ? "disable" : "verify-full", "sslrootcert": caFile ?? "",
+            "sslmode": caFile == nil ? "disable" : login.encryption == .verifiedCA ? "verify-ca" : "verify-full",
+            "sslrootcert": caFile ?? "",
             "gssencmode": "disable",
             "client_encoding": "UTF8", "application_name": "conclave",
         ]

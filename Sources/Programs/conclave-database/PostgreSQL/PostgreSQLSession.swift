@@ -15,17 +15,24 @@ struct PostgreSQLSession: DatabaseSession {
     func confirmLogin() throws(Failure) { try connection.confirmPassword(of: login.user) }
 
     func setOwnPassword(_ password: String) throws(Failure) {
-        try commitOwnPassword(password)
-        guard try isBehindPooler() else { return }
-        // A pooler with its own password list would reject the new password, while the database now rejects the old
-        // one. Test a login while this session can still revert the change.
+        try commitOwnPassword(password, asMD5: login.wantsMD5)
+        let hasPooler = try isBehindPooler()
+        guard hasPooler || login.wantsMD5 else { return }
+        // A pooler with its own password list would reject the new password, and so would a server that requires SCRAM
+        // if the hash is MD5. Test a login while this session can still revert the change.
         var newLogin = login
         newLogin.password = password
         do throws(Failure) {
             _ = try Self.open(newLogin, as: "the new password")
         } catch {
             guard error.isWrongPassword else { throw error }
-            try commitOwnPassword(login.password)
+            try commitOwnPassword(login.password, asMD5: login.wantsMD5 && hasPooler)
+            guard hasPooler else {
+                throw Failure(
+                    .login,
+                    #"the server refuses MD5 passwords, so the old password is set again. Remove "password_encryption" from the secret"#
+                )
+            }
             throw Failure(
                 .login, "a pooler refuses the new password, so the old one is set again. \(Self.poolerAdvice)")
         }
@@ -108,9 +115,9 @@ struct PostgreSQLSession: DatabaseSession {
 
     // MARK: Passwords
 
-    private func commitOwnPassword(_ password: String) throws(Failure) {
+    private func commitOwnPassword(_ password: String, asMD5: Bool) throws(Failure) {
         try begin()
-        try setPassword(password, for: login.user, asMD5: login.wantsMD5)
+        try setPassword(password, for: login.user, asMD5: asMD5)
         try connection.run("COMMIT")
     }
 

@@ -1,5 +1,3 @@
-import Glibc
-
 /// An authenticated connection to Valkey or Redis. Uses RESP2, whose arguments are length-prefixed and need no quoting.
 final class ValkeyConnection {
     /// Sized for the largest reply, the list of subscribed clients.
@@ -23,7 +21,7 @@ final class ValkeyConnection {
     }
 
     let login: Login
-    private let stream: ValkeyStream
+    private let stream: ServerStream
     private var receiveBuffer: ArraySlice<UInt8> = []
     private var replyBytesRemaining = 0
 
@@ -37,7 +35,9 @@ final class ValkeyConnection {
             try connection.authenticate()
             return connection
         } catch {
-            throw Failure(error.stage, "\(label) at \(login.server): \(error.reason)")
+            var failure = Failure(error.stage, "\(label) at \(login.server): \(error.reason)")
+            failure.isWrongPassword = error.stage == .login
+            throw failure
         }
     }
 
@@ -49,9 +49,9 @@ final class ValkeyConnection {
     }
 
     private init(_ login: Login, isPlaintext: Bool) throws(Failure) {
-        let caFile = getenv("SSL_CERT_FILE").map { String(cString: $0) } ?? "/etc/ssl/certs/ca-certificates.crt"
         self.login = login
-        stream = try ValkeyStream(host: login.host, port: login.port, caFile: isPlaintext ? nil : caFile)
+        stream = try ServerStream(host: login.host, port: login.port)
+        if !isPlaintext { try stream.beginTLS(for: login, caFile: Trust.file) }
     }
 
     var isEncrypted: Bool { stream.isEncrypted }

@@ -16,16 +16,38 @@ struct ValkeySteps {
 
     /// Returns what was done, in words.
     func perform() throws(Failure) -> String {
-        switch request.action {
-        case .set: try setPasswords()
-        case .test: try testPendingPassword()
-        case .check: try dryRun()
+        guard request.action != .check else { return try dryRun() }
+        do throws(Failure) {
+            return request.action == .set ? try setPasswords() : try testPendingPassword()
+        } catch  where error.isWrongPassword && (try? isPendingPasswordEverywhere()) == true {
+            // AWSCURRENT is refused, as after a rollback to the password that setSecret has removed.
+            return request.action == .set ? "The new password is set already." : "The new password works."
         }
     }
 
+    /// Whether the pending password logs in on every server.
+    private func isPendingPasswordEverywhere() throws(Failure) -> Bool {
+        let pending = try pendingLogin()
+        for login in try administratorLogins() {
+            if request.administrator != nil {
+                let server = try ValkeyServer(
+                    .open(login, as: "the administrator"), canRewriteConfiguration: canRewriteConfiguration())
+                guard try server.hashes(of: pending.user).contains(ValkeyServer.hash(pending.password)) else {
+                    return false
+                }
+            }
+            _ = try ValkeyConnection.open(
+                Self.redirectedLogin(request.pending, to: login.server, named: "AWSPENDING"), as: "AWSPENDING")
+        }
+        return true
+    }
+
     private func setPasswords() throws(Failure) -> String {
-        let desiredHashes = Set([currentLogin, try pendingLogin()].map { ValkeyServer.hash($0.password) })
+        let pending = try pendingLogin()
+        let desiredHashes = Set([currentLogin, pending].map { ValkeyServer.hash($0.password) })
         let servers = try inspectServers().map(\.server)
+        // The administrator's connection says nothing about the settings that testSecret will use.
+        _ = try ValkeyConnection.open(pending.withCredentials(of: currentLogin), as: "the settings of AWSPENDING")
         // Save first, so that a server that cannot save fails before any password has changed.
         for server in servers { try server.save() }
         for server in servers { try server.setPasswordHashes(desiredHashes, of: currentLogin.user) }
@@ -61,7 +83,7 @@ struct ValkeySteps {
             }
         }
         return "Network: \(servers.count == 1 ? "the server answers" : "\(servers.count) servers answer"). "
-            + "Connection: \(isEncrypted ? "TLS, verified" : "not encrypted"). "
+            + "Connection: \(currentLogin.connectionSummary(isEncrypted: isEncrypted)). "
             + "Login: AWSCURRENT works\(staleServers.isEmpty ? "" : ", except at \(staleServers.joined(separator: ", ")), which a rotation fixes"). "
             + "Rights: \(arePermissionsVerified ? "the administrator may set and save the passwords" : "Redis 6 cannot test them")."
     }
@@ -85,7 +107,9 @@ struct ValkeySteps {
             // Require the current password on the first server. Otherwise anyone who can edit the secret could reset
             // any user's password.
             guard !inspectedServers.isEmpty || hashes.contains(ValkeyServer.hash(currentLogin.password)) else {
-                throw Failure(.login, "'\(user)' does not have the password of AWSCURRENT at \(server.name)")
+                var failure = Failure(.login, "'\(user)' does not have the password of AWSCURRENT at \(server.name)")
+                failure.isWrongPassword = true
+                throw failure
             }
             guard hashes.isSubset(of: secretHashes) else {
                 throw Failure(

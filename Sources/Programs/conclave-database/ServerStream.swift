@@ -2,14 +2,12 @@ import COpenSSL
 import Glibc
 
 /// A blocking TCP connection, with or without TLS. Every wait has a timeout.
-final class ValkeyStream {
+final class ServerStream {
     private let socket: Int32
     private var tls: OpaquePointer?
 
-    /// Connects. If `caFile` names a CA bundle, uses TLS and verifies the server's certificate and host name.
-    init(host: String, port: UInt16, caFile: String?) throws(Failure) {
+    init(host: String, port: UInt16) throws(Failure) {
         socket = try Self.connect(host, port)
-        if let caFile { try beginTLS(host, caFile) }
     }
 
     deinit {
@@ -67,7 +65,18 @@ final class ValkeyStream {
             isTimeout ? "no answer within \(serverTimeoutSeconds) seconds" : "the server has closed the connection")
     }
 
-    private func beginTLS(_ host: String, _ caFile: String) throws(Failure) {
+    /// The SHA-1 fingerprint of the server's certificate in hexadecimal; nil without TLS.
+    var certificateFingerprint: String? {
+        var digest = [UInt8](repeating: 0, count: Int(SHA_DIGEST_LENGTH))
+        guard let tls, let certificate = SSL_get0_peer_certificate(tls),
+            X509_digest(certificate, EVP_sha1(), &digest, nil) == 1
+        else { return nil }
+        return digest.map { String($0 >> 4, radix: 16) + String($0 & 15, radix: 16) }.joined()
+    }
+
+    /// Starts TLS, and verifies the server's certificate as the login requires.
+    func beginTLS(for login: Login, caFile: String) throws(Failure) {
+        let host = login.host
         guard let context = SSL_CTX_new(TLS_client_method()) else { throw Failure(.connection, "out of memory") }
         defer { SSL_CTX_free(context) }
         guard shim_ctx_set_versions(context, TLS1_2_VERSION, TLS1_3_VERSION) == 1,
@@ -86,6 +95,10 @@ final class ValkeyStream {
                 || X509_VERIFY_PARAM_set1_host(SSL_get0_param(tls), host, 0) == 1
                     && shim_set_server_name(tls, host) == 1
         else { throw Failure(.connection, "TLS does not take the host's name") }
+        if login.encryption == .verifiedCA {
+            X509_VERIFY_PARAM_set1_ip(SSL_get0_param(tls), nil, 0)
+            X509_VERIFY_PARAM_set1_host(SSL_get0_param(tls), nil, 0)
+        }
         ERR_clear_error()
         errno = 0
         guard SSL_connect(tls) != 1 else { return }
@@ -95,9 +108,7 @@ final class ValkeyStream {
             throw Failure(.connection, "\(cause). Is this the server's tls-port? \"ssl\": false does without TLS")
         }
         throw Failure(
-            .connection,
-            "TLS: \(String(cString: X509_verify_cert_error_string(verifyResult))). The certificate must name the host, and its authority be in the "
-                + "runner's --trust-file; \"ssl\": false does without TLS")
+            .connection, "TLS: \(String(cString: X509_verify_cert_error_string(verifyResult))). \(Trust.advice)")
     }
 
     /// Connects to the first of the host's addresses that accepts.
