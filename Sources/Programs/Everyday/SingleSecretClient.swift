@@ -87,8 +87,8 @@ struct SingleSecretClient {
         guard try await !client.lacksPermission("secretsmanager:DescribeSecret", on: id),
             let json = try await send("DescribeSecret").json, SecretMetadata(json).isRotationUnderWay
         else { return nil }
-        return "Warning: a rotation was under way. This write may have ended it, or its version may replace yours; "
-            + "check with 'conclave rotation show'."
+        return "Warning: a rotation was under way. A built-in database function continues with these settings and its "
+            + "own new password. Any other rotation may have ended, or may replace this value; check with 'conclave rotation show'."
     }
 
     private mutating func addingHint(_ failure: ClientFailure) async -> CommandFailure {

@@ -16,10 +16,11 @@ struct SecretRotate: AsyncParsableCommand {
         commandName: "rotate", abstract: "Rotate a secret now, and wait for the result.",
         discussion: """
             A database login without a rotation function gets the built-in one for its 'engine', with alternating users \
-            if it has a 'masterarn'. If a rotation is unfinished, this command retries and finishes that one.
+            if it has a 'masterarn'. Before its first rotation, the login is checked, and nothing changes if that fails. \
+            If a rotation is unfinished, this command retries and finishes that one.
 
-            The exit status is 0 once the new value is current. After a failure, a timeout or Ctrl-C, the cluster keeps \
-            trying.
+            The exit status is 0 once the new value is current. Once the rotation has begun, the cluster keeps trying \
+            after a failure, a timeout or Ctrl-C.
 
             Example:
               conclave secret rotate prod/shop/db --every 30d
@@ -31,6 +32,12 @@ struct SecretRotate: AsyncParsableCommand {
         let versionId: String
         let function: String?
         let nextRotation: String?
+    }
+
+    private struct Function {
+        let arn: String
+        /// Nil unless this command has registered the function.
+        var registration: NewFunction?
     }
 
     /// Leaves room in the name of the function's role, which adds the region and has at most 64 characters.
@@ -58,12 +65,18 @@ struct SecretRotate: AsyncParsableCommand {
         }
         var client = try SingleSecretClient(secret, options)
         let metadata = SecretMetadata(try await client.call("DescribeSecret"))
-        let function = try await functionARN(for: metadata, &client)
+        let function = try await chooseFunction(for: metadata, &client)
+        var timeoutSeconds = timeout ?? RotationWaiter.defaultTimeoutSeconds
+        // Without a runner the rotation is still queued, but not waited for a second time.
+        if let function, try await checkLogin(of: metadata, with: function, timeoutSeconds, client.client) == .timedOut
+        {
+            timeoutSeconds = 1
+        }
         let waiter = try await RotationWaiter(secret: secret, client: client.client)
         Interruption.startDeferring()
-        let version = try await start(with: function, schedule, &client)
+        let token = try await start(with: function?.arn, schedule, &client)
         do {
-            try await waiter.wait(for: version, timeoutSeconds: timeout ?? RotationWaiter.defaultTimeoutSeconds) {
+            try await waiter.wait(for: token, timeoutSeconds: timeoutSeconds) {
                 Interruption.isRequested
             }
         } catch {
@@ -73,6 +86,7 @@ struct SecretRotate: AsyncParsableCommand {
         }
         // The rotation has succeeded, whether or not this call does.
         let description = try? await client.call("DescribeSecret")
+        let version = description.flatMap { PendingRevision.currentVersion(of: token, in: $0) } ?? token
         let outcome = Outcome(
             name: metadata.name, arn: metadata.arn, versionId: version,
             function: description?["RotationLambdaARN"]?.text, nextRotation: description?.time("NextRotationDate"))
@@ -82,7 +96,22 @@ struct SecretRotate: AsyncParsableCommand {
         options.printResult(outcome, "Rotated \(outcome.name), version \(version).\(next)\n")
     }
 
-    /// Returns the ID of the version that the rotation writes.
+    /// - Throws: If the check has failed.
+    private func checkLogin(
+        of secret: SecretMetadata, with function: Function, _ timeoutSeconds: Int, _ client: APIClient
+    ) async throws -> FirstRotationCheck.Outcome {
+        let outcome = try await FirstRotationCheck(secret: secret, client: client).run(
+            function: function.arn, until: .now + .seconds(timeoutSeconds))
+        guard case .failed(let cause) = outcome else { return outcome }
+        // The corrected login may need another kind of function under the same name.
+        let isRemoved = (try? await function.registration?.remove(using: client)) != nil
+        throw CommandFailure(
+            "\(secret.name) is not rotated, since the check of its login failed: \(cause)\n"
+                + "No password has changed\(isRemoved ? ", and the function is removed" : ""). Fix the cause, and run this command again. "
+                + "'conclave secret edit \(secret.name)' changes the login.")
+    }
+
+    /// Returns the rotation's token.
     private func start(with function: String?, _ schedule: Schedule?, _ secret: inout SingleSecretClient) async throws
         -> String
     {
@@ -123,10 +152,12 @@ struct SecretRotate: AsyncParsableCommand {
     }
 
     /// Returns nil to keep the secret's function, or to let RotateSecret explain why the secret cannot be rotated.
-    private func functionARN(for metadata: SecretMetadata, _ secret: inout SingleSecretClient) async throws -> String? {
+    private func chooseFunction(for metadata: SecretMetadata, _ secret: inout SingleSecretClient) async throws
+        -> Function?
+    {
         if let function {
-            guard !function.hasPrefix("arn:"), let arn = ARN(metadata.arn) else { return function }
-            return "arn:\(arn.partition):lambda:\(arn.region):\(arn.account):function:\(function)"
+            guard !function.hasPrefix("arn:"), let arn = ARN(metadata.arn) else { return Function(arn: function) }
+            return Function(arn: "arn:\(arn.partition):lambda:\(arn.region):\(arn.account):function:\(function)")
         }
         guard metadata.json["RotationLambdaARN"] == nil, !metadata.isDeleted, !metadata.isReplica else { return nil }
         let login = try await secret.read(ValueReference(id: secret.id))
@@ -134,10 +165,17 @@ struct SecretRotate: AsyncParsableCommand {
         guard let engine = try? login.member("engine").unwipedString,
             let kind = Self.builtInFunction(engine: engine, hasAdministrator: administratorID != nil)
         else {
-            throw CommandFailure(
-                "'\(metadata.name)' has no rotation function, and is no login with the 'engine' of a "
-                    + "supported database. Give --function; for random values, make one with "
-                    + "'conclave function create NAME --kind generated --secret \(metadata.name)'")
+            let advice = LoginAdvice(name: metadata.name, value: login.value.bytes)
+            var loginName = metadata.name + "-login"
+            // The advice must not overwrite another secret.
+            if try await !secret.client.lacksPermission("secretsmanager:DescribeSecret", on: advice.preferredLoginName)
+            {
+                let answer = try await secret.client.call("DescribeSecret") {
+                    $0.member("SecretId", advice.preferredLoginName)
+                }
+                if answer.code == SingleSecretClient.notFoundCode { loginName = advice.preferredLoginName }
+            }
+            throw CommandFailure(advice.text(loginName: loginName))
         }
         var administrator: String?
         if let administratorID {
@@ -155,7 +193,7 @@ struct SecretRotate: AsyncParsableCommand {
 
     private func register(
         _ kind: BuiltInFunction, for secret: SecretMetadata, reading administrator: String?, using client: APIClient
-    ) async throws -> String {
+    ) async throws -> Function {
         // The ARN's random suffix keeps secrets with similar names apart.
         let stem = secret.name.map { $0.isLetter || $0.isNumber ? $0 : "-" }.suffix(Self.functionNamePrefixMax)
         let function = NewFunction(
@@ -166,7 +204,7 @@ struct SecretRotate: AsyncParsableCommand {
             FileHandles.printToStandardError(
                 "Registered the function \(view.name) (\(kind.rawValue))"
                     + (administrator.map { ", which may read \($0)." } ?? "."))
-            return view.arn
+            return Function(arn: view.arn, registration: function)
         } catch let error as ClientFailure where error.code?.hasPrefix("AccessDenied") == true {
             throw CommandFailure(
                 "cannot create the function for '\(secret.name)': \(error)\n"

@@ -16,6 +16,7 @@ const SEVERITIES = { critical: ["Critical", "bad"], warning: ["Warning", "warn"]
 const ADVICE = /^(?:(.*?:) )??((?:conclave|aws|df|chronyc|systemctl) .*)$/s;
 /** Maps a finding code to the link text, the action that the fix needs, and the tab of the subject's page. */
 const FIXES = {
+  "rotation-lockout": ["Fix the rotation", "conclave:DescribeRotation", "rotation"],
   "rotation-failing": ["Fix the rotation", "conclave:DescribeRotation", "rotation"],
   "rotation-overdue": ["Open the rotation", "conclave:DescribeRotation", "rotation"],
   "rotation-login-refused": ["Open the rotation", "conclave:DescribeRotation", "rotation"],

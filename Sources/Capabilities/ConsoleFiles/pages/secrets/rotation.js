@@ -112,7 +112,8 @@ function notices(secret, rotation) {
   const last = rotation.Events.at(-1);
   const hasResult = rotation.State !== "replica" && ["testSucceeded", "testFailed"].includes(last?.Kind);
   const check = rotation.isChecking ? notice("", "A check of the login is under way.") : hasResult && resultNotice(last);
-  return [clusterPauseNotice(rotation), progress(secret, rotation), check, missingRunner(rotation)];
+  const lockout = rotation.LockedOut && notice("bad", "Applications cannot log in until a rotation finishes.");
+  return [clusterPauseNotice(rotation), lockout, progress(secret, rotation), check, missingRunner(rotation)];
 }
 
 function progress(secret, rotation) {

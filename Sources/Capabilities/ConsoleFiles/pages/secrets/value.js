@@ -58,7 +58,7 @@ async function edit(secret) {
     const pending = pendingVersion(described);
     if (pending && pending !== warnedOf) {
       warnedOf = pending;
-      const risk = "A rotation has not finished, and the database may have its new password already. Saving abandons that rotation.";
+      const risk = "A rotation has not finished, and the database may have its new password already. Saving abandons that rotation. Only a built-in database function continues, with the settings that you save.";
       throw new Error(`${risk} Cancel and look at the Rotation tab, or save again to store this value.`);
     }
     if (text !== sent) tokens.push(crypto.randomUUID());
