@@ -65,7 +65,10 @@ struct ProjectFileTests {
         #expect(try !adding("prod/shop/", to: text).isChanged)
     }
 
-    @Test(arguments: ["environments: {prod: {folders: a/}}", "environments:\n  dev:\n    folders: dev/other/"])
+    @Test(arguments: [
+        "environments: {prod: {folders: a/}}", "environments:\n  dev:\n    folders: dev/other/",
+        "environments:\n  prod:\n    env:\n      A: |+\n        a\n\n",
+    ])
     func anUpdateThatCannotOnlyAddIsRefused(text: String) {
         let error = #expect(throws: CommandFailure.self) { try adding("dev/shop/", to: text) }
         #expect(error?.description.contains("add folders: [dev/shop/]") == true)

@@ -72,7 +72,11 @@ struct ProjectFileUpdate {
             existing.map { Self.text(of: $0, adding: block, topLevelLines: defaultLines) }
             ?? newFile.joined(separator: "\n")
         guard let updated = try? ProjectFile(text: text, path: ProjectFile.name),
-            updated.environments.map(\.name) == (existing?.environments.map(\.name) ?? []) + [name]
+            updated.environments.map(\.name) == (existing?.environments.map(\.name) ?? []) + [name],
+            // Lines that follow a block scalar can change its final line breaks.
+            zip(existing?.environments ?? [], updated.environments).allSatisfy({
+                $0.variables.map(\.text) == $1.variables.map(\.text)
+            })
         else { throw Self.refusal("is written in a style to which the environment '\(name)' cannot be added", entry) }
         file = updated
         isChanged = true
