@@ -5,12 +5,15 @@ from __future__ import annotations
 import os
 import re
 import shlex
+import shutil
+import tempfile
 
 import pytest
 
 from support.functions import command
 from support.launched import program_variables, run, startup_error, store
 from support.marks import LONG
+from support.node import executable
 from support.operator import conclave
 from support.parameters import new_path, put
 
@@ -138,6 +141,9 @@ def test_habits_from_other_tools_get_a_remedy(node, project, monkeypatch):
     (project.parent / "api/.conclave.yml").touch()
     monkeypatch.chdir("api")
     assert "rename it to .conclave.yaml" in startup_error(node)
+    os.mkdir("src")
+    monkeypatch.chdir("src")
+    assert "api/.conclave.yml' is not read" in startup_error(node)
 
 
 def test_no_source_sets_a_protected_variable(node, sm, name, project):
@@ -182,6 +188,18 @@ def test_file_of_another_owner_must_be_named(node, project, foreign):
     done = import_env(node, project, "A=1", "--prefix", "test/shop/", "--write-project-file")
     assert done.returncode == 1 and "import without --write-project-file" in done.stderr
     assert "stage" in program_variables(node, "--project-file", project)[0]
+
+
+@pytest.mark.skipif(os.geteuid() != 0, reason="only root can start a program as another user")
+def test_file_of_root_is_trusted(node, project):
+    # Only root may enter pytest's directories, and perhaps the build's.
+    with tempfile.TemporaryDirectory() as directory:
+        copies = [shutil.copy(path, directory) for path in (executable(), node.ca_file, project)]
+        for path in (directory, *copies):
+            os.chmod(path, 0o755)
+        how = {"executable": copies[0], "cwd": directory, "user": 12345}
+        done = run(node, "--", "printenv", "stage", how=how, AWS_CA_BUNDLE=copies[1], HOME=directory)
+    assert done.stdout == b"dev\n", done.stderr
 
 
 @LONG
