@@ -117,6 +117,8 @@ struct LoginAdvice {
                 {
                     return .unknownServer
                 }
+                // The address in a connection string of Go's MySQL driver.
+                if bytes.contains("@tcp(".utf8) { return .unknownServer }
                 return isNamedLikePassword ? .password : .other
             }
             let scheme = String(

@@ -1,0 +1,146 @@
+"""A first rotation checks its login, and a rotation that has locked applications out says so and can be finished."""
+
+from __future__ import annotations
+
+import json
+
+import pytest
+
+from support.databases import PostgreSQL, running_database
+from support.functions import Invocation, call, command, receive, register, rotation, zip_archive
+from support.marks import LONG
+from support.node import executable, new_value
+from support.release import previous_executable
+from support.runner import running_runner
+from support.stages import labels
+from support.stopped_rotation import RotatedLogin
+from support.waiting import wait_for
+
+pytestmark = pytest.mark.about("rotation", "runner", "everyday")
+
+# The address of the test's server, which the function does not take for a loopback address. So it insists on TLS.
+REMOTE = {"host": "127.1", "ssl": None}
+
+
+@pytest.fixture(scope="module")
+def database():
+    with running_database(PostgreSQL) as started:
+        yield started
+
+
+def untrusting_runner(node):
+    return running_runner(node, node.directory, uses_test_python=False)
+
+
+def test_first_rotation_changes_nothing_until_the_login_works(own_node, database):
+    login = RotatedLogin(own_node, database, **REMOTE)
+
+    def state():
+        return labels(login.client, login.name), login.state(), command(own_node, "function", "list").stdout
+
+    before = state()
+    with untrusting_runner(own_node):
+        assert "--trust-file" in login.cli.refusal("rotate", login.name, "--every", "30d")
+        assert state() == before
+        login.write("member", "ssl", "verify-ca")
+        assert "needs a runner that has" in login.cli.refusal("rotate", login.name, "--function", login.function)
+        login.client.create_secret(Name="corrected", SecretString=json.dumps(login.first.with_changes(ssl=False)))
+        login.cli("copy", "corrected", login.name, "--overwrite")
+        login.cli("rotate", login.name, "--every", "30d")
+    assert database.accepts(login.read()) and not database.accepts(login.first)
+
+
+@LONG
+def test_first_rotation_is_queued_without_a_runner_and_may_use_the_previous_password(own_node, database):
+    queued, mistyped = (RotatedLogin(own_node, database) for _ in range(2))
+    assert "no runner" in queued.cli.refusal("rotate", queued.name, "--timeout-seconds", 1)
+    mistyped.write("put", "password", new_value())
+    with queued.runner():
+        queued.wait_for_state("idle")
+        mistyped.cli("rotate", mistyped.name)
+    assert database.accepts(queued.read()) and database.accepts(mistyped.read())
+
+
+@LONG
+@pytest.mark.parametrize("cause", ["abandoned", "unlabelled", "paused", "no runner"])
+def test_lockout_is_critical_and_one_command_ends_it(own_node, database, cause):
+    login = RotatedLogin(own_node, database)
+    login.rotate_until("testSecret")
+    if cause == "abandoned":
+        call(own_node, "AbandonRotation", SecretId=login.name)
+        # These checks write more events than the history holds.
+        for _ in range(16):
+            call(own_node, "TestRotation", SecretId=login.name)
+            Invocation(own_node, login.function).end("refused")
+    elif cause == "unlabelled":
+        version = rotation(own_node, login.name)["VersionId"]
+        login.client.update_secret_version_stage(
+            SecretId=login.name, VersionStage="AWSPENDING", RemoveFromVersionId=version
+        )
+    elif cause == "paused":
+        login.client.cancel_rotate_secret(SecretId=login.name)
+    finding = login.wait_for_finding("rotation-lockout")
+    assert finding["severity"] == "critical" and "applications cannot log in" in finding["text"]
+    assert "applications cannot log in" in command(own_node, "rotation", "show", login.name).stdout
+    with login.runner():
+        login.follow(finding)
+    assert database.accepts(login.read())
+    wait_for(lambda: not login.findings(), 30, "the findings to end", every=0.5)
+
+
+@LONG
+def test_lockouts_of_the_last_release_end_after_the_upgrade(make_node, database, monkeypatch):
+    node = make_node(binary=previous_executable("--last")).start()
+    stuck, replaced = logins = [RotatedLogin(node, database, **REMOTE) for _ in range(2)]
+    with monkeypatch.context() as patch:
+        patch.setenv("CONCLAVE_BINARY", node.binary)
+        with untrusting_runner(node):
+            for login in logins:
+                login.cli.refusal("rotate", login.name, "--every", "30d")
+                login.write("member", "ssl", False)
+                login.wait_for_state("failing")
+                assert "testSecret failed" in login.cli.refusal("rotate", login.name)
+            replaced.write("whole", "team", "a")
+    assert not database.accepts(stuck.read()) and not database.accepts(replaced.read())
+    node.stop()
+    node.binary = executable()
+    node.start(same_port=True)
+    findings = [login.wait_for_finding("rotation-lockout") for login in logins]
+    with untrusting_runner(node):
+        for login, finding in zip(logins, findings):
+            login.follow(finding)
+            assert database.accepts(login.read())
+
+
+@LONG
+def test_md5_password_that_the_server_refuses_is_taken_back(own_node, database):
+    login = RotatedLogin(own_node, database, password_encryption="md5")
+    with login.runner():
+        assert 'Remove "password_encryption"' in login.cli.refusal("rotate", login.name)
+    assert database.accepts(login.first)
+    login.write("put", "password_encryption", None)
+    with login.runner():
+        version = login.cli.json("rotate", login.name)["version_id"]
+    assert database.accepts(login.read()) and login.client.get_secret_value(SecretId=login.name)["VersionId"] == version
+
+
+def test_older_runner_gets_no_step_that_would_lock_applications_out(node, database):
+    login = RotatedLogin(node, database)
+    login.rotate_until("setSecret")
+    login.write("put", "ssl", False)
+    assert not receive(node, login.function)
+    assert "Upgrade the runner" in rotation(node, login.name)["Events"][-1]["Detail"]
+    # After a new value, AWS's clients expect to rotate again with a new token.
+    login.client.rotate_secret(SecretId=login.name)
+    login.client.delete_secret(SecretId=login.name)
+
+
+@pytest.mark.parametrize("way, is_abandoned", [("put", True), ("labels", False)])
+def test_functions_of_users_keep_aws_rules_for_labels(node, database, way, is_abandoned):
+    login = RotatedLogin(node, database)
+    login.function = register(node, "any", code=zip_archive({"bootstrap": "#!/bin/sh"}))
+    login.rotate_until("setSecret")
+    login.write(way, "ssl", False)
+    stages = login.client.describe_secret(SecretId=login.name)["VersionIdsToStages"].values()
+    assert (login.state() == "idle") == (["AWSPENDING"] not in stages) == is_abandoned
+    login.client.delete_secret(SecretId=login.name)
