@@ -81,6 +81,7 @@ def affected_test_files(root: Path, paths: list[Path]) -> Iterator[str]:
     }
     imports = {file: set(imported_names(text)) for file, text in texts.items()}
     pages = [str(path) for path in paths if path.suffix == ".md"]
+    pages += ["docs/example" for path in paths if path.is_relative_to("docs/example")]
     found = {file for file, text in texts.items() if file in paths or any(page in text for page in pages)}
     affected: set[Path] = set()
     while found:

@@ -1,0 +1,146 @@
+"""The example application of docs/example, with a real PostgreSQL, a visitor, and a role that may only read."""
+
+from __future__ import annotations
+
+import json
+import os
+import re
+import signal
+import subprocess
+import threading
+from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing, contextmanager, suppress
+from http.client import HTTPConnection, HTTPException
+from pathlib import Path
+
+from harness.network import free_ports
+from harness.system import wait_for
+from support.databases import Database, PostgreSQL, program, running_database
+from support.grants import access
+from support.identities import document
+from support.manual import Terminal
+from support.node import REPOSITORY, START_SECONDS, STOP_SECONDS, Node, new_name
+
+EXAMPLE = "docs/example"
+VISIT_INTERVAL_SECONDS = 0.03
+
+
+class EmptyPostgreSQL(PostgreSQL):
+    """A server without users or databases, which the example's setup.sql creates."""
+
+    def set_up(self) -> None:
+        self.initialise(self.program("initdb"), "--no-sync", "--username=postgres", "--auth=trust", self.data)
+
+
+class Example:
+    """A copy of the example with free ports, at docs/example below the home of an administrator's `terminal`."""
+
+    def __init__(self, node: Node, database: Database, home: Path) -> None:
+        self.node = node
+        self.database = database
+        self.home = home
+        (self.port,) = free_ports(1)
+        # The body of every response to the visitor, in order.
+        self.responses: list[dict[str, object]] = []
+        self._process: subprocess.Popen[bytes] | None = None
+        self._output_file = home / "output"
+        self.terminal = Terminal(
+            home,
+            **{name: value for name, value in node.client_environment().items() if name.startswith("AWS_")},
+            PGHOST=str(database.folder),
+            PGPORT=str(database.port),
+            PGUSER="postgres",
+        )
+        (self.terminal.programs / "psql").symlink_to(program("psql"))
+        self.directory = home / EXAMPLE
+        self.directory.mkdir(parents=True)
+        for name in (".env", "setup.sql", "shop.py"):
+            (self.directory / name).write_text(self.with_ports((REPOSITORY / EXAMPLE / name).read_text()))
+
+    def with_ports(self, text: str) -> str:
+        """Replaces the ports that the example and the manual use with this copy's."""
+        ports = {"5432": self.database.port, "3000": self.port}
+        return re.sub(r"\b(5432|3000)\b", lambda match: str(ports[match[0]]), text)
+
+    def reader_environment(self, pattern: str = "dev/shop/*") -> dict[str, str]:
+        """Creates a role with only a `--read` grant, and returns the variables of a shell that assumes it."""
+        iam, name = self.node.client(service="iam"), new_name("shop-")
+        user = iam.create_user(UserName=name)["User"]
+        key = iam.create_access_key(UserName=name)["AccessKey"]
+        trust = document("sts:AssumeRole", Principal={"AWS": user["Arn"]})
+        role = iam.create_role(RoleName=name, AssumeRolePolicyDocument=trust)["Role"]
+        access(self.node, "grant", "--role", name, "--read", pattern)
+        config = self.home / f"{name}.config"
+        config.touch(0o600)
+        config.write_text(
+            f"[default]\nrole_arn = {role['Arn']}\nsource_profile = host\n[profile host]\n"
+            f"aws_access_key_id = {key['AccessKeyId']}\naws_secret_access_key = {key['SecretAccessKey']}\n"
+        )
+        return {
+            variable: value
+            for variable, value in self.terminal.environment.items()
+            if not variable.startswith(("AWS_ACCESS_KEY", "AWS_SECRET", "PG", "PORT", "DATABASE_URL", "SENTRY_DSN"))
+        } | {"AWS_CONFIG_FILE": str(config)}
+
+    @property
+    def output(self) -> str:
+        """Standard output and standard error since the last `start`."""
+        return self._output_file.read_text()
+
+    def start(self, command: str, environment: dict[str, str]) -> None:
+        """Replaces the running shop with one that `command` starts in the terminal's working directory."""
+        self.stop()
+        with self._output_file.open("wb") as output:
+            process = self._process = subprocess.Popen(
+                ["bash", "-c", command],
+                cwd=self.terminal.run("pwd").strip(),
+                env=environment,
+                stdin=subprocess.DEVNULL,
+                stdout=output,
+                stderr=output,
+                start_new_session=True,
+            )
+        wait_for(lambda: "Listening" in self.output or process.poll() is not None, START_SECONDS, "the shop to start")
+        assert process.poll() is None, self.output
+
+    def stop(self) -> None:
+        process, self._process = self._process, None
+        if process is not None:
+            with suppress(ProcessLookupError):
+                os.killpg(process.pid, signal.SIGTERM)
+            process.wait(STOP_SECONDS)
+
+    def visit_until(self, done: threading.Event) -> None:
+        """Makes the shop log in continuously. A request that meets a restart has no response, and is not recorded."""
+        while not done.wait(VISIT_INTERVAL_SECONDS):
+            connection = HTTPConnection("127.0.0.1", self.port, timeout=START_SECONDS)
+            with closing(connection), suppress(ConnectionError, HTTPException):
+                connection.request("GET", "/")
+                self.responses.append(json.load(connection.getresponse()))
+
+    def wait_for_login(self, user: str | None = None) -> None:
+        """Waits for the shop's next login, as `user` if given. Fails if any login so far has failed."""
+        start = len(self.responses)
+
+        def has_logged_in() -> bool:
+            responses = list(self.responses)
+            assert not any("error" in response for response in responses), f"a login has failed:\n{self.output}"
+            return any(user in (None, response["user"]) for response in responses[start:])
+
+        wait_for(has_logged_in, START_SECONDS, f"the shop to log in as {user or 'any user'}")
+
+
+@contextmanager
+def example_application(node: Node, home: Path) -> Iterator[Example]:
+    """Starts the database and the visitor. The test runs setup.sql, and starts the shop."""
+    done = threading.Event()
+    with running_database(EmptyPostgreSQL) as database, ThreadPoolExecutor(1) as pool:
+        example = Example(node, database, home)
+        visitor = pool.submit(example.visit_until, done)
+        try:
+            yield example
+        finally:
+            done.set()
+            example.stop()
+            visitor.result()
