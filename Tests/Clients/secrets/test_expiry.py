@@ -128,6 +128,12 @@ def test_expiry_is_detected_in_certificates_and_tokens(node, store, issuer):
     assert [case for case, value in undated.items() if expiry(node, store(value))] == []
 
 
+def test_tag_takes_times_as_other_tools_print_them(node, store):
+    layouts = ["%F %T UTC", "%F %T %z", "%b %e %T %Y GMT", "%FT%T%z", str(LATER)]
+    for text in map(utc(LATER).strftime, layouts):
+        assert expiry(node, store("plain", Tags=[{"Key": TAG, "Value": text}])) == LATER, text
+
+
 def test_expiry_follows_the_current_version(node, sm, store):
     first = new_token()
     arn = store(certificate(LATER), ClientRequestToken=first)
