@@ -113,6 +113,14 @@ class Repository:
         return [row for row in grants if self.role in (row.get("role"), row["name"])]
 
 
+@LONG
+def test_a_job_reads_in_a_batch(node, issuer):
+    client = client_with_credentials(node, Repository(node, issuer).assume())
+    answer = client.batch_get_secret_value(SecretIdList=[SECRET, "prod/other"])
+    assert [entry["SecretString"] for entry in answer["SecretValues"]] == [VALUE]
+    assert [error["ErrorCode"] for error in answer["Errors"]] == ["AccessDeniedException"]
+
+
 @pytest.mark.parametrize("platform, heading", [("github", "GitHub Actions"), ("gitlab", "GitLab CI")])
 def test_the_guide_works_as_printed(node, issuer, tmp_path, platform, heading):
     *commands, job = blocks(GUIDE, heading)

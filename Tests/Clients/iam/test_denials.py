@@ -90,6 +90,15 @@ def read_rows() -> Iterator[Row]:
     yield as_read(
         Row(
             batch,
+            lambda s: {"OptionalSecretIds": [s.arn]},
+            "optional",
+            besides=(batch,),
+            conditions=lambda s: [equals("secretsmanager:VersionStage", "AWSCURRENT")],
+        )
+    )
+    yield as_read(
+        Row(
+            batch,
             lambda s: {"Filters": [{"Key": "name", "Values": [s.name]}]},
             "filters",
             besides=(batch, "secretsmanager:ListSecrets"),
@@ -173,6 +182,12 @@ def parameter_rows() -> Iterator[Row]:
         variant="ARN, label",
     )
     yield read("GetParameters", lambda s: {"Names": ["/none", f"{s.parameter}:1"]})
+    yield read(
+        "GetParameters",
+        lambda s: {"OptionalNames": [s.parameter]},
+        variant="optional",
+        on=("ssm:GetParameter", "ssm:GetParameters"),
+    )
     yield read("GetParameterHistory", lambda s: {"Name": s.parameter})
     yield read(
         "GetParametersByPath",
@@ -426,6 +441,7 @@ def test_call_is_refused_by_each_deny_and_succeeds_without_it(shared_regions, ro
 # The rows, by operation and variant, that run under a grant narrower than `admin`.
 GRANT_RIGHTS = {
     (READ, ""): "read",
+    ("secretsmanager:BatchGetSecretValue", "ids"): "read",
     ("secretsmanager:PutSecretValue", ""): "write",
     ("ssm:GetParametersByPath", "parameter"): "read",
     ("ssm:PutParameter", "parameter"): "write",

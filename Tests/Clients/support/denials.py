@@ -244,6 +244,9 @@ class Scenario:
         # A Deny on a parameter does not fail the listing of its path; it only omits the parameter.
         if self.row.operation == "ssm:GetParametersByPath" and answer.body == b'{"Parameters":[]}':
             return "denied"
+        # A batch of optional names omits a denied one too.
+        if answer.body.endswith(b":[null]}"):
+            return "denied"
         if answer.status == 200 and not (errors := json.loads(answer.body or "{}").get("Errors")):
             return "ok" if has_value == self.row.returns_value else "a value where none belongs, or none where one does"
         assert not has_value
