@@ -24,9 +24,12 @@ package struct ClientSettings: Sendable {
     package var roleARN: String?
     /// `role-session-name`: appears in the session's ARN. Defaults to the host name.
     package var sessionName: String
+    /// See ``ClientSettingsSource/isIndependentOfAWS``.
+    package private(set) var isIndependentOfAWS = false
 
     /// - Throws: ``CommandFailure`` for a missing or unusable setting.
     package init(_ source: ClientSettingsSource) throws(CommandFailure) {
+        isIndependentOfAWS = source.isIndependentOfAWS
         endpoint = try source.mainEndpoints().nodes[0]
         for service in AWSService.allCases {
             do throws(CommandFailure) {

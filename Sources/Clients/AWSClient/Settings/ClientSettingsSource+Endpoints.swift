@@ -42,6 +42,23 @@ extension ClientSettingsSource {
         return try clusterEndpoints()
     }
 
+    /// Whether the fallback profile exists, and the other settings name no endpoint. A mistyped profile or endpoint
+    /// stays an error, since it may be meant for another cluster than the fallback's.
+    var needsFallbackProfile: Bool {
+        guard hasFallbackProfile, profileFailure == nil, rawSetting("profile", in: .file) == nil else { return false }
+        let endpointSettings = [
+            rawSetting("endpoint-url"), variableSetting(AWSService.secretsManager.endpointVariable),
+            variableSetting("AWS_ENDPOINT_URL"),
+        ]
+        do throws(CommandFailure) {
+            try profile?.checkSyntax()
+            return try profileEndpointSetting(for: .secretsManager) == nil && endpointSettings.allSatisfy { $0 == nil }
+                && (try? mainEndpoints()) == nil
+        } catch { return false }
+    }
+
+    var hasFallbackProfile: Bool { profiles.profile(named: Self.fallbackProfileName) != nil }
+
     /// Whether the user has named a profile or an endpoint, even if it turns out to be unusable.
     package var hasClusterSettings: Bool {
         (rawSetting("profile") ?? rawSetting("endpoint-url") ?? variableSetting("AWS_ENDPOINT_URL")) != nil

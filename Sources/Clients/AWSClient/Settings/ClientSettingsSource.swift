@@ -3,6 +3,7 @@ package import CommandLine
 
 /// The sources of a client's settings, in order of precedence: flags, environment variables, the configuration file,
 /// and the AWS profile. A profile that `--profile` selects hides the variables for the settings that it defines.
+/// One that `CONCLAVE_PROFILE` selects hides all of AWS's variables, and so does the fallback profile.
 ///
 /// Settings that AWS's tools also have use AWS's variable names: `--role-arn` is `AWS_ROLE_ARN`. All other variables
 /// start with `CONCLAVE_AGENT_`.
@@ -13,10 +14,22 @@ package struct ClientSettingsSource {
         "region": "region", "ca-bundle": "ca_bundle", "role-session-name": "role_session_name",
     ]
 
+    /// The variables that locate AWS's shared files, which hold Conclave's profiles too.
+    private static let fileVariables: Set = [
+        "AWS_CONFIG_FILE", "AWS_SHARED_CREDENTIALS_FILE", "AWS_LOGIN_CACHE_DIRECTORY",
+    ]
+    /// The profile that `conclave login URL` writes, and that applies if no other setting names an endpoint.
+    package static let fallbackProfileName = "conclave"
+
     /// Command-line values, by setting name.
     package let flags: [String: String]
-    /// Looks up an environment variable; returns nil if it is unset or empty.
-    package let variable: (String) -> String?
+    /// Looks up an environment variable; returns nil if it is unset, empty, or hidden by ``isIndependentOfAWS``.
+    package private(set) var variable: (String) -> String?
+    /// Whether the connection ignores AWS's variables for keys, tokens, roles, profile, region, endpoints and CA, which
+    /// then belong to other programs.
+    package private(set) var isIndependentOfAWS = false
+    /// The profile that was selected for Conclave alone. It takes the place of `AWS_PROFILE`.
+    private var ownProfile: RawSetting?
     package let file: AgentConfigFile?
     private(set) var profiles = SharedProfiles(configFile: nil, credentialsFile: nil)
     /// The selected profile; nil if it does not exist.
@@ -32,6 +45,24 @@ package struct ClientSettingsSource {
         // Without HOME there may be no files to look for.
         profiles = SharedProfiles(configFile: try? configFile(), credentialsFile: try? credentialsFile())
         profile = profiles.profile(named: profileName)
+        guard !isProfileFromFlag else { return }
+        if let setting = variableSetting(EnvironmentVariables.profile) {
+            selectOwnProfile(setting)
+        } else if needsFallbackProfile {
+            selectOwnProfile(RawSetting(text: Self.fallbackProfileName, origin: "default"))
+        }
+    }
+
+    /// Takes a profile whole, without any of AWS's variables.
+    package mutating func selectOwnProfile(_ setting: RawSetting) {
+        hideAWSVariables()
+        ownProfile = setting
+        profile = profiles.profile(named: setting.text)
+    }
+
+    private mutating func hideAWSVariables() {
+        isIndependentOfAWS = true
+        variable = { [variable] in $0.hasPrefix("AWS_") && !Self.fileVariables.contains($0) ? nil : variable($0) }
     }
 
     package var profileName: String { rawSetting("profile")?.text ?? "default" }
@@ -42,6 +73,7 @@ package struct ClientSettingsSource {
     func rawSetting(_ name: String, in layer: Layer) -> RawSetting? {
         switch layer {
         case .flag: flags[name].map { RawSetting(text: $0, origin: "--\(name)") }
+        case .variable where name == "profile" && ownProfile != nil: ownProfile
         case .variable:
             isProfileFromFlag && profileSetting(name) != nil
                 ? nil : Self.variableNames(of: name).lazy.compactMap(variableSetting).first
