@@ -69,7 +69,9 @@ def import_env_files(node: Node, files: list[Path], dialect: str | None = None) 
             **environment,
         )
         warnings = done.stderr.splitlines()
-        causes = ["kept as text", "seems to have a placeholder"] + (["repeated with different values"] if dialect else [])
+        causes = ["kept as text", "seems to have a placeholder"] + (
+            ["repeated with different values"] if dialect else []
+        )
         assert done.stdout and all(any(cause in line for cause in causes) for line in warnings), done.stderr
         result = ImportResult(done.returncode, {}, {}, done.stdout.replace(prefix, ""), warnings)
         for secret in json.loads(done.stdout)["secrets"]:
