@@ -120,6 +120,7 @@ def test_audit_search_accepts_patterns_and_informal_names(deployment):
         return [
             record["requestParameters"]["secretId"]
             for record in records(deployment.node, *READ_FILTER, "--outcome", "ok", *options)
+            if record["eventName"] != "BatchGetSecretValue"
         ]
 
     everything = list(deployment.arns)
