@@ -83,7 +83,14 @@ package struct APIClient: Sendable {
             return try await failover.send(
                 to: endpoints, isIdempotent: isIdempotent,
                 timeout: timeout(canFailOver: isIdempotent && endpoints.count > 1), logger: logger
-            ) { connection async throws(ClientFailure) in try await request(connection, credentials) }
+            ) { connection async throws(ClientFailure) in
+                var response = try await request(connection, credentials)
+                // A provider's session, such as a function's, need not come from the settings.
+                if credentialsProvider == nil || credentials.sessionToken == nil {
+                    response.advice = await settings.rejectionAdvice?.text(for: response, from: connection.endpoint)
+                }
+                return response
+            }
         }
         do throws(ClientFailure) {
             return try await retryPolicy.run { () async throws(ClientFailure) in try await withCredentials(send) }

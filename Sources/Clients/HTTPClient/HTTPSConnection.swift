@@ -206,4 +206,6 @@ package struct ClientResponse: Sendable {
     package var retryAfter: String?
     package var entityTag: String?
     package var contentRange: String?
+    /// The client's own explanation of an error response.
+    package var advice: String?
 }

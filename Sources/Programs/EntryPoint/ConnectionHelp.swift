@@ -13,6 +13,10 @@ package struct ConnectionHelp: ParsableCommand {
             from your AWS profile and from AWS's variables, such as AWS_PROFILE, AWS_ENDPOINT_URL, AWS_REGION and AWS_CA_BUNDLE. \
             An option overrides both. The command 'whoami' shows which settings apply, and where each comes from.
 
+            Without --profile, CONCLAVE_PROFILE selects a profile for conclave alone. If nothing names an endpoint, the \
+            profile 'conclave' applies, which 'conclave login URL' writes. Both ignore AWS's variables for credentials, \
+            region, endpoints and CA.
+
             Each service takes the first of these endpoints: its own variable, such as AWS_ENDPOINT_URL_STS; \
             AWS_ENDPOINT_URL; the profile's services section; the profile's endpoint_url. The endpoint of Secrets \
             Manager is the cluster, and is required.

@@ -146,7 +146,7 @@ extension APIClient {
         }
         let document = XMLAnswer(body: response.body)
         guard response.status == 200 || document.text("Code") == ignoredCode else {
-            throw ClientFailure(status: response.status, code: document.text("Code"), message: document.text("Message"))
+            throw ClientFailure(status: response.status, code: document.text("Code"), message: response.queryMessage)
         }
         return document
     }

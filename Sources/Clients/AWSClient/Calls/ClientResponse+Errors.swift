@@ -1,3 +1,4 @@
+internal import CommandLine
 internal import HTTPClient
 
 /// Classifies error responses in AWS's JSON and Query protocols.
@@ -13,8 +14,16 @@ extension ClientResponse {
 
     /// The service's error code and message, for display.
     var refusal: String {
-        let message = SecretsAnswer(self).message ?? XMLAnswer(body: body).text("Message")
+        let message = SecretsAnswer(self).message ?? queryMessage
         return (errorCode ?? "status \(status)") + (message.map { ": \($0)" } ?? "")
+    }
+
+    /// The message of an error in the Query protocol, with the client's advice.
+    var queryMessage: String? { Self.message(XMLAnswer(body: body).text("Message"), advice: advice) }
+
+    static func message(_ message: String?, advice: String?) -> String? {
+        guard let advice, let text = message?.trimmed else { return message }
+        return text + (text.hasSuffix(".") ? " " : ". ") + advice
     }
 
     package var isThrottled: Bool { status == 429 || errorCode?.hasPrefix("Throttling") == true }

@@ -6,6 +6,7 @@ package enum ErrorPhrase: String {
     case secretDeleted = "marked for deletion"
     case noValue = "for staging label"
     case keyWithoutSecureString = "KeyId is required"
+    case wrongRegion = "scoped to a valid region"
     // Denials in the audit trail, whose released format has the cause only in the message.
     case policyDenial = "perform:"
     case sessionPolicy = " session policy"

@@ -12,11 +12,13 @@ package struct SecretsAnswer: Sendable {
     package let status: Int
     /// The parsed body, or nil if it is not JSON.
     package let json: JSONValue?
+    private let advice: String?
 
     /// - Parameter hasParameters: Whether `Value` members hold parameter values, which are secret, rather than tag
     ///   values.
     package init(_ answer: ClientResponse, hasParameters: Bool = false) {
         status = answer.status
+        advice = answer.advice
         var limits = JSONLimits()
         limits.values = Self.jsonValuesMax
         json = try? JSONReader.read(
@@ -29,7 +31,9 @@ package struct SecretsAnswer: Sendable {
 
     /// The error code, if the response is an error.
     package var code: String? { json?["__type"]?.text.map { String($0.split(separator: "#").last ?? "") } }
-    package var message: String? { (json?["Message"] ?? json?["message"])?.text }
+    package var message: String? {
+        ClientResponse.message((json?["Message"] ?? json?["message"])?.text, advice: advice)
+    }
 
     /// The service's error code and message, for display.
     package var refusal: String { (code ?? "status \(status)") + (message.map { ": \($0)" } ?? "") }

@@ -106,11 +106,14 @@ package struct CredentialsFetcher: Sendable {
         _ connection: HTTPSConnection, _ form: [(name: String, value: String)], as sourceCredentials: AccessCredentials?
     ) async throws(ClientFailure) -> AccessCredentials {
         // With a web identity token, `sourceCredentials` is nil and the request is unsigned.
-        let answer = try await connection.query(form, of: "sts", as: sourceCredentials, region: settings.region)
+        var answer = try await connection.query(form, of: "sts", as: sourceCredentials, region: settings.region)
+        if sourceCredentials != nil {
+            answer.advice = await settings.rejectionAdvice?.text(for: answer, from: connection.endpoint)
+        }
         let document = XMLAnswer(body: answer.body)
         guard answer.status == 200 else {
             throw ClientFailure(
-                status: answer.status, code: document.text("Code"), message: document.text("Message"), from: serverName)
+                status: answer.status, code: document.text("Code"), message: answer.queryMessage, from: serverName)
         }
         guard let id = document.text("AccessKeyId"), let secret = document.secret("SecretAccessKey"),
             let token = document.text("SessionToken"),

@@ -15,12 +15,15 @@ package struct LoginProfile: Equatable, Sendable {
     /// Nil if the file has no such profile.
     package let values: [String: String]?
     private let credentialsFileWithKey: String?
+    /// Whether `conclave login` selects this profile by itself, and ignores AWS's variables.
+    private let isOwnProfile: Bool
 
     /// Reads the profile `name`, by default the one that the settings select.
     package init(_ source: ClientSettingsSource, name: String? = nil) throws(CommandFailure) {
         if let failure = source.profiles.failure { throw failure }
         let name = name ?? source.profileName
         self.name = name
+        isOwnProfile = source.isIndependentOfAWS && name == source.profileName && !source.isProfileFromFlag
         configFile = try source.configFile()
         cacheDirectory = try source.expandingHome(source.variable("AWS_LOGIN_CACHE_DIRECTORY") ?? "~/.aws/login/cache")
         let hasKey = source.profiles.profile(named: name)?.hasKeyInCredentialsFile ?? false
@@ -43,6 +46,7 @@ package struct LoginProfile: Equatable, Sendable {
 
     /// Sign-in advice to append to a message about a missing or ended session.
     package var signInAdvice: String {
+        if isOwnProfile { return "run 'conclave login'" }
         let quotedName = (try? SharedConfig.profileName(name)) ?? name.asOneLine.shellQuoted
         return "run 'conclave login --profile \(quotedName)' or 'aws login --profile \(quotedName)'"
     }

@@ -26,6 +26,8 @@ package struct ClientSettings: Sendable {
     package var sessionName: String
     /// See ``ClientSettingsSource/isIndependentOfAWS``.
     package private(set) var isIndependentOfAWS = false
+    /// Nil for a second server.
+    private(set) var rejectionAdvice: RejectionAdvice?
 
     /// - Throws: ``CommandFailure`` for a missing or unusable setting.
     package init(_ source: ClientSettingsSource) throws(CommandFailure) {
@@ -43,6 +45,7 @@ package struct ClientSettings: Sendable {
         roleARN = try source.roleSetting(for: identity)?.parse(Self.parseRoleARN)
         sessionName =
             try source.sessionNameSetting(for: identity)?.parse(Self.parseSessionName) ?? Self.defaultSessionName
+        rejectionAdvice = try RejectionAdvice(source)
         if roleARN == nil, case .webIdentity(let file) = identity {
             throw source.missingSettingError(
                 "role for the token in '\(file)'",

@@ -31,7 +31,9 @@ extension ClientSettingsSource {
                 "no cluster to ask: \(setting.origin) hides the endpoints in variables and profiles; unset it, or give --endpoint-url"
             )
         }
-        throw missingSettingError("endpoint-url", "cluster to ask")
+        let failure = missingSettingError("endpoint-url", "cluster to ask")
+        guard file == nil, profileFailure == nil, !hasFallbackProfile else { throw failure }
+        throw CommandFailure("\(failure); to sign in, run 'conclave login URL'")
     }
 
     /// The cluster's nodes or, if Secrets Manager has no endpoint, those of the first service that has one.
@@ -39,7 +41,13 @@ extension ClientSettingsSource {
         for service in AWSService.allCases {
             if let endpoints = try? endpoints(for: service) { return endpoints }
         }
-        return try clusterEndpoints()
+        do { return try clusterEndpoints() } catch {
+            guard hasFallbackProfile, profileName != Self.fallbackProfileName, !isIndependentOfAWS,
+                !isProfileFromFlag, flags["endpoint-url"] == nil, file == nil
+            else { throw error }
+            let name = Self.fallbackProfileName
+            throw CommandFailure("\(error); to use the profile \(name), set \(EnvironmentVariables.profile)=\(name)")
+        }
     }
 
     /// Whether the fallback profile exists, and the other settings name no endpoint. A mistyped profile or endpoint
@@ -57,7 +65,15 @@ extension ClientSettingsSource {
         } catch { return false }
     }
 
-    var hasFallbackProfile: Bool { profiles.profile(named: Self.fallbackProfileName) != nil }
+    /// The selected profile or else the fallback, if it names the cluster that is being called.
+    var profileWithEndpoint: SharedProfiles.Profile? {
+        let nodes = (try? endpoints()) ?? []
+        return [profile, profiles.profile(named: Self.fallbackProfileName)].compactMap(\.self).first {
+            (try? $0["endpoint_url"]?.endpoints())?.contains(where: nodes.contains) == true
+        }
+    }
+
+    private var hasFallbackProfile: Bool { profiles.profile(named: Self.fallbackProfileName) != nil }
 
     /// Whether the user has named a profile or an endpoint, even if it turns out to be unusable.
     package var hasClusterSettings: Bool {

@@ -135,6 +135,9 @@ package struct ClientSettingsSource {
     func missingSettingError(_ name: String, _ what: String) -> CommandFailure {
         let key = name.map { $0 == "-" ? "_" : String($0) }.joined()
         do throws(CommandFailure) { try profile?.checkSyntax() } catch { return error }
+        if ownProfile != nil, let profile {
+            return CommandFailure("no \(what): give --\(name), or \(key) in \(profile.displayName)")
+        }
         return profileFailure
             ?? missingSettingError(
                 what,

@@ -31,7 +31,7 @@ package struct IdentityOptions: ParsableArguments {
     @Option(help: "File with a user's credentials. (default: ~/.aws/credentials)")
     var sharedCredentialsFile: String?
 
-    @Option(help: "The AWS profile. Its settings override AWS's variables. (default: default)")
+    @Option(help: "The AWS profile. Its settings override AWS's variables. (or CONCLAVE_PROFILE)")
     var profile: String?
 
     package init() {}

@@ -33,7 +33,8 @@ package struct AdminQueryOptions: ParsableArguments {
             // A local cluster's variables name one node's directory and the addresses of all nodes.
             let listsNodes = EnvironmentVariables.text(EnvironmentVariables.name(of: "endpoints")) != nil
             guard dataDir == nil, listsNodes, !node.isNodeRunning,
-                try identity.settingsSource(isQuiet: true).hasClusterSettings
+                case let source = try identity.settingsSource(isQuiet: true), source.hasClusterSettings,
+                !source.isIndependentOfAWS
             else { return .adminSocket(node) }
             FileHandles.printToStandardError(
                 "The node of CONCLAVE_DATA_DIR does not answer; asking the nodes of CONCLAVE_ENDPOINTS.")
