@@ -12,6 +12,8 @@ package struct ClientTLS: Sendable {
 
     /// A PEM file or a directory of them; nil to use the system's CAs.
     package var caPath: String?
+    /// CA certificates that are in no file yet. They replace ``caPath``.
+    private var caPEM: String?
     /// The files of a client certificate.
     package var clientCertificate: (certificate: String, key: String)?
     /// The advice to show if the server's certificate was not issued by a trusted CA.
@@ -20,6 +22,11 @@ package struct ClientTLS: Sendable {
     package init(caPath: String? = nil, unknownCAAdvice: String = ClientTLS.clusterAdvice) {
         self.caPath = caPath
         self.unknownCAAdvice = unknownCAAdvice
+    }
+
+    package init(caPEM: String) {
+        self.init()
+        self.caPEM = caPEM
     }
 
     /// Replaces ``clusterAdvice`` if no cluster's CA has issued the server's certificate. Other advice stays.
@@ -38,7 +45,7 @@ package struct ClientTLS: Sendable {
 
     package func context() throws(ClientFailure) -> TLSContext {
         do {
-            let caCertificates = try caPath.map { try Self.certificates(at: $0) }
+            let caCertificates = try caPEM ?? caPath.map { try Self.certificates(at: $0) }
             let credential = try clientCertificate.map {
                 Credential(
                     certificatePEM: try TextFile.readPEM($0.certificate),

@@ -1,6 +1,8 @@
 internal import AWSClient
 package import ArgumentParser
 internal import CommandLine
+internal import Crypto
+internal import Encodings
 internal import Glibc
 internal import HTTPClient
 internal import NIOCore
@@ -10,19 +12,29 @@ package struct LoginCommand: AsyncParsableCommand {
     package static let configuration = CommandConfiguration(
         commandName: "login", abstract: "Sign in with your company's account, in a browser.",
         discussion: """
-            The commands of conclave, the AWS CLI 2 and AWS's SDKs then use the profile, and renew its credentials. The first time, the \
-            command adds the cluster's settings to the profile.
+            The first time, give the cluster's address. The command then writes the profile 'conclave' with the \
+            cluster's region and CA, and leaves your settings for AWS alone. Other commands use that profile unless \
+            your settings name another endpoint. The AWS CLI 2 and AWS's SDKs can use it too.
+
+            A cluster's own CA is trusted only if you give or confirm its fingerprint. The console and \
+            'conclave sign-in profile' show the whole line.
 
             BROWSER names the browser. The profile is in AWS_CONFIG_FILE (default: ~/.aws/config), and the session \
             in AWS_LOGIN_CACHE_DIRECTORY (default: ~/.aws/login/cache).
 
             Example:
-              conclave login --profile conclave --endpoint-url https://conclave.example.org:8443 --region eu-central-1
+              conclave login https://conclave.example.org:8443
             """)
+
+    @Argument(help: "The cluster's address: https://HOST:PORT. (default: the profile's)")
+    var url: String?
+
+    @Option(help: "SHA-256 fingerprint of the cluster's own CA. (default: ask, unless the certificate is trusted)")
+    var caFingerprint: String?
 
     @OptionGroup var options: LoginOptions
 
-    @Option(help: "Region of the cluster. (or AWS_REGION; default: the profile's)")
+    @Option(help: "Region of the cluster, for --endpoint-url. (or AWS_REGION; default: the profile's)")
     var region: String?
 
     @Flag(help: "The browser is on another machine: paste the code that it shows.")
@@ -30,55 +42,84 @@ package struct LoginCommand: AsyncParsableCommand {
 
     package init() {}
 
+    package func validate() throws {
+        if url != nil, options.endpointUrl != nil {
+            throw ValidationError("the cluster's address is given twice; leave out --endpoint-url")
+        }
+        if url == nil, caFingerprint != nil {
+            throw ValidationError(
+                "--ca-fingerprint needs the cluster's address: conclave login URL --ca-fingerprint ...")
+        }
+    }
+
     package func run() async throws {
-        let (profile, source) = try options.read(region: region)
+        let url = try url.map { try RawSetting(text: $0, origin: "the address").parse(LoginTarget.parseURL) }
+        let fingerprint = try caFingerprint.map {
+            try RawSetting(text: $0, origin: "--ca-fingerprint").parse(ClusterTrust.parseFingerprint)
+        }
+        let (profile, source) = try options.read(region: region, ignoringAWS: url != nil)
         try await checkProfileIsUsable(profile, source)
-        let endpoints = try profile.configuredEndpoints(source)
-        let edit = try ProfileEdit(profile, source, endpoint: endpoints[0])
-        let caFile = try source.caFile()
-        let (signInClient, publicURL) = try await endpoints.firstResponse { endpoint async throws(ClientFailure) in
-            let client = try SignInClient(endpoint, caFile: caFile)
-            return (client, try await client.publicURL())
-        }
-        // Credentials are renewed at the profile's endpoint, so that endpoint must belong to the cluster that issues
-        // them.
-        let profileEndpoints = try profile.endpoints()
-        if let profileEndpoint = profileEndpoints.first, !profileEndpoints.contains(signInClient.endpoint),
-            !endpoints.contains(profileEndpoint), profileEndpoint != (try? APIEndpoint.parse(publicURL))
-        {
-            throw CommandFailure(
-                "\(profile.displayName) is for \(profileEndpoint.url), but \(source.rawSetting("endpoint-url")?.origin ?? "") names another cluster; "
-                    + "leave that out, or give another --profile")
-        }
-        await warnIfUnreachable(publicURL, respondingEndpoint: signInClient.endpoint, caFile: caFile)
-        let flow = AuthorizationCodeFlow(signInClient: signInClient)
+        let configuredRegion = try source.read("region", ClientSettings.parseRegion)
+        let edit = try ProfileEdit(profile, source, replacesSettings: url != nil)
+        let target =
+            if let url {
+                try await LoginTarget(url: url, fingerprint: fingerprint, profile, source)
+            } else {
+                try await LoginTarget(profile, source, savedCAFile: edit.savedCAFile)
+            }
+        try edit.checkIsWritable()
+        warnIfRedirectingDefault(profile, to: target.endpoints[0])
+        await warnIfUnreachable(target)
+        let flow = AuthorizationCodeFlow(signInClient: target.client)
         let grant = remote ? try await flow.signInWithPastedCode() : try await flow.signInWithCallback()
-        guard let session = grant.token.sessionARN else {
-            throw CommandFailure("the answer of \(signInClient.endpoint.url) names no session")
-        }
+        guard let session = grant.token.sessionARN,
+            let region = (try? ClientSettings.parseRegion(ARN(session)?.region ?? "")) ?? configuredRegion
+        else { throw CommandFailure("the answer of \(target.client.endpoint.url) names no session") }
         try await LoginCache(sessionARN: session, directory: profile.cacheDirectory).write(grant.token)
-        try await edit.write(session: session, nodes: endpoints + grant.nodes)
-        await endPreviousSession(of: profile, at: signInClient)
-        let result = ["profile": profile.name, "session": session, "endpoint_url": signInClient.endpoint.url]
-        let hint =
-            profile.name == "default" || EnvironmentVariables.text("AWS_PROFILE") == profile.name
-            ? "" : "To use it: export AWS_PROFILE=\(profile.name)\n"
+        try await edit.write(
+            session: session, region: region, nodes: target.endpoints + grant.nodes,
+            trust: await target.trustToSave(savedCAFile: edit.savedCAFile))
+        await endPreviousSession(of: profile, at: target.client)
+        if let setting = source.rawSetting("region"), setting.text != region {
+            let isSaved = url != nil || profile["region"] ?? region == region
+            FileHandles.printToStandardError(
+                "Warning: the cluster's region is \(region), not \(setting.text) (\(setting.origin)); "
+                    + (isSaved ? "the profile has \(region)." : "correct the profile."))
+        }
+        report(session, of: profile, at: target.client.endpoint)
+    }
+
+    /// Prints the result, and what other commands need in order to use the session.
+    private func report(_ session: String, of profile: LoginProfile, at endpoint: APIEndpoint) {
+        let source = ClientSettingsSource(variable: EnvironmentVariables.text)
+        let isSelected = source.profileName == profile.name
+        let selection = "export \(EnvironmentVariables.profile)=\(profile.name)"
         FileHandles.print(
             options.format == .json
-                ? JSONText.line(result)
-                : "The profile \(profile.name) is signed in as \(callerARN(ofSession: session)).\n" + hint)
-        if EnvironmentVariables.text("AWS_ACCESS_KEY_ID") != nil {
+                ? JSONText.line(["profile": profile.name, "session": session, "endpoint_url": endpoint.url])
+                : "The profile \(profile.name) is signed in as \(callerARN(ofSession: session)).\n"
+                    + (isSelected ? "" : "To use it: \(selection)\n"))
+        if isSelected, source.variable("AWS_ACCESS_KEY_ID") != nil {
             FileHandles.printToStandardError(
-                "AWS_ACCESS_KEY_ID is set, and takes precedence over AWS_PROFILE; unset it.")
+                "AWS_ACCESS_KEY_ID is set, and takes precedence over AWS_PROFILE; unset it, or \(selection)")
         }
+    }
+
+    private func warnIfRedirectingDefault(_ profile: LoginProfile, to endpoint: APIEndpoint) {
+        guard profile.name == "default", profile["endpoint_url"] == nil else { return }
+        FileHandles.printToStandardError(
+            "Warning: this sign-in points [default] at the cluster, so all your AWS clients will call it, even for S3.\n"
+                + "To leave them alone, press Ctrl-C, and run: conclave login \(endpoint.url)")
     }
 
     /// Warns if the public URL, to which every node redirects the browser, does not answer. The sign-in continues, since
     /// the browser may have another route to it.
-    private func warnIfUnreachable(_ publicURL: String, respondingEndpoint: APIEndpoint, caFile: String?) async {
-        guard let endpoint = try? APIEndpoint.parse(publicURL), endpoint != respondingEndpoint else { return }
+    private func warnIfUnreachable(_ target: LoginTarget) async {
+        guard let endpoint = try? APIEndpoint.parse(target.publicURL), endpoint != target.client.endpoint else {
+            return
+        }
         do throws(ClientFailure) {
-            _ = try await SignInClient(endpoint, caFile: caFile, responseTimeout: .seconds(3)).publicURL()
+            _ = try await SignInClient(endpoint, tls: target.trust.tls, responseTimeout: .seconds(3)).publicURL()
         } catch {
             guard error.isRetryable, error.certificateError == nil else { return }
             FileHandles.printToStandardError(
@@ -104,7 +145,8 @@ package struct LoginCommand: AsyncParsableCommand {
     /// Rejects a profile that is already used for other credentials or for AWS itself.
     private func checkProfileIsUsable(_ profile: LoginProfile, _ source: ClientSettingsSource) async throws {
         _ = try source.read("profile", SharedConfig.profileName)
-        let advice = "sign in with another one, such as --profile conclave"
+        let fallback = ClientSettingsSource.fallbackProfileName
+        let advice = "sign in with another one, such as --profile \(profile.name == fallback ? "work" : fallback)"
         if let conflict = profile.conflictingCredentials {
             throw CommandFailure("\(profile.displayName) has \(conflict); \(advice)")
         }

@@ -5,7 +5,7 @@ internal import HTTPClient
 
 /// Options that select the profile and the cluster for `login` and `logout`.
 struct LoginOptions: ParsableArguments {
-    @Option(help: "The profile in ~/.aws/config. (or AWS_PROFILE; default: default)")
+    @Option(help: "The profile in ~/.aws/config. (or CONCLAVE_PROFILE; default: see 'conclave help connection')")
     var profile: String?
 
     @Option(help: "Where the cluster is: https://HOST:PORT. (or AWS_ENDPOINT_URL; default: the profile's)")
@@ -20,9 +20,17 @@ struct LoginOptions: ParsableArguments {
     var format = OutputFormat.text
 
     /// Loads the profile and its settings, even if an environment variable supplies an access key.
-    func read(region: String? = nil) throws(CommandFailure) -> (profile: LoginProfile, source: ClientSettingsSource) {
+    ///
+    /// - Parameter ignoringAWS: Whether to take a profile for Conclave alone, even if AWS's settings name an endpoint.
+    func read(region: String? = nil, ignoringAWS: Bool = false) throws(CommandFailure) -> (
+        profile: LoginProfile, source: ClientSettingsSource
+    ) {
         let flags = ["profile": profile, "endpoint-url": endpointUrl, "ca-bundle": caBundle, "region": region]
-        let source = ClientSettingsSource(flags: flags.compactMapValues(\.self), variable: EnvironmentVariables.text)
+        var source = ClientSettingsSource(flags: flags.compactMapValues(\.self), variable: EnvironmentVariables.text)
+        if ignoringAWS, !source.isIndependentOfAWS {
+            source.selectOwnProfile(
+                RawSetting(text: profile ?? ClientSettingsSource.fallbackProfileName, origin: "--profile"))
+        }
         return (try LoginProfile(source), source)
     }
 }
@@ -31,11 +39,15 @@ extension LoginProfile {
     /// The phrase "the profile NAME", for use in messages.
     var displayName: String { "the profile \(name.asOneLine)" }
 
+    func hasEndpoint(in source: ClientSettingsSource) -> Bool {
+        source.rawSetting("endpoint-url") != nil || self["endpoint_url"] != nil
+    }
+
     /// The nodes that the settings name.
     func configuredEndpoints(_ source: ClientSettingsSource) throws(CommandFailure) -> [APIEndpoint] {
-        guard source.rawSetting("endpoint-url") != nil || self["endpoint_url"] != nil else {
+        guard hasEndpoint(in: source) else {
             throw CommandFailure(
-                "\(displayName) in '\(configFile)' names no cluster: add the profile that your administrator hands out, or give --endpoint-url"
+                "\(displayName) in '\(configFile)' names no cluster: run 'conclave login URL' with its address"
             )
         }
         return try source.endpoints()

@@ -11,7 +11,7 @@ package struct LogoutCommand: AsyncParsableCommand {
             Programs that hold the session's credentials lose access at once. The profile stays.
 
             Example:
-              conclave logout --profile conclave
+              conclave logout
             """)
 
     private struct Outcome: Encodable {

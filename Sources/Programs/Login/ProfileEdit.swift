@@ -4,28 +4,27 @@ internal import Files
 internal import Glibc
 internal import HTTPClient
 
-/// The changes that a sign-in makes to the AWS config file: the session, and any settings missing from the profile.
+/// The changes that a sign-in makes to the AWS config file: the session, and the cluster's settings.
 struct ProfileEdit {
     private let profile: LoginProfile
-    private let endpoint: APIEndpoint
-    private let settings: [(name: String, value: String)]
+    /// Whether the cluster's region and CA replace those that the profile has.
+    private let replacesSettings: Bool
     /// The config file's path with symbolic links resolved, so that replacing the file preserves the links.
     private let path: String
+    /// Where the profile keeps the CAs that it has downloaded.
+    let savedCAFile: String
 
-    /// - Throws: If a setting is missing or the file cannot be replaced, so that the command fails before the user
-    ///   signs in.
-    init(_ profile: LoginProfile, _ source: ClientSettingsSource, endpoint: APIEndpoint) throws {
-        guard let region = try source.read("region", ClientSettings.parseRegion) else {
-            throw CommandFailure("\(profile.displayName) names no region: give the cluster's with --region")
-        }
-        let caFile = try source.caFile().map {
-            try RawSetting(text: $0, origin: "the CA bundle").parse(Self.absolutePath)
-        }
-        settings =
-            [("region", region), ("endpoint_url", endpoint.url)] + (caFile.map { [("ca_bundle", $0)] } ?? [])
+    /// - Throws: If a path cannot stand in a profile, so that the command fails before the user signs in.
+    init(_ profile: LoginProfile, _ source: ClientSettingsSource, replacesSettings: Bool) throws {
         self.profile = profile
-        self.endpoint = endpoint
+        self.replacesSettings = replacesSettings
         path = realpath(profile.configFile, nil).map(Self.consumeCString) ?? profile.configFile
+        savedCAFile = try Self.caPath(Self.directory(of: profile.configFile) + "conclave-ca/\(profile.name).pem")
+        _ = try source.caFile().map(Self.caPath)
+    }
+
+    /// Lets the command fail before the user signs in, if the file cannot be replaced.
+    func checkIsWritable() throws {
         var status = stat()
         if lstat(path, &status) == 0, status.st_mode & S_IFMT != S_IFREG {
             throw CommandFailure("'\(profile.configFile)' is not a regular file; name one in AWS_CONFIG_FILE")
@@ -35,13 +34,22 @@ struct ProfileEdit {
         if profile.cache == nil { _ = try DurableFile(path: path) }
     }
 
-    private var directory: String { path.lastIndex(of: "/").map { String(path[...$0]) } ?? "." }
+    private var directory: String { Self.directory(of: path) }
+    private var section: String { SharedConfig.section(ofProfile: profile.name) }
 
     /// Re-reads the file before editing it, since the sign-in may have taken minutes.
-    func write(session: String, nodes: [APIEndpoint]) async throws {
+    ///
+    /// - Parameter nodes: The first one becomes the `endpoint_url` of a profile that has none.
+    func write(session: String, region: String, nodes: [APIEndpoint], trust: ClusterTrust) async throws {
         try await SharedFolder.withLock(directory) {
             let oldConfig = try SharedConfig.read(path)
-            let text = edited(oldConfig, session: session, nodes: nodes).text
+            if let url = oldConfig.values(in: section)?["endpoint_url"], url != profile["endpoint_url"],
+                let endpoint = try? APIEndpoint.parse(url), !nodes.contains(endpoint)
+            {
+                throw CommandFailure(
+                    "\(profile.displayName) was changed to \(endpoint.url) meanwhile; sign in with another --profile")
+            }
+            let text = edited(oldConfig, session: session, region: region, nodes: nodes, caFile: try save(trust)).text
             guard text != oldConfig.text else { return }
             let file = try DurableFile(path: path)
             var status = stat()
@@ -55,12 +63,36 @@ struct ProfileEdit {
         }
     }
 
-    private func edited(_ oldConfig: SharedConfig, session: String, nodes: [APIEndpoint]) -> SharedConfig {
-        let section = SharedConfig.section(ofProfile: profile.name)
+    /// Returns the value for `ca_bundle`.
+    private func save(_ trust: ClusterTrust) throws -> String? {
+        switch trust {
+        case .system: return nil
+        case .file(let path): return try Self.caPath(path)
+        case .downloaded(let pem):
+            guard (try? TextFile.read(savedCAFile)) != pem else { return savedCAFile }
+            try SharedFolder.create(Self.directory(of: savedCAFile))
+            let file = try DurableFile(path: savedCAFile)
+            try file.write(pem.utf8.span.bytes)
+            try file.publish()
+            return savedCAFile
+        }
+    }
+
+    private func edited(
+        _ oldConfig: SharedConfig, session: String, region: String, nodes: [APIEndpoint], caFile: String?
+    ) -> SharedConfig {
         let values = oldConfig.values(in: section) ?? [:]
+        let endpoint = nodes[0]
         var config = oldConfig
-        for (name, value) in settings where values[name, default: ""].isEmpty {
-            config.set(name, to: value, in: section)
+        func set(_ name: String, to value: String, replacing: Bool) {
+            if replacing || values[name, default: ""].isEmpty { config.set(name, to: value, in: section) }
+        }
+        set("region", to: region, replacing: replacesSettings)
+        set("endpoint_url", to: endpoint.url, replacing: false)
+        if let caFile {
+            set("ca_bundle", to: caFile, replacing: replacesSettings)
+        } else if replacesSettings {
+            config.remove("ca_bundle", in: section)
         }
         let profileEndpoint = values["endpoint_url"].flatMap { try? APIEndpoint.parse($0) } ?? endpoint
         if values[SharedConfig.nodesKey] == nil, let list = SharedConfig.nodeList(nodes, beside: profileEndpoint) {
@@ -75,6 +107,14 @@ struct ProfileEdit {
         }
         config.set("login_session", to: session, in: section)
         return config
+    }
+
+    private static func directory(of path: String) -> String {
+        path.lastIndex(of: "/").map { String(path[...$0]) } ?? "./"
+    }
+
+    private static func caPath(_ path: String) throws -> String {
+        try RawSetting(text: path, origin: "the CA bundle").parse(absolutePath)
     }
 
     /// Does not resolve symbolic links, since a link may point to another file after the CA is renewed.

@@ -15,6 +15,8 @@ package struct DescribeSignIn: AdminQuery {
         package let region: String
         /// The API addresses of all nodes; nil from a node of release 0.9.0.
         package let endpoints: [String]?
+        /// Nil from a node before release 0.12.0.
+        let caFingerprint: String?
 
         init(_ store: StateStore) throws {
             let stored = try store.get(StoredSignInSettings.key)
@@ -23,6 +25,7 @@ package struct DescribeSignIn: AdminQuery {
             redirectUrl = stored?.settings.redirectURL
             region = store.scope.region
             endpoints = try store.signIn.memberEndpoints()
+            caFingerprint = try store.clusterRecord()?.caFingerprint()
         }
     }
 

@@ -7,9 +7,10 @@ internal import Operator
 extension SignInCommands {
     struct Profile: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            commandName: "profile", abstract: "Print the AWS profile to hand out to the people who sign in.",
+            commandName: "profile", abstract: "Print the login command and the AWS profile to hand out.",
             discussion: """
-                They add it to ~/.aws/config. It has no secret. A second profile, NAME-tools, serves clients that do not know 'aws login'.
+                People with conclave need only the command at the top. Others add the whole text to ~/.aws/config. \
+                It has no secret. A second profile, NAME-tools, serves clients that do not know 'aws login'.
 
                 Example:
                   conclave sign-in profile --ca-path /etc/conclave/ca.pem > conclave-profile.ini
@@ -55,9 +56,19 @@ extension SignInCommands {
                 services = \(name)
                 """
             let credentialProcess = helper == .aws ? "aws configure export-credentials" : "conclave agent credentials"
+            let caOption =
+                answer.caFingerprint.map { " --ca-fingerprint \($0)" }
+                ?? caPath.map { " --ca-bundle \($0.shellQuoted)" }
+            let loginCommand =
+                "conclave login \(endpoint.url.contains("[") ? endpoint.url.shellQuoted : endpoint.url)\(caOption ?? "")"
+                + (name == ClientSettingsSource.fallbackProfileName ? "" : " --profile \(name)")
             // The text starts with an empty line, since the file that it is appended to may lack a final newline.
             let text = """
 
+                # With conclave, this command is the whole setup:
+                #   \(loginCommand)
+
+                # Otherwise, add this text to ~/.aws/config.
                 # To sign in: \(helper.rawValue) login --profile \(name)
                 [\(SharedConfig.section(ofProfile: name))]
                 \(commonSettings)
@@ -70,7 +81,10 @@ extension SignInCommands {
                 # Without this section, Go programs send their tokens to AWS.
                 \(SharedConfig.services(named: name, at: endpoint))
                 """
-            let jsonOutput = ["profile": name, "region": answer.region, "endpoint_url": endpoint.url, "config": text]
+            let jsonOutput = [
+                "profile": name, "region": answer.region, "endpoint_url": endpoint.url, "config": text,
+                "login_command": loginCommand,
+            ]
             FileHandles.print(options.format == .json ? JSONText.line(jsonOutput) : text)
         }
     }

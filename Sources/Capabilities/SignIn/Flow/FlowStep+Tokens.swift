@@ -21,6 +21,18 @@ extension FlowStep {
         }
     }
 
+    /// `GET /v1/sign-in/ca`: the cluster's CAs for `conclave login`, and the fingerprint for the console. Works without
+    /// a quorum.
+    func describeCA() throws -> HTTPResponse {
+        let record = try services.state.store.clusterRecord()
+        let fingerprint = try record?.caFingerprint()
+        return Self.response(isUnauthenticated: true) { json in
+            guard let record, let fingerprint else { return }
+            json.member("certificates", record.trustedPEM)
+            json.member("fingerprint", fingerprint)
+        }
+    }
+
     /// `POST /v1/token`: AWS's CreateOAuth2Token.
     mutating func token() async throws -> HTTPResponse {
         let members = try jsonBody()

@@ -106,6 +106,7 @@ struct OAuthAuthorizationRequest: Equatable, Sendable {
 
 enum FlowPath {
     static let description = "/v1/sign-in"
+    static let ca = "/v1/sign-in/ca"
     static let authorize = "/v1/authorize"
     static let callback = "/v1/callback"
     static let confirmation = "/v1/sessions/confirmation"

@@ -11,7 +11,7 @@ internal import Telemetry
 /// ``FlowStep``. Thread-safe.
 final class SignInSite: Site {
     private enum Route {
-        case describe, authorize, callback, chooseRole, token, revoke
+        case describe, describeCA, authorize, callback, chooseRole, token, revoke
         /// A GET of the confirmation page. The authorization code is shown only after a POST, so that a link cannot
         /// show another user's code.
         case confirmationPage
@@ -19,6 +19,7 @@ final class SignInSite: Site {
         init?(_ method: String, _ path: String) {
             switch (method, path) {
             case ("GET", FlowPath.description): self = .describe
+            case ("GET", FlowPath.ca): self = .describeCA
             case ("GET", FlowPath.authorize): self = .authorize
             case ("GET", FlowPath.callback): self = .callback
             case ("POST", FlowPath.authorize), ("POST", FlowPath.confirmation): self = .chooseRole
@@ -29,7 +30,7 @@ final class SignInSite: Site {
             }
         }
 
-        var isPage: Bool { ![.describe, .token, .revoke].contains(self) }
+        var isPage: Bool { ![.describe, .describeCA, .token, .revoke].contains(self) }
     }
 
     private let logger: Logger
@@ -87,6 +88,7 @@ final class SignInSite: Site {
         do {
             switch route {
             case .describe: return try step.describe()
+            case .describeCA: return try step.describeCA()
             case .authorize: return try await step.authorize()
             case .callback: return try await step.callback()
             case .chooseRole: return try await step.chooseRole()

@@ -19,21 +19,31 @@ package struct SignInClient: Sendable {
     private static let attemptsMax = 3
 
     package let endpoint: APIEndpoint
-    private let caFile: String?
+    private let tls: ClientTLS
     private let responseTimeout: TimeAmount
 
     /// - Throws: ``ClientFailure`` for an AWS endpoint, which must never receive a cluster's token.
     package init(_ endpoint: APIEndpoint, caFile: String?, responseTimeout: TimeAmount = .seconds(20))
         throws(ClientFailure)
     {
+        try self.init(endpoint, tls: ClientTLS(caPath: caFile), responseTimeout: responseTimeout)
+    }
+
+    package init(_ endpoint: APIEndpoint, tls: ClientTLS, responseTimeout: TimeAmount = .seconds(20))
+        throws(ClientFailure)
+    {
+        try Self.checkIsNotAWS(endpoint)
+        self.endpoint = endpoint
+        self.tls = tls
+        self.responseTimeout = responseTimeout
+    }
+
+    package static func checkIsNotAWS(_ endpoint: APIEndpoint) throws(ClientFailure) {
         guard !AWSHost.isAWS(endpoint.address.host) else {
             throw ClientFailure(
                 "\(endpoint.url) belongs to AWS, where conclave cannot sign in; give the cluster's address as the endpoint"
             )
         }
-        self.endpoint = endpoint
-        self.caFile = caFile
-        self.responseTimeout = responseTimeout
     }
 
     /// Returns the URL at which users reach the cluster.
@@ -125,8 +135,7 @@ package struct SignInClient: Sendable {
         var schedule = RetrySchedule(nextRunAt: .now)
         var attempt = 1
         while true {
-            let connection = try await HTTPSConnection.open(
-                endpoint, caFile: caFile, responseTimeout: responseTimeout)
+            let connection = try await HTTPSConnection.open(endpoint, tls: tls, responseTimeout: responseTimeout)
             let result: Result<ClientResponse, ClientFailure>
             do throws(ClientFailure) { result = .success(try await request(connection)) } catch {
                 result = .failure(error)

@@ -77,6 +77,12 @@ package struct SharedConfig: Sendable {
         lines.replaceSubrange(existingEntry?.lines ?? end..<end, with: ["\(indentation)\(name) = \(value)\(lineEnd)"])
     }
 
+    package mutating func remove(_ name: String, in section: String) {
+        while let entry = findSection(section)?.entries.last(where: { $0.name == name }) {
+            lines.removeSubrange(entry.lines)
+        }
+    }
+
     /// Appends whole sections, preceded by an empty line.
     package mutating func append(_ sections: String) {
         let isSeparated = lines.last?.trimmed.isEmpty ?? true

@@ -16,6 +16,13 @@ const random = () => base64URL(crypto.getRandomValues(new Uint8Array(32)));
  */
 export const fetchOffer = () => exchange("/v1/sign-in").then(read).catch(() => ({}));
 
+/** Returns the command that sets up a terminal for this cluster. */
+export async function fetchLoginCommand() {
+  const [{ publicUrl }, { fingerprint }] = await Promise.all(["/v1/sign-in", "/v1/sign-in/ca"].map((path) => exchange(path).then(read)));
+  if (!publicUrl || !fingerprint) throw new Error("This node does not offer the command. Ask an administrator to run 'conclave sign-in profile'.");
+  return `conclave login ${publicUrl.includes("[") ? `'${publicUrl}'` : publicUrl} --ca-fingerprint ${fingerprint}`;
+}
+
 /** Navigates to the authorization endpoint. The attempt and the return URL are stored for this tab only. */
 export async function authorize({ publicUrl }) {
   const attempt = { state: random(), verifier: random(), redirect: `${publicUrl}/console`, address: location.hash };

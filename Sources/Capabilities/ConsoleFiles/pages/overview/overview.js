@@ -1,12 +1,13 @@
 // The home page: what needs attention, what expires soon, and what has changed. None of its calls scans all secrets.
 
 import { now } from "../api/node.js";
+import { fetchLoginCommand } from "../api/oauth.js";
 import { ownAccount, session } from "../api/session.js";
 import { findingList, subjectOf } from "../cluster/findings.js";
 import { backupState, faultsOf, isComplete, isFault, loadStatus, look, toneOf, total } from "../cluster/status.js";
 import { isOffered } from "../navigation.js";
 import { waitingCard, waitingRequests } from "../requests/waiting.js";
-import { button, tell } from "../ui/actions.js";
+import { button, copyable, tell } from "../ui/actions.js";
 import { h, notice } from "../ui/dom.js";
 import { address, ago, badge, card, heading, link, live, quiet } from "../ui/layout.js";
 import { changesCard, firstSteps, lastChanged } from "./changes.js";
@@ -31,8 +32,14 @@ export async function overviewPage() {
   const state = await live(next, draw, ({ status, loadedAt }) => (!status.isRefused || session.isPerson) && now() - loadedAt > REFRESH_MILLISECONDS);
 
   const create = button("Store a new secret", () => (location.hash = address("new")), { tone: "primary", needs: ["secretsmanager:CreateSecret"] });
+  const terminal = session.isPerson && button("Use in a terminal", showLoginCommand);
   const below = `Account ${ownAccount()} in ${session.region}.`;
-  return [heading("Overview", { below, actions: create }), h(".overview", state, side)];
+  return [heading("Overview", { below, actions: [terminal, create] }), h(".overview", state, side)];
+}
+
+async function showLoginCommand() {
+  const command = copyable(await fetchLoginCommand(), "the command");
+  tell("Use in a terminal", h("p", "Install conclave, and run this once. It leaves your settings for AWS alone."), command);
 }
 
 async function load() {

@@ -1,0 +1,136 @@
+internal import AWSClient
+internal import CommandLine
+internal import Crypto
+internal import Encodings
+internal import Glibc
+internal import HTTPClient
+internal import JSON
+internal import NIOCore
+internal import TLS
+
+/// The CAs against which a sign-in verifies the cluster.
+enum ClusterTrust: Equatable {
+    case system
+    case file(String)
+    /// The cluster's own CAs in PEM, which the sign-in saves for the profile.
+    case downloaded(String)
+
+    static let currentLineAdvice = "get the current 'conclave login' line from your administrator"
+
+    init(caFile: String?) { self = caFile.map(Self.file) ?? .system }
+
+    var tls: ClientTLS {
+        switch self {
+        case .system: ClientTLS()
+        case .file(let path): ClientTLS(caPath: path)
+        case .downloaded(let pem): ClientTLS(caPEM: pem)
+        }
+    }
+
+    /// Accepts SHA-256 in hexadecimal, also with the colons and capitals that OpenSSL and browsers show.
+    static func parseFingerprint(_ text: String) throws(InvalidValue) -> Digest {
+        let digits = String(text.trimmed.lowercased().trimmingPrefix("sha256:").filter { $0 != ":" })
+        guard let digest = Digest(hex: digits.utf8.span.bytes) else {
+            throw InvalidValue("is not a SHA-256 fingerprint; copy all of its 64 hexadecimal digits")
+        }
+        return digest
+    }
+
+    /// Finds the CAs that verify a server. Until it returns, the server gets no request but that for its CAs.
+    ///
+    /// - Parameters:
+    ///   - known: What the user trusts already, in the order to try.
+    ///   - mayAsk: Whether the user may confirm a new CA on the terminal.
+    static func establish(with endpoint: APIEndpoint, fingerprint: Digest?, known: [ClusterTrust], mayAsk: Bool)
+        async throws(ClientFailure) -> ClusterTrust
+    {
+        if fingerprint == nil, case .success(let trust) = try await first(of: known, verifying: endpoint) {
+            return trust
+        }
+        let context: TLSContext
+        do { context = try .unverifiedClient() } catch { throw ClientFailure("\(error)") }
+        let offered = try await downloadCAs(from: endpoint, context: context)
+        guard !offered.isEmpty else {
+            throw ClientFailure(
+                "\(endpoint.url) offers no CA to verify it with; check the address or, for a cluster before 0.12.0, "
+                    + "give its CA with --ca-bundle instead of --ca-fingerprint")
+        }
+        // Anybody can send a copy of the right CA, or add another one to it. So each must verify the server by itself.
+        let candidates = offered.filter { fingerprint == nil || $0.sha256 == fingerprint }
+        guard !candidates.isEmpty else {
+            throw ClientFailure(
+                "the CA of \(endpoint.url) does not match --ca-fingerprint; check the address, and \(currentLineAdvice)"
+            )
+        }
+        let trust = try await first(of: candidates.map { .downloaded($0.pem) } + known, verifying: endpoint).get()
+        if let ca = candidates.first(where: { trust == .downloaded($0.pem) }) {
+            if fingerprint == nil { try confirm(ca, of: endpoint, mayAsk: mayAsk) }
+        } else {
+            FileHandles.printToStandardError(
+                "The fingerprint was not used: \(endpoint.url) has a certificate of another CA, which you trust already."
+            )
+        }
+        return trust
+    }
+
+    /// Downloads all of the cluster's CAs over a verified connection. During a rotation they include the next one.
+    /// Returns this value if the cluster offers none that verifies it.
+    func refreshed(from endpoint: APIEndpoint) async -> ClusterTrust {
+        guard let cas = try? await Self.downloadCAs(from: endpoint, context: tls.context()) else { return self }
+        return (try? await Self.first(of: [.downloaded(cas.map(\.pem).joined())], verifying: endpoint).get()) ?? self
+    }
+
+    /// Tries a handshake with each candidate.
+    ///
+    /// - Returns: The first one that verifies the server, or why the first one does not.
+    /// - Throws: If the server does not answer.
+    private static func first(of candidates: [ClusterTrust], verifying endpoint: APIEndpoint)
+        async throws(ClientFailure) -> Result<ClusterTrust, ClientFailure>
+    {
+        var failure: ClientFailure?
+        for candidate in candidates {
+            var tls = candidate.tls
+            tls.unknownCAAdvice = "give the CA that issued it with --ca-bundle, or \(currentLineAdvice)"
+            do throws(ClientFailure) {
+                try await HTTPSConnection.open(endpoint, tls: tls).close()
+                return .success(candidate)
+            } catch {
+                if error.isRetryable, error.certificateError == nil { throw error }
+                failure = failure ?? error
+            }
+        }
+        return .failure(failure ?? ClientFailure("no CA verifies \(endpoint.url); give one with --ca-bundle"))
+    }
+
+    /// Returns no certificates from an older node, or from a server that is no cluster.
+    private static func downloadCAs(from endpoint: APIEndpoint, context: TLSContext) async throws(ClientFailure)
+        -> [Certificate]
+    {
+        let connection = try await HTTPSConnection.open(
+            endpoint, dialing: endpoint.address.host, context: context, responseTimeout: .seconds(20),
+            responseByteCountMax: 16_384)
+        defer { Task { await connection.close() } }
+        let response = try await connection.get("/v1/sign-in/ca", headers: [("host", endpoint.hostHeader)])
+        guard response.status < 500, !response.isThrottled else {
+            throw ClientFailure(unavailable: endpoint, refusal: "status \(response.status)")
+        }
+        return SecretsAnswer(response).json?["certificates"]?.text.flatMap { try? Certificate.bundle(pem: $0) } ?? []
+    }
+
+    /// Does not use `Confirmation`, since its `--yes` would trust any server.
+    private static func confirm(_ ca: Certificate, of endpoint: APIEndpoint, mayAsk: Bool) throws(ClientFailure) {
+        guard mayAsk, isatty(STDIN_FILENO) == 1 else {
+            throw ClientFailure(
+                "the CA of \(endpoint.url) is not one that you trust; \(currentLineAdvice), with its --ca-fingerprint")
+        }
+        FileHandles.printToStandardError(
+            """
+            \(endpoint.url) has its own CA, with this SHA-256 fingerprint:
+
+                \(ca.sha256.hex)
+
+            Compare it with your administrator's. If they are the same, type 'yes':
+            """)
+        guard readLine()?.trimmed == "yes" else { throw ClientFailure("that was not 'yes'; nothing was changed") }
+    }
+}
