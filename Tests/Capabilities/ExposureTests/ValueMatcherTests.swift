@@ -2,6 +2,7 @@ import Crypto
 import Encodings
 import SeededRandom
 import Testing
+import ValueScanning
 
 @testable import Exposure
 

@@ -1,3 +1,5 @@
+internal import ValueScanning
+
 /// Finds the parts of a text that are known to be harmless: the names of settings, hosts, user names and the like.
 /// Whatever it does not recognize is confidential. It reads each byte a bounded number of times.
 struct HarmlessText {

@@ -1,4 +1,5 @@
 internal import Crypto
+internal import ValueScanning
 
 /// One version of a value, prepared for comparison with another.
 final class ValueContent {

@@ -1,5 +1,6 @@
 internal import Crypto
 internal import Encodings
+internal import ValueScanning
 
 /// Hashes of the text in one version, which show what survives of it in another, whatever the format of each.
 ///

@@ -1,6 +1,7 @@
 internal import Crypto
 internal import Encodings
 internal import Glibc
+internal import ValueScanning
 
 /// A suffix array, which answers many searches of the same texts without scanning them each time.
 struct SubstringIndex: Sendable {

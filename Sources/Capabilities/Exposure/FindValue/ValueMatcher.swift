@@ -1,4 +1,5 @@
 internal import Crypto
+internal import ValueScanning
 
 /// Decides where a stored value holds a leaked one, in any of the forms in which people store and copy values.
 struct ValueMatcher: Sendable {

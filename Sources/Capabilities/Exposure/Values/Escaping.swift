@@ -1,5 +1,6 @@
 internal import Crypto
 internal import Encodings
+internal import ValueScanning
 
 /// A way to escape characters. Decoding keeps whatever is not a valid escape, since a value may mix several formats.
 enum Escaping: CaseIterable {

@@ -1,5 +1,6 @@
 internal import Crypto
 internal import Encodings
+internal import ValueScanning
 
 /// Decodes Base64 as people store it: in either alphabet, with or without padding, wrapped, and within other text.
 extension SecretBytes {

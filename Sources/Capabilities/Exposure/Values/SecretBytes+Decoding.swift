@@ -1,5 +1,6 @@
 internal import Crypto
 internal import Encodings
+internal import ValueScanning
 
 /// Removes layers of encoding from a value whose format is unknown. The number of layers is limited, so the time is
 /// linear in the value's size.

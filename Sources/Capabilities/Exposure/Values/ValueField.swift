@@ -1,6 +1,7 @@
 internal import Crypto
 internal import JSON
 internal import Rotation
+internal import ValueScanning
 
 /// One text in a stored value: a JSON member at any depth, an item of a StringList, or the whole of any other value.
 struct ValueField {

@@ -1,11 +1,11 @@
-internal import Crypto
-internal import Encodings
+package import Crypto
+package import Encodings
 internal import Glibc
 
 /// Compares values without copying them into memory that is not wiped. The comparisons do not take constant time.
 extension SecretBytes {
     /// The bytes without a UTF-8 byte order mark, and without whitespace at either end.
-    var trimmed: SecretBytes {
+    package var trimmed: SecretBytes {
         withUnsafeBytes { bytes in
             var rest = bytes.dropFirst(bytes.starts(with: [0xEF, 0xBB, 0xBF]) ? 3 : 0).drop { $0.isSpaceOrLineBreak }
             while rest.last?.isSpaceOrLineBreak == true { rest = rest.dropLast() }
@@ -16,7 +16,9 @@ extension SecretBytes {
     /// Returns what `write` makes of the bytes.
     ///
     /// - Parameter capacity: The most that it writes, if that is more than it reads.
-    func rewritten(capacity: Int? = nil, _ write: (UnsafeRawBufferPointer, inout ByteCursor) -> Void) -> SecretBytes {
+    package func rewritten(capacity: Int? = nil, _ write: (UnsafeRawBufferPointer, inout ByteCursor) -> Void)
+        -> SecretBytes
+    {
         let buffer = UnsafeMutableRawBufferPointer.allocate(byteCount: capacity ?? count, alignment: 1)
         defer {
             wipe(buffer)
@@ -27,7 +29,7 @@ extension SecretBytes {
         return SecretBytes(UnsafeRawBufferPointer(buffer).prefix(output.count))
     }
 
-    func hasSameBytes(as other: SecretBytes) -> Bool {
+    package func hasSameBytes(as other: SecretBytes) -> Bool {
         count == other.count
             && withUnsafeBytes { bytes in
                 other.withUnsafeBytes { other in
@@ -38,7 +40,7 @@ extension SecretBytes {
     }
 
     /// Uses the Knuth-Morris-Pratt algorithm, which takes linear time also for repetitive values.
-    func contains(_ part: SecretBytes) -> Bool {
+    package func contains(_ part: SecretBytes) -> Bool {
         guard part.count <= count else { return false }
         return withUnsafeBytes { bytes in
             part.withUnsafeBytes { part in
@@ -65,17 +67,17 @@ extension SecretBytes {
         }
     }
 
-    func split(whereSeparator isSeparator: (UInt8) -> Bool) -> [SecretBytes] {
+    package func split(whereSeparator isSeparator: (UInt8) -> Bool) -> [SecretBytes] {
         withUnsafeBytes {
             $0.split(omittingEmptySubsequences: false, whereSeparator: isSeparator).map(SecretBytes.init)
         }
     }
 
-    convenience init(_ slice: Slice<UnsafeRawBufferPointer>) {
+    package convenience init(_ slice: Slice<UnsafeRawBufferPointer>) {
         self.init(copying: UnsafeRawBufferPointer(rebasing: slice))
     }
 
-    func contains(byte: UInt8) -> Bool {
+    package func contains(byte: UInt8) -> Bool {
         withUnsafeBytes { bytes in bytes.baseAddress.flatMap { memchr($0, CInt(byte), bytes.count) } != nil }
     }
 }

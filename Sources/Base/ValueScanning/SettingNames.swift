@@ -1,24 +1,24 @@
 /// A set of words that ignores case, and that is searched without copying a part of a value into a string.
-struct Vocabulary {
+package struct Vocabulary: Sendable {
     private let wordsByLength: [Int: [[UInt8]]]
 
     /// - Parameter words: Letters, digits and underscores, separated by whitespace.
-    init(_ words: String) {
+    package init(_ words: String) {
         wordsByLength = Dictionary(
             grouping: words.split(whereSeparator: \.isWhitespace).map { $0.utf8.map { $0 | 0x20 } }, by: \.count)
     }
 
-    func contains(_ text: UnsafeRawBufferPointer) -> Bool {
+    package func contains(_ text: UnsafeRawBufferPointer) -> Bool {
         wordsByLength[text.count]?.contains { word in
             word[0] == text[0] | 0x20 && word.elementsEqual(text) { $0 == $1 | 0x20 }
         } ?? false
     }
 
-    func hasSuffix(of text: UnsafeRawBufferPointer) -> Bool {
+    package func hasSuffix(of text: UnsafeRawBufferPointer) -> Bool {
         wordsByLength.keys.contains { $0 <= text.count && contains(text.part(text.count - $0..<text.count)) }
     }
 
-    func occurs(in text: UnsafeRawBufferPointer) -> Bool {
+    package func occurs(in text: UnsafeRawBufferPointer) -> Bool {
         wordsByLength.keys.contains { length in
             length <= text.count && (0...text.count - length).contains { contains(text.part($0..<$0 + length)) }
         }
@@ -26,7 +26,7 @@ struct Vocabulary {
 }
 
 /// Tells from a setting's name what its value is.
-enum SettingNames {
+package enum SettingNames {
     private static let credentials = Vocabulary("pass pwd secret token key auth cred")
     private static let harmless = Vocabulary(
         """
@@ -44,29 +44,38 @@ enum SettingNames {
         client_email auth_uri token_uri x509_cert_url universe_domain
         """)
 
-    static func mentionsPassword(_ text: UnsafeRawBufferPointer) -> Bool { passwords.occurs(in: text) }
+    package static func mentionsPassword(_ text: UnsafeRawBufferPointer) -> Bool { passwords.occurs(in: text) }
 
     /// Whether the value is harmless even if it looks generated.
-    static func isPublic(_ name: UnsafeRawBufferPointer) -> Bool { publicIdentifiers.hasSuffix(of: name) }
+    package static func isPublic(_ name: UnsafeRawBufferPointer) -> Bool { publicIdentifiers.hasSuffix(of: name) }
 
-    static func isCredential(_ name: UnsafeRawBufferPointer) -> Bool { credentials.occurs(in: name) }
+    package static func isCredential(_ name: UnsafeRawBufferPointer) -> Bool { credentials.occurs(in: name) }
 
     /// Whether the name or its last word is known, as in `DB_HOST` and `connectTimeout`.
-    static func isHarmless(_ name: UnsafeRawBufferPointer, isBesidePassword: Bool) -> Bool {
-        let lastWordStart = name.indices.dropFirst().last {
-            name[$0 - 1].isAny(of: "_-.") || name[$0 - 1].isLowercase && name[$0].isUppercase
-        }
+    package static func isHarmless(_ name: UnsafeRawBufferPointer, isBesidePassword: Bool) -> Bool {
+        let lastWordStart = name.indices.dropFirst().last { startsWord(at: $0, in: name) }
         let lastWord = name.part((lastWordStart ?? 0)..<name.count)
         let isKnown =
             harmless.contains(name) || harmless.contains(lastWord)
             || isBesidePassword && harmlessBesidePassword.contains(lastWord)
         return isKnown && !isCredential(name)
     }
+
+    package static func words(in name: UnsafeRawBufferPointer) -> [UnsafeRawBufferPointer] {
+        let starts = name.indices.filter { $0 == 0 || startsWord(at: $0, in: name) }
+        return zip(starts, starts.dropFirst() + [name.count]).map { start, end in
+            name.part(start..<(name[end - 1].isAny(of: "_-.") ? end - 1 : end))
+        }
+    }
+
+    private static func startsWord(at index: Int, in name: UnsafeRawBufferPointer) -> Bool {
+        name[index - 1].isAny(of: "_-.") || name[index - 1].isLowercase && name[index].isUppercase
+    }
 }
 
 extension UnsafeRawBufferPointer {
     /// Whether digits and cases alternate as in a generated token, which is confidential even where a name belongs.
-    var looksGenerated: Bool {
+    package var looksGenerated: Bool {
         guard count >= 8 else { return false }
         let changeCount = zip(self, dropFirst()).count { previous, byte in
             previous.isDigit
