@@ -29,7 +29,7 @@ package struct RunCommand: AsyncParsableCommand {
 
     @OptionGroup var secrets: SelectionOptions
 
-    @Flag(help: "Replace the values in the program's standard output and standard error with ***.")
+    @Flag(help: "Replace secrets in the program's standard output and standard error with ***. Plain settings stay.")
     var mask = false
 
     @Flag(help: "Let the program inherit the variables with your AWS credentials.")

@@ -1,3 +1,4 @@
+import AgentConfig
 import Crypto
 import SeededRandom
 import Testing
@@ -5,8 +6,18 @@ import Testing
 @testable import Launcher
 
 struct MaskingTests {
-    private func masker(_ values: String...) -> StreamMasker {
-        StreamMasker(PatternMatcher(values.flatMap { MaskPatterns.patterns(for: SecretBytes(utf8: $0)) }))
+    private func masker(_ values: String..., name: String = "PASSWORD") -> StreamMasker {
+        let named = values.map { NamedValue(SecretBytes(utf8: $0), names: [name]) }
+        return StreamMasker(PatternMatcher(named.flatMap(MaskPatterns.patterns)))
+    }
+
+    /// Masks the text in one piece, and checks that single bytes give the same result.
+    private func masked(_ text: String, by masker: StreamMasker) -> String {
+        var (whole, split) = (masker, masker)
+        let output = whole.read(text.utf8) + whole.finish()
+        let splitOutput = text.utf8.flatMap { split.read([$0]) } + split.finish()
+        #expect(splitOutput == output)
+        return String(decoding: output, as: UTF8.self)
     }
 
     @Test(arguments: [
@@ -23,10 +34,65 @@ struct MaskingTests {
         (#"{"db":[{"pass":"h\u00e4sh"}],"pin":4711,"tls":true}"#, "pass häsh 4711 true", "pass *** *** true"),
         ("\u{FEFF}{\"key\":\"first\\nsecond\"}", "second", "***"),
         ("a-value-that-is-cut-off", "killed at a-value-th", "killed at ***"),
+        ("null", "null", "null"),
+        ("it's$me", #"'it'\''s$me' "it's\$me" it''s$$me it%27s%24me"#, #"'***' "***" *** ***"#),
+        ("/a<b&c", #""\/a\u003cb\u0026c" /a&lt;b&amp;c &#47;a&#x3C;b&#038;c"#, #""***" *** ***"#),
+        ("/a<b&c", #"%252Fa%253Cb%2526c \\\/a\\u003cb\\u0026c /a\u0026lt;b\u0026amp;c"#, "*** *** ***"),
+        ("Grüße", #"Gr\u00fc\u00dfe Gr\xFC\xDFe Gr\303\274\303\237e Gr%C3%BC%C3%9Fe"#, "*** *** *** ***"),
+        ("😀 key", #"\ud83d\ude00 key, \U0001f600\ key, %F0%9F%98%80+key"#, "***, ***, ***"),
+        (#"a\nb%41&lt;c"#, #"a\\nb%41&lt;c a%5Cnb%2541%26lt%3Bc"#, "*** ***"),
+        ("new41", #"CORP\new41"#, #"CORP\***"#),
+        (#""quoted\"#, #"["\"quoted\\"]"#, #"["***"]"#),
+        (#"-----BEGIN KEY-----\nMIIE+vQIB\nAAKCAQEA"#, "1 MIIE+vQIB\n2 AAKCAQEA", "1 ***\n2 ***"),
     ])
     func masksEachFormOfAValue(value: String, printed: String, expected: String) {
-        var masker = masker(value)
-        #expect(masker.read(Array(printed.utf8)) + masker.finish() == Array(expected.utf8))
+        #expect(masked(printed, by: masker(value)) == expected)
+    }
+
+    @Test(arguments: [
+        ("PORT", "3000", "3000 13000", "3000 13000"),
+        ("PIN", "3000", "3000 13000", "*** 1***"),
+        ("SHIPPING", "3000", "3000 13000 3000_a (3000) 3000", "*** 13000 3000_a (***) ***"),
+        ("TOKEN_TTL", "3600", "3600", "3600"),
+        ("OTHER", "shop", #"a\nshop a%20shop a'shop'b shops"#, #"a\n*** a%20*** a'***'b shops"#),
+        ("OTHER", "shop", "\u{1B}[1;31mshop\u{1B}[0m", "\u{1B}[1;31m***\u{1B}[0m"),
+        ("OTHER", "-ab!", "x-ab!y", "x***y"),
+        ("OTHER", "workshop", "myworkshops", "my***s"),
+        ("PASSWORD_USER", "shop", "shops", "***s"),
+        ("DATABASE", "hunter2", "hunter2", "***"),
+        ("DB_USER", "Zx81kfQ0pw", "Zx81kfQ0pw", "***"),
+        ("DB_USER", "app:hunter2", "app:hunter2", "***"),
+        ("ALERT_URL", "https://example.com/our-topic", "https://example.com/our-topic", "***"),
+        ("URL", "postgres://app:a%2Fb1@db/shop", "postgresql://app:a%2Fb1@db xa/b1", "postgresql://app:***@db x***"),
+        ("URL", "redis://:p@ss/1@db", "p@ss/1", "***"),
+        ("URL", "amqp://a:first@db?by=a@b,amqp://a:second@db", "first second", "*** ***"),
+        ("URL", "https://Zx81kfQ0pw@example.com", "Zx81kfQ0pw", "***"),
+        ("URL", "jdbc:x://db?password=hunter2&authSource=admin", "hunter2 admin", "*** admin"),
+        ("CONNECTION", "Server=db;Pwd=two words;Port=1433", "two words 1433", "*** 1433"),
+        ("DB_SECRET", #"{"port":5432,"username":"shop","password":"abcd"}"#, "5432 shop abcde", "5432 shop ***e"),
+        ("PASSWORDS", #"{"user":"shop"}"#, "shops", "***s"),
+    ])
+    func nameAndLookDecideWhatIsMasked(name: String, value: String, printed: String, expected: String) {
+        #expect(masked(printed, by: masker(value, name: name)) == expected)
+    }
+
+    @Test func theSourcesNameCountsToo() {
+        func isPlain(_ variable: String, _ id: String, member: String? = nil) -> Bool {
+            let reference = ValueReference(id: id, member: member)
+            return NamedValue(SecretBytes(utf8: "shop"), variable: variable, from: reference).isPlainSetting
+        }
+        #expect(isPlain("A", "secrets/db", member: "username") && isPlain("A", "secrets/DB_USER"))
+        #expect(!isPlain("A", "db/user") && !isPlain("USER", "db/password"))
+        #expect(!isPlain("PASSWORD", "db", member: "username"))
+    }
+
+    @Test(arguments: ["'", "\\", "%25", "25", "$", #"\ud83d"#])
+    func endlessQuotingIsNotHeldBack(unit: String) {
+        var masker = masker("s3%$cret")
+        let text = "s3%" + String(repeating: unit, count: 3_000)
+        let output = masker.read(text.utf8)
+        #expect(output.count > text.utf8.count - 300)
+        #expect(output + masker.finish() == Array(text.utf8))
     }
 
     @Test func aPauseReleasesAPromptButNoLetterOfAValue() {
@@ -56,7 +122,8 @@ struct MaskingTests {
         for _ in 0..<200 {
             let patterns = (0..<4).map { _ in bytes(2...12) }
             let stream: [UInt8] = patterns.flatMap { pattern -> [UInt8] in pattern + bytes(0...10) } + [1]
-            var masker = StreamMasker(PatternMatcher(patterns.map { $0.withUnsafeBytes { SecretBytes(copying: $0) } }))
+            let texts = patterns.map { $0.withUnsafeBytes { SecretBytes(copying: $0) } }
+            var masker = StreamMasker(PatternMatcher(texts.map { PatternMatcher.Pattern(text: $0) }))
             var output: [UInt8] = []
             var rest = stream[...]
             while !rest.isEmpty {

@@ -54,12 +54,13 @@ package struct Template: Sendable {
     }
 
     package func render(_ fetchedVersions: FetchedVersions) throws(ClientFailure) -> SecretBytes {
-        try render(fetchedVersions) { _ in }
+        try render(fetchedVersions) { _, _ in }
     }
 
     /// - Parameter onValue: Gets each placeholder's value, and its form after each filter.
     /// - Throws: ``ClientFailure`` with the line of the first placeholder that cannot be filled.
-    package func render(_ fetchedVersions: FetchedVersions, onValue: (SecretBytes) -> Void) throws(ClientFailure)
+    package func render(_ fetchedVersions: FetchedVersions, onValue: (SecretBytes, ValueReference) -> Void)
+        throws(ClientFailure)
         -> SecretBytes
     {
         var pieces = [SecretBytes]()
@@ -84,7 +85,9 @@ package struct Template: Sendable {
 
     private static let tooLargeText = "larger than \(byteCountMax >> 20) MiB"
 
-    private func value(of placeholder: Placeholder, in fetchedVersions: FetchedVersions, onValue: (SecretBytes) -> Void)
+    private func value(
+        of placeholder: Placeholder, in fetchedVersions: FetchedVersions, onValue: (SecretBytes, ValueReference) -> Void
+    )
         throws(ClientFailure)
         -> SecretBytes
     {
@@ -93,7 +96,7 @@ package struct Template: Sendable {
         do throws(ClientFailure) { value = try fetchedVersions.value(of: placeholder.reference) } catch {
             throw error.withContext(location)
         }
-        onValue(value)
+        onValue(value, placeholder.reference)
         do throws(InvalidValue) {
             if placeholder.filters.isEmpty { try TemplateFilter.requireText(value, allowsNUL: false) }
             for (index, filter) in placeholder.filters.enumerated() {
@@ -101,7 +104,7 @@ package struct Template: Sendable {
                 guard value.count <= Self.byteCountMax else {
                     throw InvalidValue("becomes \(Self.tooLargeText); use fewer filters")
                 }
-                onValue(value)
+                onValue(value, placeholder.reference)
                 guard index == placeholder.checkedFilterIndex else { continue }
                 switch placeholder.placement {
                 case .forbids(let texts, let reason) where value.contains(anyOf: texts): throw InvalidValue(reason)

@@ -24,14 +24,16 @@ struct SecretVariables: Sendable {
         /// The secrets and parameters from which the value comes.
         var sourceARNs: Set<String> = []
         /// The values of a project variable's placeholders, before and after each filter.
-        var substitutedValues: [SecretBytes] = []
+        var substitutedValues: [NamedValue] = []
+        /// The source of the value, if the user has chosen another name for it.
+        var reference: ValueReference?
 
         var isLiteral: Bool { kind == .projectVariable && substitutedValues.isEmpty }
     }
 
     private(set) var values: [String: SecretBytes] = [:]
-    /// What `--mask` hides for each variable. A literal has no entry.
-    private(set) var maskedValues: [String: [SecretBytes]] = [:]
+    /// What `--mask` considers for each variable: its value, and then its parts. A literal has no entry.
+    private(set) var maskedValues: [String: [NamedValue]] = [:]
     var warnings: [String] = []
     /// The variables for which a project's later folder replaces an earlier folder, or a later secret an earlier one.
     private(set) var layeredNames: Set<String> = []
@@ -164,7 +166,9 @@ struct SecretVariables: Sendable {
         guard !isOmitted(entry) else { return }
         values[variable] = try Self.validatedValue(entry.value, for: variable, from: entry.origin)
         listedSources[variable] = entry.listedSource
-        maskedValues[variable] = entry.isLiteral ? nil : [entry.value] + entry.substitutedValues
+        maskedValues[variable] =
+            entry.isLiteral
+            ? nil : [NamedValue(entry.value, variable: variable, from: entry.reference)] + entry.substitutedValues
         winners[variable] = entry
         if entry.isNull, rules.nulls == nil {
             warnings.append(

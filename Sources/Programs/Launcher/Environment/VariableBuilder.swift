@@ -3,6 +3,7 @@ internal import CommandLine
 internal import Crypto
 internal import HTTPClient
 internal import SecretReader
+internal import ValueScanning
 
 /// Turns the fetched values of a selection into variables, from the highest precedence to the lowest.
 struct VariableBuilder {
@@ -35,7 +36,7 @@ struct VariableBuilder {
         let reference = assignment.reference
         var entry = Entry(
             name: assignment.variable, value: try versions.value(of: reference),
-            origin: Self.origin(reference, reference.member))
+            origin: Self.origin(reference, reference.member), reference: reference)
         if let member = reference.member { entry.isNull = try versions.version(of: reference).isNull(member) }
         return entry
     }
@@ -43,20 +44,24 @@ struct VariableBuilder {
     private func addProjectVariables(to variables: inout SecretVariables) throws(ClientFailure) {
         var byteCount = 0
         for variable in selection.projectVariables {
-            var parts: [SecretBytes] = []
-            let value = try variable.template.render(versions) { part in
+            var parts: [(value: SecretBytes, reference: ValueReference)] = []
+            let value = try variable.template.render(versions) { part, reference in
                 byteCount += part.count
-                if byteCount <= Template.byteCountMax { parts.append(part) }
+                if byteCount <= Template.byteCountMax { parts.append((part, reference)) }
             }
             guard byteCount <= Template.byteCountMax else {
                 throw ClientFailure(
                     "\(variable.location): the values of 'env' are too large for the environment; "
                         + "put large values into files with 'conclave agent'")
             }
+            // The variable's name describes a placeholder only if that is the whole value.
+            let whole = parts.first { $0.value.hasSameBytes(as: value) }?.reference
+            let namedParts = parts.map { NamedValue($0, variable: $1 == whole ? variable.name : nil, from: $1) }
             try variables.addProjectVariable(
                 Entry(
                     name: variable.name, value: value, origin: variable.location, kind: .projectVariable,
-                    sourceARNs: arns(of: variable.template.references), substitutedValues: parts))
+                    sourceARNs: arns(of: variable.template.references), substitutedValues: namedParts, reference: whole)
+            )
         }
     }
 

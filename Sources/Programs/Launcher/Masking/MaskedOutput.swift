@@ -11,7 +11,7 @@ struct MaskedOutput {
     private var relays: [(relay: OutputRelay, thread: WorkerThread)] = []
     private var variables: SecretVariables?
     /// Oldest first.
-    private var replacedValues: ArraySlice<SecretBytes> = []
+    private var replacedValues: ArraySlice<NamedValue> = []
     /// Whether a write has failed, which the program cannot know.
     private(set) var hasLostOutput = false
 
@@ -20,7 +20,7 @@ struct MaskedOutput {
     /// Returns the pipes for the program by the descriptors that they replace. Release them once it has started.
     mutating func open(masking newVariables: SecretVariables) throws(CommandFailure) -> [CInt: OwnedDescriptor] {
         replaceVariables(with: newVariables)
-        let secrets = newVariables.values.filter { newVariables.maskedValues[$0.key] != nil }
+        let secrets = newVariables.maskedValues.compactMapValues(\.first)
         if let warning = MaskPatterns.warning(for: secrets) { logger.warning("\(warning)") }
         let values = Array(newVariables.maskedValues.values.joined()) + replacedValues
         let matcher = PatternMatcher(values.flatMap(MaskPatterns.patterns))
@@ -48,8 +48,8 @@ struct MaskedOutput {
         if let variables {
             replacedValues += variables.names(differingIn: newVariables).flatMap { variables.maskedValues[$0] ?? [] }
         }
-        var byteCount = replacedValues.reduce(0) { $0 + $1.count }
-        while byteCount > RunLimits.replacedByteCountMax { byteCount -= replacedValues.removeFirst().count }
+        var byteCount = replacedValues.reduce(0) { $0 + $1.value.count }
+        while byteCount > RunLimits.replacedByteCountMax { byteCount -= replacedValues.removeFirst().value.count }
         variables = newVariables
     }
 

@@ -2,101 +2,113 @@ internal import Crypto
 
 /// An Aho-Corasick automaton, which finds all patterns in a stream in linear time.
 ///
-/// A state stands for the longest end of the stream with which a pattern begins.
+/// A state stands for the longest end of the stream with which a pattern begins. Nodes are stored by depth, so siblings
+/// are adjacent, and the shallow nodes that most bytes visit stay in the processor's cache.
 ///
 /// `@unchecked Sendable`: the nodes are written only in `init`. They spell the patterns, so they are in memory that can
 /// be wiped.
 final class PatternMatcher: @unchecked Sendable {
-    /// The index of a node. The root is nobody's child, so 0 also means "none" in the links between nodes.
-    typealias State = Int32
-    static let root: State = 0
-
-    private struct Node {
-        var byte: UInt8 = 0
-        /// The node's text is the first `depth` bytes of the pattern with this index.
-        var pattern: Int32 = 0
-        var depth: Int32 = 0
-        var firstChild: State = 0
-        var nextSibling: State = 0
-        /// The node of the longest proper suffix of the text.
-        var fallback: State = 0
-        /// The length of the longest pattern with which the text ends, or 0.
-        var matchLength: Int32 = 0
+    struct Pattern {
+        let text: SecretBytes
+        /// Requires a text of at most `wordByteCountMax` bytes.
+        var isWholeWord = false
     }
 
-    private let patterns: [SecretBytes]
+    struct Node {
+        /// The length of the node's text.
+        var depth: Int32 = 0
+        /// The length of the longest pattern with which the text ends, or 0. Whole words do not count.
+        var matchLength: Int32 = 0
+        /// Bit `n` is set if the text ends with a whole-word pattern of `n` bytes.
+        var wordLengths: UInt8 = 0
+        fileprivate var byte: UInt8 = 0
+        fileprivate var childCount: UInt16 = 0
+        fileprivate var firstChild: State = 0
+        /// The node of the longest proper suffix of the text.
+        fileprivate var fallback: State = 0
+    }
+
+    /// The index of a node.
+    typealias State = Int32
+    static var root: State { 0 }
+    static let wordByteCountMax = UInt8.bitWidth - 1
+
     private let nodes: UnsafeMutablePointer<Node>
     private var nodeCount = 1
     /// The root's children by byte, since most of a stream is read in that state.
-    private var rootChildren = [State](repeating: 0, count: 256)
+    private let rootChildren = UnsafeMutablePointer<State>.allocate(capacity: 256)
 
-    init(_ patterns: [SecretBytes]) {
-        self.patterns = patterns
-        nodes = .allocate(capacity: patterns.reduce(1) { $0 + $1.count })
+    init(_ patterns: [Pattern]) {
+        nodes = .allocate(capacity: patterns.reduce(1) { $0 + $1.text.count })
         nodes.initialize(to: Node())
-        for (index, pattern) in patterns.enumerated() { pattern.withUnsafeBytes { insert($0, index: Int32(index)) } }
-        linkFallbacks()
+        rootChildren.initialize(repeating: Self.root, count: 256)
+        let sorted = patterns.filter { $0.text.count > 0 }.sorted { first, second in
+            first.text.withUnsafeBytes { bytes in second.text.withUnsafeBytes { bytes.lexicographicallyPrecedes($0) } }
+        }
+        var unfinished = sorted.indices.map { (pattern: $0, state: Self.root) }
+        while !unfinished.isEmpty {
+            var keptCount = 0
+            for index in unfinished.indices {
+                let (pattern, parent) = unfinished[index]
+                guard let state = addNextByte(of: sorted[pattern], below: parent) else { continue }
+                unfinished[keptCount] = (pattern, state)
+                keptCount += 1
+            }
+            unfinished.removeLast(unfinished.count - keptCount)
+        }
     }
 
     deinit {
         wipe(UnsafeMutableRawBufferPointer(start: nodes, count: nodeCount * MemoryLayout<Node>.stride))
         nodes.deallocate()
+        rootChildren.deallocate()
     }
+
+    /// The length of the longest pattern.
+    var depthMax: Int { Int(nodes[nodeCount - 1].depth) }
+
+    subscript(state: State) -> Node { nodes[Int(state)] }
 
     func state(after state: State, reading byte: UInt8) -> State {
         var state = state
-        while true {
-            let next = child(of: state, byte)
-            if next != 0 || state == Self.root { return next }
-            state = nodes[Int(state)].fallback
-        }
-    }
-
-    /// The length of the longest pattern that ends in this state, or 0.
-    func matchLength(at state: State) -> Int { Int(nodes[Int(state)].matchLength) }
-
-    /// Lends the end of the stream that the state stands for.
-    func withText<Result>(of state: State, _ body: (Slice<UnsafeRawBufferPointer>) -> Result) -> Result {
-        guard state != Self.root else { return body(UnsafeRawBufferPointer(start: nil, count: 0)[...]) }
-        let node = nodes[Int(state)]
-        return patterns[Int(node.pattern)].withUnsafeBytes { body($0[..<Int(node.depth)]) }
-    }
-
-    private func child(of parent: State, _ byte: UInt8) -> State {
-        guard parent != Self.root else { return rootChildren[Int(byte)] }
-        var child = nodes[Int(parent)].firstChild
-        while child != 0, nodes[Int(child)].byte != byte { child = nodes[Int(child)].nextSibling }
-        return child
-    }
-
-    private func insert(_ pattern: UnsafeRawBufferPointer, index: Int32) {
-        var state = Self.root
-        for byte in pattern {
-            if child(of: state, byte) == 0 {
-                let parent = nodes[Int(state)]
-                (nodes + nodeCount).initialize(
-                    to: Node(byte: byte, pattern: index, depth: parent.depth + 1, nextSibling: parent.firstChild))
-                nodes[Int(state)].firstChild = State(nodeCount)
-                if state == Self.root { rootChildren[Int(byte)] = State(nodeCount) }
-                nodeCount += 1
+        while state != Self.root {
+            let node = self[state]
+            var child = node.firstChild
+            var count = State(node.childCount)
+            while count > 1 {
+                let half = count / 2
+                child += self[child + half].byte <= byte ? half : 0
+                count -= half
             }
-            state = child(of: state, byte)
+            if count == 1, self[child].byte == byte { return child }
+            state = node.fallback
         }
-        nodes[Int(state)].matchLength = Int32(pattern.count)
+        return rootChildren[Int(byte)]
     }
 
-    /// Goes breadth first, since a node's fallback is less deep than the node.
-    private func linkFallbacks() {
-        var queue = rootChildren.filter { $0 != 0 }.map { Int($0) }[...]
-        while let parent = queue.popFirst() {
-            var child = Int(nodes[parent].firstChild)
-            while child != 0 {
-                let fallback = state(after: nodes[parent].fallback, reading: nodes[child].byte)
-                nodes[child].fallback = fallback
-                nodes[child].matchLength = max(nodes[child].matchLength, nodes[Int(fallback)].matchLength)
-                queue.append(child)
-                child = Int(nodes[child].nextSibling)
-            }
+    /// Requires that all shallower nodes exist, and that patterns arrive in sorted order.
+    ///
+    /// - Returns: The byte's node, or nil if the pattern ends there.
+    private func addNextByte(of pattern: Pattern, below parent: State) -> State? {
+        let depth = self[parent].depth + 1
+        let byte = pattern.text.withUnsafeBytes { $0[Int(depth) - 1] }
+        if self[parent].childCount == 0 || nodes[nodeCount - 1].byte != byte {
+            let fallback = parent == Self.root ? Self.root : state(after: self[parent].fallback, reading: byte)
+            (nodes + nodeCount).initialize(
+                to: Node(
+                    depth: depth, matchLength: self[fallback].matchLength, wordLengths: self[fallback].wordLengths,
+                    byte: byte, fallback: fallback))
+            if self[parent].childCount == 0 { nodes[Int(parent)].firstChild = State(nodeCount) }
+            if parent == Self.root { rootChildren[Int(byte)] = State(nodeCount) }
+            nodes[Int(parent)].childCount += 1
+            nodeCount += 1
         }
+        guard depth == pattern.text.count else { return State(nodeCount - 1) }
+        if pattern.isWholeWord {
+            nodes[nodeCount - 1].wordLengths |= 1 << depth
+        } else {
+            nodes[nodeCount - 1].matchLength = depth
+        }
+        return nil
     }
 }
