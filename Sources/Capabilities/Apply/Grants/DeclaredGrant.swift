@@ -1,4 +1,5 @@
 internal import Explain
+internal import IAM
 internal import Identities
 
 /// One right on one pattern for one grantee. Its JSON is part of the API and of audit records. Flags are true or nil.

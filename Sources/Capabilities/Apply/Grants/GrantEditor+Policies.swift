@@ -1,6 +1,7 @@
 internal import CommandLine
 internal import Crypto
 internal import Explain
+internal import IAM
 internal import Identities
 internal import SignIn
 

@@ -1,6 +1,6 @@
 internal import AWSClient
 internal import CommandLine
-internal import Explain
+internal import IAM
 internal import Identities
 
 /// The provider and the role behind the grants to a repository.

@@ -1,6 +1,7 @@
 internal import AccessRequests
 internal import CommandLine
 internal import Explain
+internal import IAM
 internal import Identities
 internal import SignIn
 internal import State

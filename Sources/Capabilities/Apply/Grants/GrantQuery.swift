@@ -1,6 +1,7 @@
 internal import API
 internal import CommandLine
 internal import Explain
+internal import IAM
 internal import Identities
 internal import Providers
 internal import SignIn

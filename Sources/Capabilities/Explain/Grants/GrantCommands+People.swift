@@ -4,6 +4,7 @@ internal import AccessRequests
 internal import ArgumentParser
 internal import CommandLine
 internal import HTTPClient
+internal import IAM
 package import Identities
 internal import JSON
 

@@ -3,6 +3,7 @@ internal import AccessRequests
 internal import ArgumentParser
 internal import CommandLine
 internal import Encodings
+internal import IAM
 internal import Identities
 internal import JSON
 

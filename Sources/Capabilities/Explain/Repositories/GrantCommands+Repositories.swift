@@ -1,6 +1,7 @@
 internal import AWSClient
 internal import AccessRequestClient
 internal import CommandLine
+internal import IAM
 internal import Identities
 internal import JSON
 

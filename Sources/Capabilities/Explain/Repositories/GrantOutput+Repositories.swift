@@ -2,6 +2,7 @@ internal import API
 internal import AWSClient
 internal import AccessRequests
 internal import CommandLine
+internal import IAM
 internal import Identities
 internal import Providers
 internal import State

@@ -1,6 +1,7 @@
 internal import AWSClient
 internal import CommandLine
 internal import HTTPClient
+internal import IAM
 internal import Identities
 
 /// The YAML of a CI job that uses a grant to its repository.

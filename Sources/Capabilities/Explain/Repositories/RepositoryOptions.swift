@@ -1,4 +1,5 @@
 internal import ArgumentParser
+internal import IAM
 
 /// The options that make a repository's jobs the grantee. They are arrays so that a repeated one can be rejected.
 struct RepositoryOptions: ParsableArguments {

@@ -1,6 +1,7 @@
 internal import AWSClient
 internal import CommandLine
 internal import Encodings
+internal import IAM
 
 /// Creates and deletes the role of a ``RepositoryTrust`` through IAM's API, with the caller's own permissions. Every
 /// step is safe to repeat.

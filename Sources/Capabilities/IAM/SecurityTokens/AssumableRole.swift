@@ -46,6 +46,13 @@ package struct AssumableRole {
 
     package var sessionSource: Session.Source { .role(id: role.identity.id, name: role.identity.name) }
 
+    /// Returns nil unless the role is exactly what a grant to a repository creates.
+    func repositoryTrust(in identities: AccountIdentities) -> RepositoryTrust? {
+        RepositoryTrust(
+            roleName: role.identity.name, trustPolicy: role.trustPolicy, partition: identities.partition,
+            account: identities.account)
+    }
+
     /// Whether a service may assume the role.
     ///
     /// - Parameter sourceARN: The ARN of the resource that the service acts for.

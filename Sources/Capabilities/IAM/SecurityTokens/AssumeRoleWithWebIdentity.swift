@@ -87,6 +87,7 @@ enum AssumeRoleWithWebIdentity: Operation {
                 call.record(trustRefusal: "The role does not exist.")
                 throw requester.makeDenialError(requester.action)
             }
+            if let trust = role.repositoryTrust(in: identities) { request.claims = trust.normalize(identity.claims) }
             let session = try role.authorize(request, of: requester, call)
             let seconds = try role.duration(session, call)
             try session.checkPolicies(in: identities, call)

@@ -59,7 +59,10 @@ package struct Claims: Hashable, Sendable {
     }
 
     /// - Parameter name: The claim's name in lower case.
-    package subscript(name: String) -> Value? { topLevelValues[name] }
+    package subscript(name: String) -> Value? {
+        get { topLevelValues[name] }
+        set { topLevelValues[name] = newValue }
+    }
 }
 
 extension Claims.Value {

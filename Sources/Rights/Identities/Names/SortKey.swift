@@ -29,7 +29,7 @@ struct SortKey: Hashable, Comparable, Sendable {
 
 extension String {
     /// The string with its ASCII letters in lower case.
-    var asciiLowercased: String {
+    package var asciiLowercased: String {
         let capitals = UInt8(ascii: "A")...UInt8(ascii: "Z")
         guard utf8.contains(where: capitals.contains) else { return self }
         return String(decoding: utf8.map { capitals.contains($0) ? $0 | 0x20 : $0 }, as: UTF8.self)

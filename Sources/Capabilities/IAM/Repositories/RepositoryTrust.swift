@@ -1,6 +1,6 @@
 package import CommandLine
 internal import Crypto
-internal import JSON
+package import JSON
 internal import Policies
 
 /// The CI jobs of a repository that share one role. The role's name and trust policy are derived from this value, and
@@ -14,7 +14,7 @@ package struct RepositoryTrust: Hashable, Sendable {
     }
 
     /// The `Kind` in ListAccessGrants.
-    static let kind = "repository"
+    package static let kind = "repository"
     private static let nameByteCountMax = 255
 
     package let platform: Platform
@@ -56,7 +56,7 @@ package struct RepositoryTrust: Hashable, Sendable {
     }
 
     /// Reads a row of ListAccessGrants. Returns nil for other kinds of grants.
-    init?(row: JSONValue) {
+    package init?(row: JSONValue) {
         guard let platform = row["Platform"]?.text.flatMap(Platform.init) else { return nil }
         try? self.init(
             platform, repository: row["Name"]?.text ?? "", branch: row["Branch"]?.text,
@@ -104,7 +104,7 @@ package struct RepositoryTrust: Hashable, Sendable {
         return "\(words.map { String($0) }.joined(separator: "-").prefix(51))-\(digest)"
     }
 
-    var label: String {
+    package var label: String {
         let terms = [
             platform.displayName + (isSelfHosted ? " at \(issuer)" : ""), branch.map { "branch \($0)" },
             environment.map { "environment \($0)" },

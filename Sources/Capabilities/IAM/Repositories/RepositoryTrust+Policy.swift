@@ -1,5 +1,7 @@
 internal import AWSClient
+internal import Access
 internal import Encodings
+internal import Identities
 internal import JSON
 internal import Policies
 
@@ -12,7 +14,7 @@ extension RepositoryTrust.Platform {
     /// The events that only somebody who may write to the repository can cause. Others run for outsiders with a trusted
     /// `ref`: GitHub's `pull_request_target` and `workflow_run`, or the pipeline of a fork's merge request and its
     /// children.
-    var events: [String] {
+    package var events: [String] {
         self == .github ? ["push", "workflow_dispatch", "schedule", "release"] : ["push", "web", "schedule", "api"]
     }
 }
@@ -37,7 +39,18 @@ extension RepositoryTrust {
         guard self.roleName == roleName, policy(partition: partition, account: account) == text else { return nil }
     }
 
-    func providerARN(partition: String, account: String) -> String {
+    /// Gives the token's environment the grant's spelling if only the case of ASCII letters differs. GitHub treats such
+    /// names as one environment, and GitLab does not.
+    func normalize(_ claims: Claims) -> Claims {
+        guard platform == .github, let environment, case .single(let claimed) = claims["environment"],
+            claimed.asciiLowercased.utf8.elementsEqual(environment.asciiLowercased.utf8)
+        else { return claims }
+        var normalized = claims
+        normalized["environment"] = .single(environment)
+        return normalized
+    }
+
+    package func providerARN(partition: String, account: String) -> String {
         "arn:\(partition):iam::\(account):oidc-provider/\(issuer)"
     }
 
@@ -55,8 +68,8 @@ extension RepositoryTrust {
         return text.unicodeScalars.map { $0.isASCII ? String($0) : JSONEscape.byNumber($0) }.joined()
     }
 
-    /// Never tests `sub`, which has several forms and hides the event. The environment keeps its case, since case
-    /// folding would let the unprotected `productıon` pass for `production`.
+    /// Never tests `sub`, which has several forms and hides the event. The environment is compared exactly, since
+    /// IAM's case folding would let the unprotected `productıon` pass for `production`; see ``normalize(_:)``.
     private func writeConditions(account: String, to json: inout JSONWriter) {
         var exact: ClaimValues = [("aud", [JobToken.audience(account: account)])]
         if let repositoryID { exact.append((platform.idClaim, [repositoryID])) }

@@ -1,7 +1,7 @@
 import CommandLine
 import Testing
 
-@testable import Explain
+@testable import IAM
 
 struct RepositoryTrustTests {
     private func trust(
