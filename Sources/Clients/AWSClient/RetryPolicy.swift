@@ -12,6 +12,8 @@ package struct RetryPolicy: Sendable {
         roundsMax: 8, firstDelay: .milliseconds(40), throttleTimeout: .seconds(5), retriesUnreachableNodes: false)
     /// For credentials that another program waits for.
     package static let credentials = RetryPolicy(roundsMax: 3, firstDelay: .seconds(1), delayMax: .seconds(2))
+    /// For GitHub's token service: ten retries, as in GitHub's own client, with pauses of 14 to 28 seconds in all.
+    static let jobToken = RetryPolicy(roundsMax: 11, firstDelay: .milliseconds(250), delayMax: .seconds(4))
     /// For an import, which outlasts an election or a rate limit.
     package static let bulk = RetryPolicy(
         roundsMax: 5, firstDelay: .seconds(1), delayMax: .seconds(16), throttleTimeout: .seconds(3_600),

@@ -69,10 +69,10 @@ package struct ConnectionHelp: ParsableCommand {
         text.split(separator: "\n  -", omittingEmptySubsequences: false)
     }
 
-    /// Returns the `--name <value>` that starts an entry; nil if the entry is not an option with a value.
+    /// Returns the `--name` or `--name <value>` that starts an entry; nil for other text and for `--version`.
     private static func label(of entry: Substring) -> String? {
         let words = entry.split(maxSplits: 2, whereSeparator: \.isWhitespace)
-        guard entry.hasPrefix("-"), words.count > 1, words[1].hasPrefix("<") else { return nil }
-        return "-\(words[0]) \(words[1])"
+        guard entry.hasPrefix("-"), words.count > 1, words[0] != "-version" else { return nil }
+        return words[1].hasPrefix("<") ? "-\(words[0]) \(words[1])" : "-\(words[0])"
     }
 }

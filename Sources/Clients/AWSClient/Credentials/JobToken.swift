@@ -12,9 +12,11 @@ package enum JobToken: Equatable, Sendable {
     /// The token service of GitHub Actions. Its tokens last minutes, so each renewal fetches another.
     case gitHubActions
 
+    static let flagName = "job-token"
     private static let urlVariable = "ACTIONS_ID_TOKEN_REQUEST_URL"
     private static let bearerVariable = "ACTIONS_ID_TOKEN_REQUEST_TOKEN"
     private static let serviceName = "the job's token service"
+    private static let nestedRunAdvice = ". An outer 'conclave run' hides the token unless it has --keep-credentials"
 
     /// The audience of the tokens for an account's roles. AWS, other services and other accounts refuse it.
     package static func audience(account: String) -> String { "conclave:\(account)" }
@@ -30,11 +32,12 @@ package enum JobToken: Equatable, Sendable {
         } else if environmentValue("GITHUB_ACTIONS") == "true" {
             throw CommandFailure(
                 "this job has no token for its role; give it the permission 'id-token: write', "
-                    + "which pull requests from forks never get")
+                    + "which pull requests from forks never get" + Self.nestedRunAdvice)
         } else if environmentValue("GITLAB_CI") == "true" {
             throw CommandFailure(
                 "this job has no token for its role; add to it: "
-                    + "id_tokens: {\(EnvironmentVariables.idToken): {aud: '\(Self.audience(account: account))'}}")
+                    + "id_tokens: {\(EnvironmentVariables.idToken): {aud: '\(Self.audience(account: account))'}}"
+                    + Self.nestedRunAdvice)
         } else {
             return nil
         }
@@ -50,7 +53,7 @@ package enum JobToken: Equatable, Sendable {
         guard let url = EnvironmentVariables.text(Self.urlVariable).flatMap(HTTPSURL.init) else {
             throw ClientFailure("\(Self.urlVariable) is not an https:// URL; leave it as the job's runner sets it")
         }
-        return try await RetryPolicy.credentials.run { () async throws(ClientFailure) in
+        return try await RetryPolicy.jobToken.run { () async throws(ClientFailure) in
             try await Self.request(url, audience: Self.audience(account: account))
         }
     }
@@ -62,7 +65,7 @@ package enum JobToken: Equatable, Sendable {
         return token
     }
 
-    /// Trusts the system's CAs, since `AWS_CA_BUNDLE` is the cluster's. Errors quote no response, which may hold a
+    /// Trusts the system's CAs, since `ca-bundle` is the cluster's. Errors quote no response, which may hold a
     /// token.
     private static func request(_ url: HTTPSURL, audience: String) async throws(ClientFailure) -> String {
         let headers = [

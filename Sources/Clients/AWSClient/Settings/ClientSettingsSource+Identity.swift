@@ -17,6 +17,7 @@ extension ClientSettingsSource {
     /// - Throws: ``CommandFailure`` if AWS's tools would use a source that this program does not support, since
     ///   skipping it would select a different identity.
     func resolveIdentity() throws(CommandFailure) -> ResolvedIdentity {
+        if usesJobToken { return try selectedJobIdentity() }
         for layer in Layer.allCases {
             if layer == .variable, variable("AWS_ACCESS_KEY_ID") != nil {
                 return ResolvedIdentity(identity: .environmentVariables, origin: "AWS_ACCESS_KEY_ID")
@@ -88,8 +89,22 @@ extension ClientSettingsSource {
         return ResolvedIdentity(identity: .profile(profileName, file: file), origin: "'\(file)'")
     }
 
-    /// A job's token is the last source of credentials. It needs a role, and does not stand in for a profile or file
-    /// that was named for this program.
+    /// The identity of `--job-token`, which never falls back to other credentials.
+    private func selectedJobIdentity() throws(CommandFailure) -> ResolvedIdentity {
+        for name in ["profile", "web-identity-token-file", "shared-credentials-file"] where flags[name] != nil {
+            throw CommandFailure("--job-token and --\(name) both select credentials; give one of them")
+        }
+        let role = AssumedRole(arn: try require("role-arn", "role for the job's token", ClientSettings.parseRoleARN))
+        guard let token = try JobToken(variable, account: role.account) else {
+            throw CommandFailure(
+                "--job-token found no token; run this in a job of GitHub Actions, or set \(EnvironmentVariables.idToken)"
+            )
+        }
+        return ResolvedIdentity(identity: .job(token), origin: "--job-token, with \(token.variableNames[0])")
+    }
+
+    /// Without `--job-token`, a job's token is the last source of credentials. It needs a role, and does not stand in
+    /// for a profile or file that was named for this program.
     private func jobToken() throws(CommandFailure) -> JobToken? {
         guard let role = rawSetting("role-arn"), !isProfileFromFlag,
             [Layer.flag, .file].allSatisfy({ rawSetting("shared-credentials-file", in: $0) == nil })

@@ -42,6 +42,10 @@ package struct ClientSettingsSource {
         self.flags = flags
         self.variable = variable
         self.file = file
+        guard !usesJobToken else {
+            hideAWSVariables()
+            return
+        }
         // Without HOME there may be no files to look for.
         profiles = SharedProfiles(configFile: try? configFile(), credentialsFile: try? credentialsFile())
         profile = profiles.profile(named: profileName)
@@ -66,6 +70,9 @@ package struct ClientSettingsSource {
     }
 
     package var profileName: String { rawSetting("profile")?.text ?? "default" }
+
+    /// Whether `--job-token` selects the identity. AWS's variables and profiles then belong to the job's other tools.
+    var usesJobToken: Bool { flags[JobToken.flagName] != nil }
 
     /// Whether the profile's settings take precedence over variables.
     var isProfileFromFlag: Bool { flags["profile"] != nil }
@@ -133,6 +140,9 @@ package struct ClientSettingsSource {
 
     /// Builds the error for a missing AWS setting, or for the profile that should have supplied it.
     func missingSettingError(_ name: String, _ what: String) -> CommandFailure {
+        if usesJobToken {
+            return CommandFailure("no \(what): give --\(name), since --job-token ignores AWS's variables and profiles")
+        }
         let key = name.map { $0 == "-" ? "_" : String($0) }.joined()
         do throws(CommandFailure) { try profile?.checkSyntax() } catch { return error }
         if ownProfile != nil, let profile {

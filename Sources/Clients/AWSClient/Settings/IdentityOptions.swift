@@ -28,6 +28,9 @@ package struct IdentityOptions: ParsableArguments {
     @Option(help: "File with a token of this platform, which it renews.")
     var webIdentityTokenFile: String?
 
+    @Flag(help: "Assume --role-arn with this CI job's token, and ignore AWS's variables and profiles.")
+    var jobToken = false
+
     @Option(help: "File with a user's credentials. (default: ~/.aws/credentials)")
     var sharedCredentialsFile: String?
 
@@ -41,13 +44,13 @@ package struct IdentityOptions: ParsableArguments {
             "endpoint-url": endpointUrl, "ca-bundle": caBundle, "region": region, "role-arn": roleArn,
             "role-session-name": roleSessionName,
             "web-identity-token-file": webIdentityTokenFile, "shared-credentials-file": sharedCredentialsFile,
-            "profile": profile,
+            "profile": profile, JobToken.flagName: jobToken ? "true" : nil,
         ]
     }
 
     /// One of these flags that was set on the command line, with its dashes; nil if none was.
     package var firstSetFlag: String? {
-        (SettingNames.aws.first { flagValues[$0] ?? nil != nil } ?? config.map { _ in "config" })
+        ((SettingNames.aws + [JobToken.flagName]).first { flagValues[$0] ?? nil != nil } ?? config.map { _ in "config" })
             .map { "--\($0)" }
     }
 
