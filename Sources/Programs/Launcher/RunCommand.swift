@@ -32,7 +32,7 @@ package struct RunCommand: AsyncParsableCommand {
     @Flag(help: "Replace secrets in the program's standard output and standard error with ***. Plain settings stay.")
     var mask = false
 
-    @Flag(help: "Let the program inherit the variables with your AWS credentials.")
+    @Flag(help: "Let the program inherit the variables with your credentials for the cluster, or the job's token.")
     var keepCredentials = false
 
     @Flag(help: "Restart the program when one of its secrets changes.")
@@ -109,11 +109,6 @@ package struct RunCommand: AsyncParsableCommand {
 
     private func launch(_ logger: Logger) async throws {
         let (selection, rules, handling) = try secrets.resolve(logger: logger)
-        if keepCredentials, secrets.connectionVariables == nil, handling == .drop {
-            logger.warning(
-                "the project file drops the cluster's address, so the program's SDK would call AWS; give --connection-variables keep, or drop if that is intended"
-            )
-        }
         let flags = [
             "restart-signal": restartSignal, "shutdown-grace-seconds": shutdownGraceSeconds,
             "refresh-seconds": refreshSeconds, "restart-delay-seconds": restartDelaySeconds,
@@ -134,11 +129,13 @@ package struct RunCommand: AsyncParsableCommand {
             try options.read("refresh-seconds", SettingParser.seconds(in: 1...86_400)) ?? 60)
         let source = try identity.settingsSource()
         let client = try APIClient(source)
-        let connection = ConnectionVariables(
-            nodes: client.settings.endpoints(for: "secretsmanager"), caFile: client.settings.caFile,
-            region: client.settings.region, handling: handling)
-        let credentials = EnvironmentVariables.credentialNames.union(client.settings.identity.fileVariables)
-        let program = UserProgram(program, hiding: connection.hiddenNames.union(keepCredentials ? [] : credentials))
+        let connection = ConnectionVariables(client.settings, profileName: source.profileName, handling: handling)
+        if keepCredentials, secrets.connectionVariables == nil, handling == .drop, !connection.passesAWSVariables {
+            logger.warning(
+                "the project file drops the cluster's address, so the program's SDK would call AWS; give --connection-variables keep, or drop if that is intended"
+            )
+        }
+        let program = UserProgram(program, hiding: connection.hiddenNames(keepingCredentials: keepCredentials))
         let fetcher = VariableFetcher(
             selection: selection, program: program, rules: rules, connectionVariables: connection, client: client)
 

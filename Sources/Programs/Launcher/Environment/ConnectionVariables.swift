@@ -1,41 +1,65 @@
+internal import AWSClient
 internal import CommandLine
 internal import Crypto
 internal import HTTPClient
 internal import SecretReader
 
-/// The inherited variables that point AWS's SDKs at the cluster. `AWS_ENDPOINT_URL` applies to every service, so it
-/// also redirects a program's calls to S3.
+/// The inherited variables with the cluster's address and credentials. `AWS_ENDPOINT_URL` applies to every service, so
+/// it also redirects a program's calls to S3.
 struct ConnectionVariables: Sendable {
     typealias Handling = RunOptions.ConnectionHandling
 
     private static let endpointName = "AWS_ENDPOINT_URL"
     private static let caBundleName = "AWS_CA_BUNDLE"
     private static let regionNames = ["AWS_REGION", "AWS_DEFAULT_REGION"]
+    private static let profileNames = ["AWS_PROFILE", "AWS_DEFAULT_PROFILE"]
 
     /// The inherited variables that hold the cluster's region, and yield to the application's.
     let replaceableRegionNames: Set<String>
+    /// Whether the inherited `AWS_*` variables belong to the program: the connection ignores them, and none of them
+    /// names the cluster.
+    let passesAWSVariables: Bool
     private let handling: Handling?
+    /// The variables with the cluster's address and CA.
     private var names: Set<String> = []
+    private var credentialNames: Set<String>
 
-    /// - Parameters:
-    ///   - nodes: The addresses of the cluster.
-    ///   - caFile: The CA bundle that this process uses for them.
-    init(nodes: [APIEndpoint], caFile: String?, region: String, handling: Handling?) {
-        replaceableRegionNames = Set(
-            Self.regionNames.filter { handling == .drop && EnvironmentVariables.text($0) == region })
+    init(_ settings: ClientSettings, profileName: String, handling: Handling?) {
         self.handling = handling
+        names = Self.endpointVariables(naming: settings.endpoints(for: "secretsmanager"))
+        passesAWSVariables = settings.isIndependentOfAWS && names.isEmpty
+        credentialNames = EnvironmentVariables.credentialNames.union(settings.identity.fileVariables)
+        if passesAWSVariables {
+            replaceableRegionNames = []
+            credentialNames = credentialNames.filter { !$0.hasPrefix("AWS_") }
+        } else {
+            replaceableRegionNames = Set(
+                Self.regionNames.filter { handling == .drop && EnvironmentVariables.text($0) == settings.region })
+            if let caFile = settings.caFile, EnvironmentVariables.text(Self.caBundleName) == caFile {
+                names.insert(Self.caBundleName)
+            }
+        }
+        if case .job = settings.identity { return }
+        // The cluster's profile would send the program's calls to Conclave.
+        credentialNames.formUnion(Self.profileNames.filter { EnvironmentVariables.text($0) == profileName })
+        // Without the profile's name, a nested command would silently call the cluster of the fallback profile.
+        if settings.isIndependentOfAWS { credentialNames.remove(EnvironmentVariables.profile) }
+    }
+
+    private static func endpointVariables(naming nodes: [APIEndpoint]) -> Set<String> {
+        var names: Set<String> = []
         _ = EnvironmentVariables.entries { name in
-            guard name.hasPrefix(Self.endpointName), let text = EnvironmentVariables.text(name) else { return false }
+            guard name.hasPrefix(endpointName), let text = EnvironmentVariables.text(name) else { return false }
             let endpoints = RawSetting(text: text, origin: name).items.compactMap { try? $0.parse(APIEndpoint.parse) }
             return endpoints.contains(where: nodes.contains) && names.insert(name).inserted
         }
-        if let caFile, EnvironmentVariables.text(Self.caBundleName) == caFile {
-            names.insert(Self.caBundleName)
-        }
+        return names
     }
 
     /// The variables that the program must not inherit.
-    var hiddenNames: Set<String> { handling == .drop ? names : [] }
+    func hiddenNames(keepingCredentials: Bool) -> Set<String> {
+        (handling == .drop ? names : []).union(keepingCredentials ? [] : credentialNames)
+    }
 
     /// Gives the application's region to both variables, since SDKs disagree on which one counts.
     func applyRegion(to variables: inout SecretVariables) {

@@ -177,6 +177,14 @@ struct SecretVariables: Sendable {
         }
     }
 
+    /// The session variables of an inherited access key that a secret replaces. AWS refuses them with any other key.
+    var obsoleteInheritedNames: Set<String> {
+        let name = "AWS_ACCESS_KEY_ID"
+        guard let key = values[name], let inherited = EnvironmentVariables.secret(name), !Self.areEqual(key, inherited)
+        else { return [] }
+        return ["AWS_SESSION_TOKEN", "AWS_SECURITY_TOKEN", "AWS_CREDENTIAL_EXPIRATION"]
+    }
+
     /// Returns the sorted names of the variables whose values differ in `other`.
     func names(differingIn other: SecretVariables) -> [String] {
         Set(values.keys).union(other.values.keys).sorted().filter { name in

@@ -81,7 +81,10 @@ struct UserProgram: Sendable {
     }
 
     private func inheritedEntries(notOverriddenBy variables: SecretVariables) -> [UnsafeMutablePointer<CChar>?] {
-        EnvironmentVariables.entries { inheritedNames.contains($0) && variables.values[$0] == nil }
+        let obsoleteNames = variables.obsoleteInheritedNames
+        return EnvironmentVariables.entries {
+            inheritedNames.contains($0) && variables.values[$0] == nil && !obsoleteNames.contains($0)
+        }
     }
 
     private func withExecArguments(
