@@ -45,16 +45,16 @@ struct JobTemplate {
             "      id-token: write",
             "    steps:",
             "      - uses: actions/checkout@v5",
-            "      - run: \(command)",
-            "        env:",
+            "      - run: >-",
         ]
-        return head + variables.map { "          " + $0 }
+        return head + commandLines.map { "          " + $0 }
     }
 
     private var gitLabLines: [String?] {
         let rule = trust.branch.map { "$CI_COMMIT_BRANCH == \"\($0)\"" } ?? "$CI_COMMIT_REF_PROTECTED == \"true\""
         let head: [String?] = [
             "deploy:",
+            "  stage: deploy",
             "  rules:",
             "    - if: \(Self.quoted(rule))",
             trust.environment.map { "  environment: \(Self.quoted($0))" },
@@ -62,26 +62,16 @@ struct JobTemplate {
             "    \(EnvironmentVariables.idToken):",
             "      aud: \(Self.quoted(JobToken.audience(account: role.account)))",
             "  script:",
-            "    - \(command)",
-            "  variables:",
+            "    - >-",
         ]
-        return head + variables.map { "    " + $0 }
+        return head + commandLines.map { "      " + $0 }
     }
 
-    private var variables: [String] {
-        let checkout = trust.platform == .github ? "${{ github.workspace }}" : "$CI_PROJECT_DIR"
-        let values: KeyValuePairs<String, String?> = [
-            "AWS_ENDPOINT_URL": settings.endpoints(for: "secretsmanager").map(\.url).joined(separator: ","),
-            "AWS_CA_BUNDLE": settings.caFile.map { _ in "\(checkout)/\(Self.caFileName)" },
-            "AWS_REGION": settings.region,
-            "AWS_ROLE_ARN": role.arn,
-        ]
-        return values.compactMap { name, value in value.map { "\(name): \(Self.quoted($0))" } }
-    }
-
-    /// Needs no quotes in YAML, since a pattern has neither spaces nor `#`. `--override` lets the application's
-    /// `AWS_REGION` win over the cluster's.
-    private var command: String {
+    /// The lines of a folded YAML scalar. The settings are flags, since AWS's variables belong to the job's other
+    /// tools, and GitLab lets a project's variables override a job's.
+    private var commandLines: [String] {
+        let checkout = trust.platform == .github ? "$GITHUB_WORKSPACE" : "$CI_PROJECT_DIR"
+        let endpoints = settings.endpoints(for: "secretsmanager").map(\.url).joined(separator: ",")
         let selection =
             if pattern.name == pattern.prefix {
                 "--env \("VALUE=\(pattern.text)".asShellWord)"
@@ -90,7 +80,14 @@ struct JobTemplate {
             } else {
                 "--prefix FOLDER/"
             }
-        return "conclave run --mask --override --connection-variables drop \(selection) -- ./deploy.sh"
+        let lines: [String?] = [
+            "conclave run --job-token",
+            "--endpoint-url \(endpoints.asShellWord) --region \(settings.region.asShellWord)",
+            settings.caFile.map { _ in "--ca-bundle \"\(checkout)/\(Self.caFileName)\"" },
+            "--role-arn \(role.arn.asShellWord)",
+            "--mask \(selection) -- ./deploy.sh",
+        ]
+        return lines.compactMap(\.self)
     }
 
     private static func quoted(_ text: String) -> String {
