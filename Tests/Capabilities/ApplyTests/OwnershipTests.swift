@@ -1,4 +1,5 @@
 import Explain
+import IAM
 import Identities
 import Testing
 
