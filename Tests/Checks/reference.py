@@ -82,7 +82,9 @@ def argument_row(argument: Entry) -> list[str]:
     text = " ".join(argument[part] for part in ("abstract", "discussion") if part in argument)
     if argument["kind"] == "option" and not argument["isOptional"]:
         text += " Required."
-    if argument["kind"] == "option" and argument["isRepeating"] and "repeat" not in text.lower():
+    # Some options are arrays only to refuse a second value, so the help must also speak of a list.
+    takes_list = "separated by commas" in text or "repeat" in argument.get("sectionTitle", "")
+    if argument["kind"] == "option" and argument["isRepeating"] and takes_list and "repeat" not in text.lower():
         text += " Repeatable."
     if "defaultValue" in argument:
         text += f" (default: {argument['defaultValue']})"
