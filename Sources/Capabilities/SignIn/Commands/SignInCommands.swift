@@ -80,9 +80,13 @@ struct SignInCommands: AsyncParsableCommand {
                     "Warning: no session was ended. "
                         + "If the person is signed in under another name, they still have access.")
             }
+            // Offboarding refuses a name that the provider has not verified, but takes every session name.
+            let commands = (people.isEmpty ? [person] : people).map {
+                "conclave access offboard \($0.hasPrefix("-") ? "-- " : "")\($0.asShellWord)"
+            }
             FileHandles.printToStandardError(
                 "Their grants, and any access keys that they created, keep working. "
-                    + "If they are leaving, run: conclave access offboard \(person.asShellWord)")
+                    + "If they are leaving, run: \(commands.joined(separator: ", or "))")
             if case .api = transport {
                 FileHandles.printToStandardError(
                     "Sessions in roles of other accounts remain active. To end those too, run this command on a node.")

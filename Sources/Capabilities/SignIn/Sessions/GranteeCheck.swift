@@ -94,6 +94,9 @@ package struct GranteeCheck {
         guard settings.scopes.contains("email") else {
             return "only verified addresses count, and sign-in does not ask for the scope email"
         }
+        if settings.isAuthentik {
+            return "Authentik verifies no address by default. Use a team, or a scope mapping that sets email_verified"
+        }
         // A name claim is usually set because the provider sends no verified address to name people by.
         return !knowsSessions || members.isEmpty && settings.nameClaim == nil
             ? nil

@@ -50,8 +50,16 @@ package struct SignInSettings: Codable, Equatable, Sendable {
                 "--name-claim email also takes addresses without email_verified. People must not be able to change theirs."
             )
         }
+        if isAuthentik, nameClaim == nil {
+            warnings.append(
+                "Authentik verifies no address by default, so people are named by their opaque subject. "
+                    + "Add --name-claim preferred_username, unless your scope mapping sets email_verified.")
+        }
         return warnings
     }
+
+    /// Authentik's issuers have the path `/application/o/SLUG/`.
+    var isAuthentik: Bool { issuer.split(separator: "/").dropLast().suffix(2) == ["application", "o"] }
 
     /// The issuer as grants name it, which is the same for all its spellings.
     package var issuerName: String { Issuer(url: issuer)?.name ?? issuer }
