@@ -21,7 +21,10 @@ package enum FileHandles {
         exit(1)
     }
 
-    package static func printToStandardError(_ message: String) { _ = write(message + "\n", to: STDERR_FILENO) }
+    /// Prints a message for people, wrapped if it goes to a terminal.
+    package static func printToStandardError(_ message: String) {
+        _ = write(LineWrapping.wrap(message, to: LineWrapping.errorWidth) + "\n", to: STDERR_FILENO)
+    }
 
     /// - Returns: Whether everything was written; if not, `errno` has the reason.
     package static func write(_ text: String, to descriptor: CInt = STDOUT_FILENO) -> Bool {

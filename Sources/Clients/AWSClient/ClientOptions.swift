@@ -17,6 +17,11 @@ package struct ClientOptions: ParsableArguments {
     }
 
     package func printResult(_ value: some Encodable, _ text: @autoclosure () -> String) {
+        printResult(value, verbatim: LineWrapping.wrap(text()))
+    }
+
+    /// Prints a result whose text is never wrapped, since it has a file to copy.
+    package func printResult(_ value: some Encodable, verbatim text: @autoclosure () -> String) {
         FileHandles.print(format == .json ? JSONText.line(value) : text())
     }
 }

@@ -1,3 +1,4 @@
+internal import AWSClient
 package import ArgumentParser
 internal import CommandLine
 internal import Crypto
@@ -34,10 +35,11 @@ package enum EntryPoint {
             let message = ConnectionHelp.shortening(
                 refusal ?? root.fullMessage(for: error, columns: nil), for: arguments)
             let status = root.exitCode(for: error)
-            let text =
-                status.isSuccess ? namingProgram(root, in: HelpText.completing(message, of: root)) : message
-            if !text.isEmpty {
-                _ = FileHandles.write(text + "\n", to: status.isSuccess ? STDOUT_FILENO : STDERR_FILENO)
+            if status.isSuccess {
+                let text = namingProgram(root, in: HelpText.completing(message, of: root))
+                if !text.isEmpty { _ = FileHandles.write(text + "\n") }
+            } else if !message.isEmpty {
+                FileHandles.printToStandardError(AccessDenial.rewording(message))
             }
             if status.isSuccess, let suggestion = CommandSuggestion.message(forHelp: arguments, of: root) {
                 FileHandles.printToStandardError("\n" + suggestion)

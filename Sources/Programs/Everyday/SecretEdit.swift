@@ -52,7 +52,9 @@ struct SecretEdit: AsyncParsableCommand {
                 base = conflict.current
                 draft = conflict.text(with: newValue.bytes)
             } catch {
-                try Self.offerToEditAgain(after: error, question: "Error: \(error)\nYour text is kept. Edit it again?")
+                try Self.offerToEditAgain(
+                    after: error, question: AccessDenial.rewording("Error: \(error)\nYour text is kept. Edit it again?")
+                )
                 draft = newValue.bytes
             }
         }

@@ -43,10 +43,11 @@ package struct ImportCommands: AsyncParsableCommand {
         @OptionGroup(title: "The cluster, and who writes to it") var identity: IdentityOptions
 
         func importAll(_ source: some ImportSource, runAdvice: RunAdvice? = nil) async throws {
-            var importer = SecretImporter(into: try makeClusterClient(), isDryRun: dryRun, overwrites: overwrite)
+            let client = try makeClusterClient()
+            var importer = SecretImporter(into: client, isDryRun: dryRun, overwrites: overwrite)
             var source = source
             source.setDestination(for: importer.cluster)
-            try await runAndReport(isParameterImport: false, runAdvice: runAdvice) {
+            try await runAndReport(to: client, isParameterImport: false, runAdvice: runAdvice) {
                 guard let item = try await source.next() else { return nil }
                 var entry = try await importer.importItem(item)
                 if entry.result != .refused, !item.skipped.isEmpty { entry.skipped = item.skipped }
@@ -55,10 +56,11 @@ package struct ImportCommands: AsyncParsableCommand {
         }
 
         func importAll(parameters source: ParameterSource) async throws {
+            let client = try makeClusterClient()
             var importer = ParameterImporter(
-                cluster: try makeClusterClient(), isDryRun: dryRun, overwrites: overwrite)
+                cluster: client, isDryRun: dryRun, overwrites: overwrite)
             var source = source
-            try await runAndReport(isParameterImport: true) {
+            try await runAndReport(to: client, isParameterImport: true) {
                 guard let item = try await source.next() else { return nil }
                 var entry = try await importer.importItem(item.parameter, named: item.name)
                 if entry.result != .refused { entry.skipped = item.skippedKey.map { [$0] } }
@@ -72,7 +74,8 @@ package struct ImportCommands: AsyncParsableCommand {
 
         /// - Parameter importNext: Imports one item; returns nil when none is left.
         private func runAndReport(
-            isParameterImport: Bool, runAdvice: RunAdvice? = nil, _ importNext: () async throws -> ImportReport.Entry?
+            to client: APIClient, isParameterImport: Bool, runAdvice: RunAdvice? = nil,
+            _ importNext: () async throws -> ImportReport.Entry?
         )
             async throws
         {
@@ -86,7 +89,7 @@ package struct ImportCommands: AsyncParsableCommand {
                     progress.update("\(progressLabel): \(report.entries.count) done")
                 }
             } catch {
-                if !report.entries.isEmpty { show(report) }
+                if !report.entries.isEmpty { await show(report, of: client) }
                 throw error
             }
             let hasRefusals = report.entries.contains { $0.result == .refused }
@@ -94,7 +97,7 @@ package struct ImportCommands: AsyncParsableCommand {
             if report.entries.contains(where: { $0.result != .refused }) { report.runAdvice = runAdvice }
             report.runAdvice?.storedValuesDiffer = isDifferent
             report.runAdvice?.hasRefusals = hasRefusals
-            show(report)
+            await show(report, of: client)
             if let project = report.runAdvice?.project, project.isChanged {
                 if !dryRun { try project.write() }
                 FileHandles.printToStandardError(
@@ -104,8 +107,9 @@ package struct ImportCommands: AsyncParsableCommand {
             if !report.isInSync { throw ExitCode.failure }
         }
 
-        private func show(_ report: ImportReport) {
-            FileHandles.print(format == .json ? JSONText.line(report) : report.text)
+        private func show(_ report: ImportReport, of client: APIClient) async {
+            if format == .json { return FileHandles.print(JSONText.line(report)) }
+            FileHandles.print(report.lines + (await report.denialText(source: client, target: client)) + report.summary)
         }
     }
 

@@ -1,3 +1,4 @@
+package import AWSClient
 internal import CommandLine
 
 /// The result of an import or a copy for each secret or parameter. Contains names and reasons, never values.
@@ -56,16 +57,24 @@ package struct ImportReport: Encodable {
 
     var isInSync: Bool { entries.allSatisfy(\.result.isInSync) }
 
-    var text: String {
-        entries.map { line(for: $0, skippedPrefix: "not copied: ") }.joined() + summary
+    var lines: String { entries.map { line(for: $0, skippedPrefix: "not copied: ") }.joined() }
+
+    /// Explains the entries for which access is denied, once for all that have the same cause.
+    package func denialText(source: APIClient, target: APIClient) async -> String {
+        let denials = entries.compactMap { $0.reason.flatMap(AccessDenial.init) }
+        let summaries =
+            await source.summaries(of: denials.filter { !$0.isForTarget })
+            + target.summaries(of: denials.filter(\.isForTarget))
+        return LineWrapping.wrap(summaries.map { $0 + "\n" }.joined())
     }
 
     /// - Parameter skippedPrefix: The words before the list of what the copy lacks.
     package func line(for entry: Entry, skippedPrefix: String) -> String {
         let result = (dryRun ? entry.result.verb.map { "would " + $0 } : nil) ?? entry.result.rawValue
-        let notes = [entry.reason, entry.skipped.map { skippedPrefix + $0.joined(separator: ", ") }].compactMap { $0 }
+        let reason = entry.reason.map { AccessDenial($0) == nil ? $0 : "access denied" }
+        let notes = [reason, entry.skipped.map { skippedPrefix + $0.joined(separator: ", ") }].compactMap { $0 }
         let text = entry.name + (notes.isEmpty ? "" : ": " + notes.joined(separator: "; "))
-        return result.padded(to: dryRun ? 16 : 12) + text.asOneLine + "\n"
+        return LineWrapping.wrap(text.asOneLine, after: result.padded(to: dryRun ? 16 : 12)) + "\n"
     }
 
     package var summary: String {

@@ -53,10 +53,11 @@ struct OwnAccessReport: Encodable {
         }
         let hint = "To ask for an approval: conclave access request NAME --reason TEXT"
         let lines = notes + (grants.contains { $0.approvers != nil } ? [hint] : [])
-        return "Teams:    \(teams.isEmpty ? "none" : teams.joined(separator: ", ").asOneLine)\n"
+        let teamList = teams.isEmpty ? "none" : teams.joined(separator: ", ").asOneLine
+        return "\(LineWrapping.wrap(teamList, after: "Teams:    "))\n"
             + (rows.isEmpty
                 ? "Grants:   none in this session\n"
                 : "\n" + TextTable.text(["WHAT", "RIGHT", "THROUGH", "UNTIL", "APPROVAL"], rows))
-            + lines.map { $0.asOneLine + "\n" }.joined()
+            + lines.map { LineWrapping.wrap($0.asOneLine) + "\n" }.joined()
     }
 }

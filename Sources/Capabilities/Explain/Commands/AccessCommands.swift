@@ -63,7 +63,8 @@ struct AccessCommands: AsyncParsableCommand {
             let query = ExplainAccess(
                 principal: principal, action: action, resource: resource, context: try Self.context(facts))
             let answer = try await options.connect().explain(query)
-            FileHandles.print(options.format == .json ? JSONText.line(answer) : AccessReport(answer).text)
+            FileHandles.print(
+                options.format == .json ? JSONText.line(answer) : LineWrapping.wrap(AccessReport(answer).text))
         }
 
         private func explainRefusals() async throws {
@@ -80,7 +81,7 @@ struct AccessCommands: AsyncParsableCommand {
             let text =
                 refusals.isEmpty
                 ? "The audit trail has no such refusal.\n" : refusals.map(\.text).joined(separator: "\n")
-            FileHandles.print(options.format == .json ? JSONText.line(["refusals": refusals]) : text)
+            FileHandles.print(options.format == .json ? JSONText.line(["refusals": refusals]) : LineWrapping.wrap(text))
             try reader.throwIfIncomplete()
         }
 

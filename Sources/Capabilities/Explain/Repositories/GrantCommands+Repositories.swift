@@ -41,7 +41,7 @@ extension AccessCommands.Grant {
 
             \(result.job)
             """
-        options.printResult(result, (changes + [summary]).joined(separator: "\n"))
+        options.printResult(result, verbatim: (changes + [summary]).joined(separator: "\n"))
         for warning in result.warnings { FileHandles.printToStandardError("Warning: \(warning.asOneLine)") }
         await role.client.warnIfNothingMatches(grant.pattern)
     }

@@ -29,7 +29,7 @@ extension AccessCommands {
                 result.principals += page.principals
                 result.nextToken = page.nextToken
             }
-            FileHandles.print(options.format == .json ? JSONText.line(result) : result.text)
+            FileHandles.print(options.format == .json ? JSONText.line(result) : LineWrapping.wrap(result.text))
         }
     }
 }

@@ -1,3 +1,4 @@
+internal import AWSClient
 internal import ArgumentParser
 internal import CommandLine
 internal import Crypto
@@ -46,7 +47,7 @@ struct FindValueCommand: ParsableCommand {
                 : try ValueInput.read(STDIN_FILENO, named: "standard input")
             result = try Self.search(for: value, on: AdminClient(directory: directory))
         } catch {
-            FileHandles.printToStandardError("Error: \(error)")
+            FileHandles.printError(error)
             throw Self.failed
         }
         FileHandles.print(node.format == .json ? JSONText.line(result) : Self.text(of: result))

@@ -1,3 +1,4 @@
+internal import AWSClient
 package import ArgumentParser
 internal import CommandLine
 internal import Operator
@@ -53,13 +54,14 @@ package struct OffboardCommand: AsyncParsableCommand {
         } catch {
             report.failures.append("Cannot list what the person knows: \(error)")
         }
-        FileHandles.print(options.format == .json ? JSONText.line(report) : report.text(isRotating: rotate))
+        FileHandles.print(
+            options.format == .json ? JSONText.line(report) : LineWrapping.wrap(report.text(isRotating: rotate)))
         for file in Set(report.access.grants.flatMap { $0.managedBy ?? [] }).sorted() {
             FileHandles.printToStandardError(
                 "Warning: 'conclave apply' restores their grants until you change the file '\(file.asOneLine)'.")
         }
         for warning in report.exposure?.warnings ?? [] { FileHandles.printToStandardError("Warning: \(warning)") }
-        for failure in report.failures { FileHandles.printToStandardError("Error: \(failure)") }
+        for failure in report.failures { FileHandles.printToStandardError(AccessDenial.rewording("Error: \(failure)")) }
         if !report.failures.isEmpty { throw ExitCode.failure }
         guard let exposure = report.exposure else { return }
         if exposure.isIncomplete || exposure.values.contains(where: { $0.state == .notCompared }) { throw ExitCode(2) }

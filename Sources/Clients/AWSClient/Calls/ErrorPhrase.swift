@@ -11,6 +11,24 @@ package enum ErrorPhrase: String {
     case policyDenial = "perform:"
     case sessionPolicy = " session policy"
     case removesProtection = "(conclave:RemovesProtection)"
+    // The parts of an access-denied error, which ``AccessDenial`` rewords.
+    case refusedByCluster = "the cluster refuses: "
+    case targetRefused = "is refused by the cluster: "
+    case cannotRead = "cannot read "
+    case notAuthorized = " is not authorized to perform: "
+    case tokenNotAuthorized = "Not authorized to perform "
+    case onResource = " on resource: "
+    case explicitDeny = "with an explicit deny"
+    case permissionsBoundary = "permissions boundary"
+    case keyNotAllowed = "Access to KMS is not allowed"
+    case kmsSuffix = " (Service: AWSKMS"
+    case requestOffer = ". You can request access: "
+    case requestEnd = " --reason TEXT"
 
     package func occurs(in message: String?) -> Bool { message?.contains(rawValue) == true }
+
+    /// Returns the text on both sides of the phrase's first occurrence.
+    func split(_ message: String) -> (before: String, after: String)? {
+        message.firstRange(of: rawValue).map { (String(message[..<$0.lowerBound]), String(message[$0.upperBound...])) }
+    }
 }

@@ -1,3 +1,4 @@
+internal import AWSClient
 package import ArgumentParser
 internal import CommandLine
 internal import Crypto
@@ -35,7 +36,7 @@ extension ClusterCommands {
             do {
                 status = try await options.connect().send(GetClusterStatus())
             } catch {
-                FileHandles.printToStandardError("Error: \(error)")
+                FileHandles.printError(error)
                 throw ExitCode(3)
             }
             if options.format == .json {

@@ -1,4 +1,5 @@
 internal import API
+internal import AWSClient
 package import ArgumentParser
 internal import CommandLine
 internal import Node
@@ -47,7 +48,7 @@ package struct StatusCommand: AsyncParsableCommand {
             }
             return report
         } catch {
-            FileHandles.printToStandardError("Error: \(error)")
+            FileHandles.printError(error)
             throw ExitCode(3)
         }
     }

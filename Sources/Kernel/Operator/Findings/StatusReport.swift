@@ -75,13 +75,14 @@ package struct StatusReport: Codable, Sendable {
             let leader = cluster.leader.map { "node \($0) leads" } ?? "no node leads"
             let nodes = cluster.nodes == 1 ? "node answers" : "nodes answer"
             text +=
-                "Cluster \(cluster.id), region \(cluster.region): \(cluster.nodesAnswering) of \(cluster.nodes) \(nodes), \(leader). "
+                "Cluster \(cluster.id), region \(cluster.region): \(cluster.nodesAnswering) of \(cluster.nodes) \(nodes), \(leader)."
+            text += LineWrapping.outputWidth == nil ? " " : "\n"
         }
         text +=
             needsAttention
             ? "\(attentionCountText).\n"
             : "\(notice == nil ? "Nothing is wrong" : "Nothing that you may see is wrong", .good).\n"
-        if let verification = cluster?.verification { text += "\(verification.summaryLine)\n" }
+        if let verification = cluster?.verification { text += "\(LineWrapping.wrap(verification.summaryLine))\n" }
         if let lag = cluster?.backupLag { text += "\(lag.text)\n" }
         for finding in findings {
             let since =
@@ -90,9 +91,10 @@ package struct StatusReport: Codable, Sendable {
                 } ?? ""
             text +=
                 "\n\(finding.severity.rawValue, finding.severity.colour) \(finding.code.asOneLine): \(finding.subject.asOneLine)\(since)\n"
-            text += "    \(finding.text.asOneLine)\n    Fix: \(finding.advice.asOneLine)\n"
+            text += "\(LineWrapping.wrap(finding.text.asOneLine, after: "    "))\n"
+            text += "\(LineWrapping.wrap(finding.advice.asOneLine, after: "    Fix: "))\n"
         }
-        if let notice { text += "\n\(notice)\n" }
+        if let notice { text += "\n\(LineWrapping.wrap(notice))\n" }
         return text
     }
 

@@ -56,7 +56,9 @@ struct ExportWriter {
     }
 
     static func refusal(_ cause: String, _ details: [String]) -> CommandFailure {
-        CommandFailure("nothing was written: \(cause):" + details.map { "\n  " + $0.asOneLine }.joined())
+        CommandFailure(
+            "nothing was written: \(cause)\(details.isEmpty ? "" : ":")"
+                + details.map { "\n  " + $0.asOneLine }.joined())
     }
 
     private func name(of variable: Variable) -> String { names?.variable(for: variable.name) ?? variable.name }

@@ -57,6 +57,7 @@ struct SecretCopy: AsyncParsableCommand {
                     guard !Interruption.isRequested else { throw CommandFailure("interrupted") }
                     entries = try await copier.copy(job)
                 } catch {
+                    await printDenials(in: report, from, to)
                     throw CommandFailure(
                         "\(error)\n\(index) of \(jobs.count) secrets are done. "
                             + "Run the command again to go on with \(job.target).")
@@ -67,9 +68,15 @@ struct SecretCopy: AsyncParsableCommand {
                     FileHandles.print(entries.map { report.line(for: $0, skippedPrefix: "without ") }.joined())
                 }
             }
+            await printDenials(in: report, from, to)
             let results = Set(report.entries.map(\.result))
             return results.contains(.refused) ? 2 : results.contains(.different) ? 1 : 0
         }
+    }
+
+    private func printDenials(in report: ImportReport, _ from: SecretLocation, _ to: SecretLocation) async {
+        guard options.common.format == .text else { return }
+        FileHandles.print(await report.denialText(source: from.client, target: to.client))
     }
 
     private func singleJob(_ from: SecretLocation, _ to: SecretLocation) async throws -> SecretCopier.Job {

@@ -48,7 +48,8 @@ struct SecretDiff: AsyncParsableCommand {
             let rows =
                 from.isFolder || to.isFolder
                 ? try await compareFolders(from, to) : try await compareSecrets(from, to)
-            options.common.printResult(["entries": rows], text(rows, from, to))
+            let denials = options.common.format == .text ? await denialSummaries(rows, from, to) : []
+            options.common.printResult(["entries": rows], text(rows, from, to, denials: denials))
             return rows.contains { $0.result == .unreadable } ? 2 : rows.allSatisfy { $0.result == .equal } ? 0 : 1
         }
     }
@@ -117,11 +118,18 @@ struct SecretDiff: AsyncParsableCommand {
         return row
     }
 
-    private func text(_ rows: [Row], _ from: SecretLocation, _ to: SecretLocation) -> String {
+    private func denialSummaries(_ rows: [Row], _ from: SecretLocation, _ to: SecretLocation) async -> [String] {
+        func denials(on side: Difference.Side) -> [AccessDenial] {
+            rows.filter { $0.side == side }.compactMap { $0.reason.flatMap(AccessDenial.init) }
+        }
+        return await from.client.summaries(of: denials(on: .from)) + to.client.summaries(of: denials(on: .to))
+    }
+
+    private func text(_ rows: [Row], _ from: SecretLocation, _ to: SecretLocation, denials: [String]) -> String {
         var lines: [String] = []
         for row in rows {
             let place = row.side.map { (row.result == .missing ? "not in " : "in ") + ($0 == .from ? from : to).label }
-            let notes = [place, row.reason].compactMap { $0 }
+            let notes = [place, row.reason.flatMap { AccessDenial($0) == nil ? $0 : nil }].compactMap { $0 }
             lines.append(
                 row.result.rawValue.padded(to: 12) + row.name + (row.member.map { "#" + $0 } ?? "")
                     + (notes.isEmpty ? "" : ": " + notes.joined(separator: ": ")))
@@ -131,7 +139,7 @@ struct SecretDiff: AsyncParsableCommand {
             let count = rows.count { $0.result == result }
             return count == 0 ? nil : "\(count) \(result.rawValue)"
         }
-        return (lines + [counts.joined(separator: ", ") + "."]).map { $0.asOneLine + "\n" }.joined()
+        return (lines.map(\.asOneLine) + denials + [counts.joined(separator: ", ") + "."]).map { $0 + "\n" }.joined()
     }
 }
 

@@ -102,17 +102,21 @@ struct SecretExport: AsyncParsableCommand {
         let names = try await folder.list().keys.sorted()
         guard !names.isEmpty else { throw await folder.emptyFolderError() }
         var variables: [Variable] = []
-        var denials: [String] = []
+        var failures: [String] = []
         for (index, name) in names.enumerated() {
             progress.update("Reading", done: index, of: names.count)
             switch try await folder.read(name) {
             case .value(let version): variables.append(Variable(name: name, value: version.value))
             case .missing, .deleted: Self.warn("\(folder.id + name) is left out: it has no value")
-            case .unreadable(let reason): denials.append(reason)
+            case .unreadable(let reason): failures.append(reason)
             }
         }
-        guard denials.isEmpty else { throw ExportWriter.refusal("the file would be incomplete", denials) }
-        return variables
+        if failures.isEmpty { return variables }
+        let denials = await folder.client.summaries(
+            of: failures.compactMap(AccessDenial.init), width: LineWrapping.errorWidth)
+        let others = failures.filter { AccessDenial($0) == nil }
+        let outcome = ExportWriter.refusal("the file would be incomplete", others)
+        throw CommandFailure((denials + [outcome.description]).joined(separator: "\n"))
     }
 
     private static func print(_ text: SecretBytes) throws {

@@ -121,7 +121,7 @@ struct TwoClusterOptions: ParsableArguments {
 /// Runs a command that has the exit statuses of diff(1), where 1 means a difference and 2 an error.
 func withDiffExitStatus(_ body: () async throws -> Int32) async throws {
     var status: Int32 = 2
-    do { status = try await body() } catch { FileHandles.printToStandardError("Error: \(error)") }
+    do { status = try await body() } catch { FileHandles.printError(error) }
     Interruption.exitIfRequested()
     if status != 0 { throw ExitCode(status) }
 }

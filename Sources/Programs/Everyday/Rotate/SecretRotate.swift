@@ -80,7 +80,7 @@ struct SecretRotate: AsyncParsableCommand {
                 Interruption.isRequested
             }
         } catch {
-            FileHandles.printToStandardError("Error: \(metadata.name) is not rotated: \(error)")
+            FileHandles.printToStandardError(AccessDenial.rewording("Error: \(metadata.name) is not rotated: \(error)"))
             Interruption.exitIfRequested()
             throw ExitCode.failure
         }

@@ -1,3 +1,4 @@
+internal import AWSClient
 internal import ArgumentParser
 internal import CommandLine
 internal import Encodings
@@ -51,7 +52,7 @@ struct StandbyCheckCommand: AsyncParsableCommand {
             }
             return answer
         } catch {
-            FileHandles.printToStandardError("Error: \(error)")
+            FileHandles.printError(error)
             throw ExitCode(3)
         }
     }
