@@ -24,7 +24,7 @@ struct ApplyClient {
         let signingKey: String
     }
 
-    private static let searchedPatternCountMax = 10
+    private static let searchedPatternCountMax = 100
 
     private let transport: QueryTransport
     /// The account whose grants a node changes; nil if there are several, and none was chosen.
@@ -75,16 +75,32 @@ struct ApplyClient {
         return Outcome()
     }
 
-    /// Looks for typos in the first new patterns, each of which costs a search. Only the API offers that search.
+    /// Looks for typos in the first new patterns, each of which costs a search. A caller who may not search, or a node
+    /// of release 0.11.0, gives no warning.
     func warnOfUnmatchedPatterns(in plan: Plan) async {
-        guard case .api(let client) = transport else { return }
         var seen: Set<String> = []
-        for case .grant(let change) in plan.steps where change.old == nil && seen.count < Self.searchedPatternCountMax {
-            guard let grant = change.item, grant.right != .admin, seen.insert(grant.pattern).inserted,
-                let pattern = try? SecretPattern(grant.pattern)
+        var failedKinds: Set<Bool> = []
+        for case .grant(let change) in plan.steps where change.old == nil {
+            guard let grant = change.item, grant.right != .admin, let pattern = try? SecretPattern(grant.pattern),
+                !failedKinds.contains(pattern.isForParameters), seen.insert(grant.pattern).inserted
             else { continue }
-            await client.warnIfNothingMatches(pattern)
+            guard seen.count <= Self.searchedPatternCountMax else {
+                return FileHandles.printToStandardError(
+                    "Warning: only the first \(Self.searchedPatternCountMax) new patterns were checked for typos.")
+            }
+            do {
+                if let text = try await warning(about: pattern) { FileHandles.printToStandardError("Warning: \(text)") }
+            } catch { failedKinds.insert(pattern.isForParameters) }
         }
+    }
+
+    private func warning(about pattern: SecretPattern) async throws -> String? {
+        if case .api(let client) = transport {
+            return try await PatternCheck(pattern, isGranted: false).warning(asking: client)
+        }
+        guard let account else { return nil }
+        let answer = try node().sendRequest(ApplyRequest.checkPattern(account: account, pattern: pattern.text))
+        return try JSONText.value(ApplyRequest.PatternVerdict.self, from: answer).warning
     }
 
     private func perform(_ change: Change<ReceiverSettings>, _ secrets: FileSecrets) throws -> Outcome {

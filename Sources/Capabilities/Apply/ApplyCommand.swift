@@ -1,3 +1,4 @@
+internal import AWSClient
 internal import ArgumentParser
 internal import CommandLine
 internal import Operator
@@ -73,7 +74,7 @@ struct ApplyCommand: AsyncParsableCommand {
             guard let file else { return try await printExport() }
             hasDifferences = try await apply(file == "-" ? "/dev/stdin" : file)
         } catch {
-            FileHandles.printToStandardError("Error: \(error)")
+            FileHandles.printError(error)
             throw ExitCode(2)
         }
         if hasDifferences, confirmation.isDryRun { throw ExitCode(1) }
@@ -119,6 +120,7 @@ struct ApplyCommand: AsyncParsableCommand {
         defer { if options.format == .json { FileHandles.print(JSONText.line(report)) } }
         printText(plan.text)
         warn(remarks.warnings + (confirmation.isDryRun ? remarks.blockers : []), &report)
+        await client.warnOfUnmatchedPatterns(in: plan)
         guard !confirmation.isDryRun else { return plan.hasDifferences }
 
         if !plan.steps.isEmpty {
@@ -178,7 +180,6 @@ struct ApplyCommand: AsyncParsableCommand {
         }
         progress.end()
         printText("Applied.\n")
-        await client.warnOfUnmatchedPatterns(in: plan)
         for case .signIn(let change) in plan.steps {
             guard let url = change.item?.settings.redirectURL else { continue }
             printText("Register the redirect URL \(url) at the provider, and run: conclave sign-in check\n")

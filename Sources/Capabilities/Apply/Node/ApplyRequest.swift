@@ -1,6 +1,7 @@
 internal import CommandLine
 internal import API
 internal import AuditRecords
+internal import Explain
 internal import IAM
 internal import Identities
 internal import Notifications
@@ -13,11 +14,14 @@ internal import State
 /// The requests that `conclave apply` sends to a running node, besides those of the single commands.
 enum ApplyRequest: AdminRequest {
     enum ItemKind: String, Codable { case provider, receiver }
+    struct PatternVerdict: Codable { let warning: String? }
 
     /// The response is a ``NodeState``.
     case describe
     /// The response is a ``GrantPlan``.
     case planGrants(account: String, GrantQuery, after: GrantQuery.NodeChanges)
+    /// The response is a ``PatternVerdict``.
+    case checkPattern(account: String, pattern: String)
     case changeGrant(account: String, Change<DeclaredGrant>)
     /// - Parameter name: A provider's issuer, or a receiver's name.
     case setManagedBy([String], ItemKind, name: String)
@@ -28,7 +32,7 @@ enum ApplyRequest: AdminRequest {
     var auditFields: AuditFields? {
         var fields: AuditFields
         switch self {
-        case .describe: return nil
+        case .describe, .checkPattern: return nil
         case .planGrants(let account, _, _):
             fields = AuditFields(.read, operation: PlanAccessGrants.name)
             fields.add(.account, account)
@@ -52,6 +56,10 @@ enum ApplyRequest: AdminRequest {
             let id = try Self.accountID(account)
             return AdminHandler.Response(
                 json: try await runBlocking { try query.answer(in: id, services, after: nodeChanges, call: nil) })
+        case .checkPattern(let account, let pattern):
+            let check = PatternCheck(try SecretPattern(pattern), isGranted: false)
+            let warning = try await check.warning(in: try Self.accountID(account), of: node.store)
+            return AdminHandler.Response(json: PatternVerdict(warning: warning))
         case .changeGrant(let account, let change):
             try await Self.apply(change, in: try Self.accountID(account), services)
         case .setManagedBy(let files, let kind, let name):

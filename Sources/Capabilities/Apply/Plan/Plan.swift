@@ -42,7 +42,7 @@ struct Plan {
 
     var text: String {
         func line(_ word: String, _ text: String) -> String {
-            word + String(repeating: " ", count: 9 - word.count) + text.asOneLine + "\n"
+            LineWrapping.wrap(text.asOneLine, after: word + String(repeating: " ", count: 9 - word.count)) + "\n"
         }
         var text = ""
         for summary in steps.map(\.summary) {

@@ -1,11 +1,11 @@
-package import AWSClient
+internal import AWSClient
 internal import AccessRequestClient
 internal import AccessRequests
 internal import ArgumentParser
 internal import CommandLine
 internal import HTTPClient
 internal import IAM
-package import Identities
+internal import Identities
 internal import JSON
 
 extension AccessCommands.Grant {
@@ -225,32 +225,5 @@ struct GrantRow: Encodable {
             approvalText.map { " after approval \($0)" },
         ]
         return "the \(kind) \(name) can \(action)" + terms.compactMap(\.self).joined()
-    }
-}
-
-extension APIClient {
-    /// Warns about a pattern that is probably mistyped. Says nothing if the search fails or does not finish.
-    package func warnIfNothingMatches(_ pattern: SecretPattern) async {
-        guard !pattern.hasVariables else { return }
-        let (operation, member, kind, scheme) =
-            pattern.isForParameters
-            ? ("SearchParameters", "Parameters", "parameter", "ssm:") : ("SearchSecrets", "SecretList", "secret", "")
-        var token: String?
-        var isFolder = false
-        for _ in 0..<20 {
-            guard let page = try? await callConclave(operation, ["Prefix": pattern.prefix, "NextToken": token]) else {
-                return
-            }
-            for name in page.list(member).compactMap({ $0["Name"]?.text }) {
-                let fullName = scheme + (pattern.isForParameters && !name.hasPrefix("/") ? "/" : "") + name
-                if pattern.matches(fullName) { return }
-                isFolder = isFolder || fullName.hasPrefix(pattern.text + "/")
-            }
-            token = page["NextToken"]?.text
-            guard token == nil || isFolder else { continue }
-            let advice = isFolder ? " For that folder, revoke this grant and use '\(pattern.text)/*'." : ""
-            return FileHandles.printToStandardError(
-                "Warning: '\(pattern.text)' matches no \(kind) that you can see.\(advice)")
-        }
     }
 }
