@@ -11,21 +11,26 @@ enum PlainSettings {
     /// `TOKEN_TTL` is the name of a duration, and not of a token.
     private static let durations = Vocabulary("ttl timeout lifetime interval delay ms seconds minutes hours days")
     private static let hosts = Vocabulary("host hostname pghost domain")
+    /// Under other names, `scott/tiger` and `admin:1234` may be logins.
+    private static let paths = Vocabulary("dir directory path prefix tz timezone")
+    private static let addresses = Vocabulary("url uri origin endpoint address host hosts servers")
     private static let lastWords = Vocabulary(
         """
-        name level mode stage debug log format version locale lang language tz currency country zone
+        name level mode stage debug log format version locale lang language currency country zone
         connection channel stack store disk mailer adapter backend provider client scheme dialect
-        bucket queue namespace prefix dir directory path url uri origin from
+        bucket queue namespace domain from
         count limit max min workers threads concurrency connections retries
         """)
     /// A bare `DATABASE` may hold the database's password.
     private static let endings = Vocabulary(
         "db_database mysql_database mariadb_database postgres_database postgres_db mongo_db loglevel")
     private static let constants = Vocabulary("true false null")
+    /// A longer name or value is masked without a closer look.
     private static let byteCountMax = 255
 
     static func isCredential(_ name: String) -> Bool {
-        Array(name.utf8).withUnsafeBytes { name in
+        guard name.utf8.count <= byteCountMax else { return true }
+        return Array(name.utf8).withUnsafeBytes { name in
             let words = SettingNames.words(in: name)
             guard words.last.map(durations.contains) != true else { return false }
             return SettingNames.isCredential(name) || words.contains(where: credentials.contains)
@@ -43,10 +48,12 @@ enum PlainSettings {
             return value.trimmed.canonicalForm().withUnsafeBytes { text in
                 if durations.contains(lastWord) { return text.byte(at: 0).isDigit && hasOrdinaryWords(text) }
                 if hosts.contains(lastWord), isDomain(text) { return true }
+                if addresses.contains(lastWord), isAddress(text) { return true }
+                if paths.contains(lastWord) { return hasOrdinaryWords(text) }
                 let isKnown =
                     SettingNames.isHarmless(name, isBesidePassword: false) || SettingNames.isPublic(name)
-                    || hosts.contains(lastWord) || lastWords.contains(lastWord) || endings.hasSuffix(of: name)
-                return isKnown && (hasOrdinaryWords(text) || isAddress(text) || isEmailAddress(text))
+                    || lastWords.contains(lastWord) || endings.hasSuffix(of: name)
+                return isKnown && !text.has("/") && (hasOrdinaryWords(text) || isEmailAddress(text))
             }
         }
     }
