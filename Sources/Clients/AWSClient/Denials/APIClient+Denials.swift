@@ -6,13 +6,22 @@ extension APIClient {
     ///
     /// - Parameter width: The terminal's width; nil for a pipe.
     package func summaries(of denials: [AccessDenial], width: Int? = LineWrapping.outputWidth) async -> [String] {
+        let grants = denials.contains { $0.requestCommand != nil } ? await requestableFolders() : []
+        let denials = denials.map { denial in
+            var denial = denial
+            // A target is read before it is written, so the cluster may offer a request that allows only the read.
+            let covering = grants.filter { $0.covers(denial.name ?? "") }
+            if denial.isForTarget, !covering.isEmpty, !covering.contains(where: \.allowsWrite) {
+                denial.requestCommand = nil
+            }
+            return denial
+        }
         let groups = Dictionary(grouping: denials) { denial in
             var shared = denial
             shared.name = nil
             shared.requestCommand = denial.requestCommand.map { _ in "" }
             return shared
         }
-        let grants = denials.contains { $0.requestCommand != nil } ? await requestableFolders() : []
         return groups.values.map { group in
             let names = Set(group.compactMap(\.name)).sorted()
             return group[0].text(names: names, commands: Self.requestCommands(for: group, grants), width: width)
@@ -23,6 +32,10 @@ extension APIClient {
     private struct RequestableFolder {
         let prefix: String
         let allowsWrite: Bool
+
+        func covers(_ name: String) -> Bool {
+            name.hasPrefix(prefix) && !name.hasPrefix("arn:") && name.hasPrefix("ssm:") == prefix.hasPrefix("ssm:")
+        }
     }
 
     /// Returns none if the call fails, since the cluster's command for each name still works.
@@ -38,17 +51,13 @@ extension APIClient {
 
     /// Asks for the narrowest folder that holds all names of a grant, and for other names as the cluster has offered.
     private static func requestCommands(for group: [AccessDenial], _ grants: [RequestableFolder]) -> [String] {
-        // A target is read before it is written, so the cluster has offered only the right to read.
         let needsWrite = group[0].isForTarget
         var commands: Set<String> = []
         var namesByPrefix: [String: Set<String>] = [:]
         for denial in group {
             guard let command = denial.requestCommand else { continue }
-            if let name = denial.name, !name.hasPrefix("arn:"),
-                let grant = grants.first(where: {
-                    name.hasPrefix($0.prefix) && name.hasPrefix("ssm:") == $0.prefix.hasPrefix("ssm:")
-                        && ($0.allowsWrite || !needsWrite)
-                })
+            if let name = denial.name,
+                let grant = grants.first(where: { $0.covers(name) && ($0.allowsWrite || !needsWrite) })
             {
                 namesByPrefix[grant.prefix, default: []].insert(name)
             } else {

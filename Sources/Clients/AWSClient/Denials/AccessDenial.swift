@@ -73,10 +73,9 @@ package struct AccessDenial: Hashable, Sendable {
         self.action = action
         var rest = String(text.dropFirst(action.count))
         if let (before, after) = ErrorPhrase.onResource.split(rest), before.isEmpty {
-            // A mistyped name may have spaces.
-            let resource =
-                quotedName.flatMap { after.hasPrefix($0 + " ") ? $0 : nil }
-                ?? String(after.prefix { !" ;".contains($0) })
+            // A resource may have spaces, like IAM's "user alice".
+            let ends = [" because ", " " + ErrorPhrase.explicitDeny.rawValue, " (", ". ", "; "]
+            let resource = String(after[..<Self.firstIndex(ofAny: ends, in: after)])
             name = Self.name(ofResource: resource, quotedName: quotedName)
             rest = String(after.dropFirst(resource.count))
         }
@@ -89,9 +88,13 @@ package struct AccessDenial: Hashable, Sendable {
     }
 
     private mutating func parseCause(_ text: String) {
-        let end = [". ", "; "].compactMap { text.firstRange(of: $0)?.lowerBound }.min() ?? text.endIndex
+        let end = Self.firstIndex(ofAny: [". ", "; "], in: text)
         cause = String(text[..<end].drop { $0 == " " })
         notes = String(text[end...].dropFirst(2))
+    }
+
+    private static func firstIndex(ofAny separators: [String], in text: String) -> String.Index {
+        separators.compactMap { text.firstRange(of: $0)?.lowerBound }.min() ?? text.endIndex
     }
 
     private static func name(ofResource resource: String, quotedName: String?) -> String? {
