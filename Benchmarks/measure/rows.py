@@ -169,6 +169,8 @@ ROWS = [
         "access_tools.measure_access_tools", "", {}),
     Row("run", "'conclave run' with 50 secrets beside one, with a round trip of 150 ms", "run_start.measure_run",
         "", {"rounds": 10, "loops": LOOPS}, {"rounds": 3}),
+    Row("mask", "'conclave run --mask' at ten times the output and the values", "run_mask.measure_mask",
+        "", {"rounds": 5, "megabytes": 10, "loops": LOOPS}, {"rounds": 1, "megabytes": 1}),
     Row("soak", "growth under mixed load with verification, continuous backup and a standby", "soak.measure_soak",
         "", {"secrets": 20_000, "seconds": 1_800}, {"secrets": 2_000, "seconds": 60}),
 ]
