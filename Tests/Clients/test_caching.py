@@ -6,15 +6,21 @@ import json
 import pytest
 from aws_secretsmanager_caching import InjectKeywordedSecretString, InjectSecretString, SecretCache, SecretCacheConfig
 
+from support.grants import GrantedUser
 from support.node import new_name, new_value
 from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("secretsmanager")
 
 
+@pytest.fixture(scope="module")
+def reader(node):
+    return GrantedUser(node, "*").sm
+
+
 @pytest.fixture
-def cache(sm):
-    return SecretCache(client=sm)
+def cache(reader):
+    return SecretCache(client=reader)
 
 
 class Counted:
@@ -44,8 +50,8 @@ def test_strings_and_binaries(cache, sm, secret, name, value):
     assert cache.get_secret_binary(binary) == data
 
 
-def test_a_second_read_asks_nobody(sm, secret, name, value):
-    counted = Counted(sm)
+def test_a_second_read_asks_nobody(reader, secret, name, value):
+    counted = Counted(reader)
     cache = SecretCache(client=counted)
     assert cache.get_secret_string(name) == value
     assert counted.calls == ["describe_secret", "get_secret_value"]
@@ -61,16 +67,16 @@ def test_a_stage_can_be_asked_for(cache, sm, secret, name, value):
     assert cache.get_secret_string(name, version_stage="NEVER") is None
 
 
-def test_a_new_value_is_seen_after_the_refresh_interval(sm, secret, name, value):
-    cache = SecretCache(config=SecretCacheConfig(secret_refresh_interval=2), client=sm)
+def test_a_new_value_is_seen_after_the_refresh_interval(reader, sm, secret, name, value):
+    cache = SecretCache(config=SecretCacheConfig(secret_refresh_interval=2), client=reader)
     assert cache.get_secret_string(name) == value
     other = new_value()
     sm.put_secret_value(SecretId=name, SecretString=other)
     wait_for(lambda: cache.get_secret_string(name) == other, 30, "the cache to see the new value")
 
 
-def test_a_missing_secret_is_the_modelled_error(cache, sm):
-    with pytest.raises(sm.exceptions.ResourceNotFoundException):
+def test_a_missing_secret_is_the_modelled_error(cache, reader):
+    with pytest.raises(reader.exceptions.ResourceNotFoundException):
         cache.get_secret_string(new_name())
 
 

@@ -1,5 +1,5 @@
 """Parameter Store with the AWS CLI and Powertools, and with replayed calls of chamber, External Secrets Operator and
-the CSI provider.
+the CSI provider. The tools read under grants, with the further rights that docs/use/clients.md names.
 """
 
 from __future__ import annotations
@@ -10,6 +10,7 @@ from typing import Any
 
 import pytest
 
+from support.grants import GrantedUser, access
 from support.keys import make_key, outcome
 from support.marks import LONG
 from support.node import Node, new_value
@@ -44,10 +45,10 @@ def aws(node: Node, tmp_path: Any) -> Any:
     output or the error code.
     """
 
-    def run(words: str, *more: str) -> Any:
+    def run(words: str, *more: str, **variables: str) -> Any:
         done = subprocess.run(
             [str(AWS), "ssm", *words.split(), *more, "--output", "json", "--endpoint-url", node.endpoint],
-            env={**node.client_environment(), "HOME": str(tmp_path)},
+            env={**node.client_environment(), "HOME": str(tmp_path), **variables},
             stdin=subprocess.DEVNULL,
             capture_output=True,
             text=True,
@@ -58,16 +59,15 @@ def aws(node: Node, tmp_path: Any) -> Any:
     return run
 
 
-def test_the_aws_cli_writes_and_reads(aws):
+def test_the_aws_cli_writes_and_reads(node, aws):
     path = new_path()
     value = new_value(' with "quotes" and ünïcödé')
     assert aws(f"put-parameter --name {path}/a --type SecureString --value", value) == {
         "Version": 1,
         "Tier": "Standard",
     }
-    assert aws(f"get-parameters-by-path --path {path} --recursive --with-decryption --query Parameters[].Value") == [
-        value
-    ]
+    read = f"get-parameters-by-path --path {path} --recursive --with-decryption --query Parameters[].Value"
+    assert aws(read, **GrantedUser(node, f"ssm:{path}/*").variables) == [value]
 
 
 @LONG
@@ -116,12 +116,12 @@ def test_every_operation_works_from_the_aws_cli(node, aws):
     assert [aws(f"delete-parameter --name {name}") for _ in range(2)] == [{}, "ParameterNotFound"]
 
 
-def test_powertools_writes_and_reads_parameters(ssm):
+def test_powertools_writes_and_reads_parameters(node):
     parameters = pytest.importorskip(
         "aws_lambda_powertools.utilities.parameters", reason="Powertools needs Python 3.10"
     )
-    provider = parameters.SSMProvider(boto3_client=ssm)
     path = new_path()
+    provider = parameters.SSMProvider(boto3_client=GrantedUser(node, f"ssm:{path}/*", right="write").ssm)
     password = new_value()
     assert provider.set(f"{path}/password", password, parameter_type="SecureString")["Version"] == 1
     limits = {f"limits/{number:02d}": number for number in range(12)}
@@ -130,6 +130,7 @@ def test_powertools_writes_and_reads_parameters(ssm):
     with pytest.raises(parameters.exceptions.SetParameterError, match="ParameterAlreadyExists"):
         provider.set(f"{path}/password", "other")
 
+    provider = parameters.SSMProvider(boto3_client=GrantedUser(node, f"ssm:{path}/*").ssm)
     assert provider.get(f"{path}/password", decrypt=True) == password
     assert provider.get_multiple(path, decrypt=True) == {"password": password}
     assert provider.get_multiple(path, recursive=True, decrypt=True, force_fetch=True).keys() == {"password", *limits}
@@ -140,8 +141,11 @@ def test_powertools_writes_and_reads_parameters(ssm):
         provider.get(f"{path}/none")
 
 
-def test_chamber_call_sequence_works(node, ssm):
+def test_chamber_call_sequence_works(node):
     service = "/" + new_level()
+    writer = GrantedUser(node, f"ssm:{service}/*", right="write")
+    reader = GrantedUser(node, f"ssm:{service}/*")
+    ssm = writer.ssm
     alias = "alias/parameter_store_key"
     name = f"{service}/db_password"
 
@@ -159,12 +163,16 @@ def test_chamber_call_sequence_works(node, ssm):
     def write() -> str:
         return put(ssm, name, Type="SecureString", KeyId=alias, Description=str((read() or ("", 0))[1] + 1))
 
+    assert outcome(ssm.get_parameters, Names=["/_chamber/store-config"]) == "AccessDeniedException"
+    access(node, "grant", "--user", writer.name, "--read", "ssm:/_chamber/store-config")
     assert ssm.get_parameters(Names=["/_chamber/store-config"], WithDecryption=True)["InvalidParameters"] == [
         "/_chamber/store-config"
     ]
     assert outcome(write) == "InvalidKeyId"
     node.client(service="kms").create_alias(AliasName=alias, TargetKeyId=make_key(node))
     first = write()
+    assert outcome(read) == "AccessDeniedException"
+    writer.allow("ssm:DescribeParameters")
     second = write()
     assert read() == (second, 2)
     assert [(one["Description"], one["Value"]) for one in history(ssm, name) if one["LastModifiedUser"]] == [
@@ -173,6 +181,7 @@ def test_chamber_call_sequence_works(node, ssm):
     ]
 
     # The calls behind chamber's `tag write`, `exec` with and without a label, `list-services` and `delete`.
+    writer.allow("ssm:AddTagsToResource", arn(node, name))
     ssm.add_tags_to_resource(ResourceType="Parameter", ResourceId=name, Tags=tag_list(team="blue"))
     assert tags(ssm, name) == {"team": "blue"}
     ssm.label_parameter_version(Name=name, ParameterVersion=1, Labels=["stable"])
@@ -182,7 +191,7 @@ def test_chamber_call_sequence_works(node, ssm):
     ]:
         assert [
             one["Value"]
-            for one in all_pages(ssm, "get_parameters_by_path", Path=service + "/", WithDecryption=True, **more)
+            for one in all_pages(reader.ssm, "get_parameters_by_path", Path=service + "/", WithDecryption=True, **more)
         ] == [value]
     for start in ("/", service):
         listed = all_pages(
@@ -192,6 +201,8 @@ def test_chamber_call_sequence_works(node, ssm):
             ParameterFilters=[parameter_filter("Name", start, option="BeginsWith")],
         )
         assert name in [one["Name"] for one in listed]
+    assert outcome(ssm.delete_parameter, Name=name) == "AccessDeniedException"
+    writer.allow("ssm:DeleteParameter", arn(node, name))
     ssm.delete_parameter(Name=name)
     assert read() is None
 
@@ -213,12 +224,11 @@ def test_external_secrets_operator_call_sequence_works(node):
     ssm.add_tags_to_resource(ResourceType="Parameter", ResourceId=name, Tags=tag_list(team="blue"))
 
     # `data` reads with and without a version. `find` searches by name, falling back to DescribeParameters, and by tags.
-    assert [get(ssm, one)["Value"] for one in (name, f"{name}:1")] == [second, first]
+    reader = GrantedUser(node, f"ssm:{path}/*").ssm
+    assert [get(reader, one)["Value"] for one in (name, f"{name}:1")] == [second, first]
     by_path = {"Path": path, "Recursive": True, "WithDecryption": True}
     assert outcome(ssm.get_parameters_by_path, **by_path) == "AccessDeniedException"
-    assert [one["Value"] for one in all_pages(node.client(service="ssm"), "get_parameters_by_path", **by_path)] == [
-        second
-    ]
+    assert [one["Value"] for one in all_pages(reader, "get_parameters_by_path", **by_path)] == [second]
     for filters in ([], [parameter_filter("tag:team", "blue", option="Equals")]):
         found = all_pages(
             ssm, "describe_parameters", ParameterFilters=[*filters, parameter_filter("Path", path, option="Recursive")]
@@ -235,8 +245,9 @@ def test_answers_echo_the_requested_name_or_arn_for_the_csi_provider(node, ssm):
     for name in (flat, deep):
         put(ssm, name)
         ssm.label_parameter_version(Name=name, Labels=["live"])
+    reader = GrantedUser(node, f"ssm:/{flat}", f"ssm:{deep}").ssm
     for requested in (flat, "/" + flat, deep, arn(node, flat), arn(node, deep)):
-        found = ssm.get_parameters(Names=[requested, f"{requested}:1", f"{requested}:live"], WithDecryption=True)
+        found = reader.get_parameters(Names=[requested, f"{requested}:1", f"{requested}:live"], WithDecryption=True)
         assert len(found["Parameters"]) == 3 and all(
             requested in (one["Name"], one["ARN"]) for one in found["Parameters"]
         )

@@ -9,8 +9,9 @@ from pathlib import Path
 import pytest
 
 from support.functions import zip_archive
+from support.grants import GrantedUser, new_folder
 from support.node import new_value
-from support.parameters import all_pages, get, new_path, tags
+from support.parameters import all_pages, get, new_path, put, tags
 from support.programs import conda
 from support.regions import ARRIVES_SECONDS, AWAY
 from support.standby import standby  # noqa: F401
@@ -75,6 +76,18 @@ def test_parameters_apply_and_import_and_the_second_plan_is_empty(node, opentofu
     tofu("plan", "-detailed-exitcode", **variables)
     tofu("destroy", "-auto-approve", **variables)
     assert all_pages(ssm, "get_parameters_by_path", Path=path, Recursive=True) == []
+
+
+def test_data_sources_read_under_a_grant(node, opentofu, tmp_path):
+    folder = new_folder(node, "db")
+    put(node.client(service="ssm"), f"/{folder}/db", Type="SecureString")
+    user = GrantedUser(node, f"{folder}/*", f"ssm:/{folder}/*")
+    tofu = terraform_for(node, "reading.tf", tmp_path, opentofu, **user.variables)
+    tofu("init")
+    assert tofu("plan", folder=folder).count("Read complete") == 3
+    assert "GetResourcePolicy" in tofu("plan", status=1, folder=folder, reads_metadata="true")
+    user.allow("secretsmanager:GetResourcePolicy", user.sm.describe_secret(SecretId=f"{folder}/db")["ARN"])
+    tofu("plan", folder=folder, reads_metadata="true")
 
 
 def test_each_unsupported_resource_gets_a_clear_error(node, opentofu, tmp_path):

@@ -10,6 +10,7 @@ from pathlib import Path
 from typing import Any
 
 from support.audit import AUDITED
+from support.identities import client_with_credentials, document
 from support.keys import outcome
 from support.node import Node, new_name, new_value
 from support.operator import conclave
@@ -45,6 +46,25 @@ def new_folder(node: Node, *names: str) -> str:
     for name in names:
         client.create_secret(Name=f"{folder}/{name}", SecretString=new_value())
     return folder
+
+
+class GrantedUser:
+    """A new IAM user whose only rights are grants on these patterns."""
+
+    def __init__(self, node: Node, *patterns: str, right: str = "read") -> None:
+        self.name = new_name("user")
+        self.iam = node.client(service="iam")
+        self.iam.create_user(UserName=self.name)
+        for pattern in patterns:
+            access(node, "grant", "--user", self.name, f"--{right}", pattern)
+        key = self.iam.create_access_key(UserName=self.name)["AccessKey"]
+        self.sm = client_with_credentials(node, key)
+        self.ssm = client_with_credentials(node, key, "ssm")
+        self.variables = {"AWS_ACCESS_KEY_ID": key["AccessKeyId"], "AWS_SECRET_ACCESS_KEY": key["SecretAccessKey"]}
+
+    def allow(self, action: str, resource: str = "*") -> None:
+        policy = document(action, Resource=resource)
+        self.iam.put_user_policy(UserName=self.name, PolicyName=new_name("policy"), PolicyDocument=policy)
 
 
 class Person:

@@ -25,7 +25,9 @@ def installation() -> Path:
     return conda("terraform", "terraform-provider-aws")
 
 
-def terraform_for(node: Node, configuration: str, tmp_path: Path, opentofu: Path | None = None) -> Callable[..., str]:
+def terraform_for(
+    node: Node, configuration: str, tmp_path: Path, opentofu: Path | None = None, **credentials: str
+) -> Callable[..., str]:
     """Returns a function, called as `terraform("apply", ..., round=1)`, that runs Terraform and returns its output.
 
     The output contains no secret value. If `opentofu` is given, the OpenTofu in that folder runs instead.
@@ -41,6 +43,7 @@ def terraform_for(node: Node, configuration: str, tmp_path: Path, opentofu: Path
     (tmp_path / "work" / configuration).write_text(text)
     environment = {
         **node.client_environment(),
+        **credentials,
         "HOME": str(tmp_path),
         "AWS_REGION": node.region,
         "AWS_EC2_METADATA_DISABLED": "true",
