@@ -15,7 +15,9 @@ struct ClaimedInvocation: Sendable {
     let isDryRun: Bool
     /// What the ID of a revised pending version must begin with; nil if the cluster would not accept one.
     let revisionPrefix: String?
-    /// The versions of abandoned rotations, whose password the database may have.
+    /// Whether the secret's current version is newer than the pending one.
+    let isSecretEdited: Bool
+    /// The versions that have lost AWSPENDING, and whose password the database may have.
     let abandonedVersionIDs: [String]
     let credentials: AccessCredentials
     let claimDeadline: ContinuousClock.Instant
@@ -46,6 +48,7 @@ struct ClaimedInvocation: Sendable {
         memoryMiB = memory
         isDryRun = if case .bool(true)? = json["IsTest"] { true } else { false }
         revisionPrefix = json["RevisionPrefix"]?.text
+        isSecretEdited = json["IsEdited"] != nil
         abandonedVersionIDs = json.list("AbandonedVersionIds").compactMap(\.text)
         credentials = AccessCredentials(
             accessKeyID: keyID, secret: SecretBytes(utf8: secret), sessionToken: key["SessionToken"]?.text)

@@ -3,8 +3,8 @@ internal import FoundationEssentials
 /// The request that the runner writes to standard input.
 struct Request: Decodable {
     enum UserMode: String, Decodable { case single, alternating }
-    /// The step to run: setSecret, testSecret, or a dry run (`check`).
-    enum Action: String, Decodable { case set, test, check }
+    /// The step to run: setSecret, testSecret, a dry run (`check`), or only a `login` with AWSCURRENT.
+    enum Action: String, Decodable { case set, test, check, login }
 
     let engine: Engine
     let users: UserMode

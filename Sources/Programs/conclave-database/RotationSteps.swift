@@ -26,6 +26,7 @@ struct RotationSteps<Database: DatabaseSession> {
         case (.set, .alternating): try setOtherUserPassword()
         case (.test, _): try testPendingPassword()
         case (.check, _): try dryRun()
+        case (.login, _): try testCurrentPassword()
         }
     }
 
@@ -74,6 +75,11 @@ struct RotationSteps<Database: DatabaseSession> {
             throw Failure(.login, "the password of AWSPENDING has expired; retry the rotation to set it again")
         }
         return "The new password works."
+    }
+
+    private func testCurrentPassword() throws(Failure) -> String {
+        _ = try logIn(currentLogin, .current)
+        return "The current password works."
     }
 
     private func dryRun() throws(Failure) -> String {

@@ -105,7 +105,7 @@ final class ServerStream {
         let cause = lastIOFailure.reason
         let verifyResult = SSL_get_verify_result(tls)
         guard verifyResult != X509_V_OK else {
-            throw Failure(.connection, "\(cause). Is this the server's tls-port? \"ssl\": false does without TLS")
+            throw Failure(.connection, "\(cause). Is this the server's tls-port? \"ssl\": false turns TLS off")
         }
         throw Failure(
             .connection, "TLS: \(String(cString: X509_verify_cert_error_string(verifyResult))). \(Trust.advice)")

@@ -9,6 +9,6 @@ enum Trust {
     /// What to do about a failed TLS connection, safest first.
     static let advice: String = """
         Start the runner with the server's CA, or its self-signed certificate, as --trust-file. If the certificate \
-        does not name the host, also set "ssl": "verify-ca". As a last resort, "ssl": false does without TLS
+        does not name the host, also set "ssl": "verify-ca". As a last resort, "ssl": false turns TLS off
         """
 }

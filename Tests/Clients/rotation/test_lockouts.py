@@ -72,6 +72,10 @@ def test_lockout_is_critical_and_one_command_ends_it(own_node, database, cause):
         for _ in range(16):
             call(own_node, "TestRotation", SecretId=login.name)
             Invocation(own_node, login.function).end("refused")
+        # Another function's test says nothing about the login.
+        other = register(own_node)
+        call(own_node, "TestRotation", SecretId=login.name, FunctionName=other)
+        Invocation(own_node, other).end()
     elif cause == "unlabelled":
         version = rotation(own_node, login.name)["VersionId"]
         login.client.update_secret_version_stage(
@@ -144,3 +148,59 @@ def test_functions_of_users_keep_aws_rules_for_labels(node, database, way, is_ab
     stages = login.client.describe_secret(SecretId=login.name)["VersionIdsToStages"].values()
     assert (login.state() == "idle") == (["AWSPENDING"] not in stages) == is_abandoned
     login.client.delete_secret(SecretId=login.name)
+
+
+@LONG
+@pytest.mark.parametrize("step", ["testSecret", "finishSecret"])
+def test_password_that_was_revoked_by_hand_does_not_return(own_node, database, step):
+    login = RotatedLogin(own_node, database)
+    login.rotate_until(step)
+    revoked = login.read("AWSPENDING")
+    login.write("put", "password", new_value())
+    database.set_password(login.read())
+    with login.runner():
+        login.wait_for_state("idle")
+    assert database.accepts(login.read()) and not database.accepts(revoked)
+
+
+@LONG
+def test_another_account_does_not_get_the_pending_password(own_node, database):
+    login = RotatedLogin(own_node, database)
+    login.rotate_until("testSecret")
+    shared = database.new_user()
+    login.client.put_secret_value(SecretId=login.name, SecretString=json.dumps(shared))
+    shared["password"] = login.read("AWSPENDING")["password"]
+    with login.runner():
+        login.wait_for_state("idle")
+    assert database.accepts(login.read()) and not database.accepts(shared)
+
+
+@LONG
+def test_rollback_to_the_other_user_leaves_both_logins_working(own_node, database):
+    login = RotatedLogin(own_node, database, "alternating")
+    with login.runner():
+        login.cli("rotate", login.name, "--function", login.function)
+    in_use = login.read()
+    login.rotate_until("setSecret")
+    login.cli("rollback", login.name)
+    with login.runner():
+        assert "conclave rotation abandon" in login.cli.refusal("rotate", login.name)
+        assert database.accepts(in_use) and database.accepts(login.first)
+        assert command(own_node, "rotation", "abandon", login.name).returncode == 0
+        login.cli("rotate", login.name)
+    assert database.accepts(login.read()) and database.accepts(login.first)
+
+
+@LONG
+def test_check_finds_an_unreported_lockout_and_confirms_a_repair_by_hand(own_node, database):
+    login = RotatedLogin(own_node, database)
+    login.rotate_until("setSecret")
+    database.set_password(login.read("AWSPENDING"))
+    Invocation(own_node, login.function).end("The connection was lost.")
+    login.client.cancel_rotate_secret(SecretId=login.name)
+    with login.runner():
+        assert "applications cannot log in" in command(own_node, "rotation", "check", login.name).stderr
+        login.wait_for_finding("rotation-lockout")
+        login.write("put", "password", login.read("AWSPENDING")["password"])
+        done = command(own_node, "rotation", "check", login.name)
+    assert (done.returncode, done.stderr) == (0, "") and "LockedOut" not in rotation(own_node, login.name)

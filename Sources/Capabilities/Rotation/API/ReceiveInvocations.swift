@@ -169,8 +169,8 @@ struct InvocationAssignment: OutputStructure {
             let address = SecretAddress(
                 key: SecretKey(account: invocation.key.account, name: secret.name), suffix: secret.suffix)
             let versions = try call.store.runQuery { try StepVersions(token: token, of: address, in: $0) }
-            // An older runner would change the password, and then test it with the outdated settings.
-            if step == .setSecret, versions.isEditedBeforeSet, !input.supportsRevisions {
+            // An older runner would go on with the outdated login, and could lock applications out.
+            if versions.stepsNeedingRevision.contains(step), !input.supportsRevisions {
                 throw APIError(
                     .invalidRequest,
                     "The secret was edited during its rotation, which this runner cannot handle. Upgrade the runner, "

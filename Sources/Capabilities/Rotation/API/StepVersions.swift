@@ -10,10 +10,12 @@ struct StepVersions {
     private(set) var version: VersionID
     /// Nil unless the function may write a revision.
     private var revisionPrefix: String?
-    /// The versions of abandoned rotations, whose password the database may have.
+    /// The versions that have lost AWSPENDING, and whose password the database may have.
     private var abandonedVersions: [VersionID] = []
-    /// Whether the login was edited after the pending version was written, and before its password was set.
-    private(set) var isEditedBeforeSet = false
+    /// Whether the current version is newer than the pending one.
+    private var isEdited = false
+    /// The steps in which a runner that writes no revisions would act on a version that an edit has made doubtful.
+    private(set) var stepsNeedingRevision: [RotationStep] = []
 
     init(token: VersionID, of secret: SecretAddress, in store: StateStore) throws {
         version = token
@@ -26,17 +28,22 @@ struct StepVersions {
         version = [current, pending].compactMap { $0?.id }.first { run.owns($0, at: level) } ?? token
         let kind = try store.environment.read { txn in try store.rotations.databaseFunctionKind(of: rotation, in: txn) }
         guard kind != nil else { return }
-        abandonedVersions = rotation.abandonedRotationEvents.map(\.token)
+        abandonedVersions = rotation.abandonedRotationEvents.map(\.token) + (version == token ? [] : [token])
         guard level >= .v0_12, let current, let pending else { return }
-        let isEdited = current.createdAt > pending.createdAt
-        isEditedBeforeSet = isEdited && !rotation.hasSetPassword
-        // A version that somebody has staged by hand may differ on purpose, so the first attempt takes it as it is.
-        let isStaged = pending.createdAt < run.startedAt && !isEdited && run.failureCount == 0
+        isEdited = current.createdAt > pending.createdAt
+        if isEdited, !rotation.hasSetPassword { stepsNeedingRevision.append(.setSecret) }
+        if let tested = rotation.events.last(where: { $0.kind == .stepDone }), isEdited, current.createdAt > tested.at {
+            stepsNeedingRevision.append(.finishSecret)
+        }
+        // A version that somebody has staged by hand may differ on purpose, so only an edit revises it.
+        let isRolledBack = record.version(labelled: .previous).map { $0.createdAt > current.createdAt } == true
+        let isStaged = pending.createdAt < run.startedAt && !isEdited && !isRolledBack
         if !isStaged { revisionPrefix = PendingRevision.idPrefix(for: token.rawValue) }
     }
 
     func write(to json: inout JSONWriter) {
         json.member("RevisionPrefix", ifPresent: revisionPrefix)
+        if isEdited { json.member("IsEdited", true) }
         if !abandonedVersions.isEmpty {
             json.array("AbandonedVersionIds", abandonedVersions) { $0.string($1.rawValue) }
         }

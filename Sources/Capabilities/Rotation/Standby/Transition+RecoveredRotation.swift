@@ -11,7 +11,7 @@ extension Transition {
         guard let replicated else { return }
         let originalRotation = try store.rotations.rotation(of: record, in: txn)
         var rotation = originalRotation
-        if rotation.run?.token != record.unfinishedVersion {
+        if rotation.run?.owns(record.unfinishedVersion, at: mutation.level) == false {
             rotation.abandon("A replica had a later state of the secret.", at: mutation.at)
         }
         rotation.settings = replicated.settings

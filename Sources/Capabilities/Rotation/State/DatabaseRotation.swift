@@ -39,7 +39,7 @@ extension RotationQueries {
 
 extension Transition {
     /// Returns nil if AWS's rules apply to the rotation, as they do to all rotations before level `.v0_12`.
-    func databaseRules(for rotation: SecretRotation, in txn: borrowing WriteTransaction) throws
+    func databaseFunctionKind(for rotation: SecretRotation, in txn: borrowing WriteTransaction) throws
         -> DatabaseFunctionKind?
     {
         guard mutation.level >= .v0_12 else { return nil }
@@ -52,7 +52,7 @@ extension Transition {
         throws
     {
         guard let rotation = try store.rotations.rotation(of: record.number, in: txn), rotation.run?.isTest != true,
-            try databaseRules(for: rotation, in: txn) != nil, let index = record.index(of: formerHolder)
+            try databaseFunctionKind(for: rotation, in: txn) != nil, let index = record.index(of: formerHolder)
         else { return }
         let holder = record.version(labelled: .pending)?.id
         if rotation.run == nil, record.versions[index].labels.contains(.previous) {
@@ -68,26 +68,5 @@ extension RotationRun {
     func owns(_ version: VersionID?, at level: FeatureLevel) -> Bool {
         guard let version, level >= .v0_12 else { return version == token }
         return PendingRevision.isVersion(version.rawValue, of: token.rawValue)
-    }
-}
-
-extension SecretRotation {
-    /// Limits the failed logins of one attempt, which tries the password of each of these rotations.
-    private static let abandonedRotationsMax = 2
-
-    /// One event for each recent rotation that was abandoned although the database may have its password. Those that
-    /// have passed `setSecret` come first, and then the newest.
-    var abandonedRotationEvents: [RotationEvent] {
-        let steps = eventsSinceLastSuccess.filter { $0.kind == .stepDone && $0.token != run?.token }
-        var tokens: Set<VersionID> = []
-        let candidates = steps.filter { $0.step == .setSecret } + steps.filter { $0.step == .createSecret }
-        return Array(candidates.filter { tokens.insert($0.token).inserted }.prefix(Self.abandonedRotationsMax))
-    }
-
-    /// When `setSecret` gave the database a password that has not become current; nil if there is none.
-    var unfinishedPasswordSetAt: Timestamp? {
-        guard run?.owns(currentVersion, at: .newest) != true else { return nil }
-        return (abandonedRotationEvents + events.filter { $0.token == run?.token })
-            .filter { $0.kind == .stepDone && $0.step == .setSecret && $0.token != currentVersion }.map(\.at).min()
     }
 }

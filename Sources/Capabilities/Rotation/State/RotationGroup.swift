@@ -26,7 +26,7 @@ struct RotationGroup: RowGroup {
         /// The secret is a replica, and its primary's rotation is dormant.
         case dormantAtPrimary
         /// The database has a password that is not current, whether or not rotation is still enabled. Ordered by
-        /// ``SecretRotation/unfinishedPasswordSetAt``.
+        /// ``SecretRotation/unfinishedPasswordEvent``.
         case passwordNotCurrent
     }
 
@@ -49,7 +49,7 @@ struct RotationGroup: RowGroup {
             let account = FunctionARN(settings.function, in: store.scope)?.key.account
         else { return [:] }
         var groups: [Self: Timestamp] = [:]
-        groups[Self(kind: .passwordNotCurrent, account: account)] = rotation.unfinishedPasswordSetAt
+        groups[Self(kind: .passwordNotCurrent, account: account)] = rotation.unfinishedPasswordEvent?.at
         guard settings.isEnabled else { return groups }
         groups[Self(kind: .scheduled, account: account)] = rotation.window?.upperBound
         if rotation.window == nil {

@@ -65,7 +65,7 @@ extension SecretRotation {
 
     /// Advances the run according to the result of its invocation.
     mutating func handleResult(
-        _ result: InvocationResult, rules: DatabaseFunctionKind?, at now: Timestamp, _ level: FeatureLevel
+        _ result: InvocationResult, functionKind: DatabaseFunctionKind?, at now: Timestamp, _ level: FeatureLevel
     ) {
         invocation = nil
         guard let run, run.phase == .invoked else { return }
@@ -74,7 +74,8 @@ extension SecretRotation {
             return endRun(result.isError ? .testFailed : .testSucceeded, result.text, at: now)
         }
         if result.isError {
-            return recordFailure(result.text, isLockedOut: rules == .replacesPassword && hasSetPassword, at: now)
+            return recordFailure(
+                result.text, isLockedOut: functionKind == .replacesPassword && unfinishedPasswordEvent != nil, at: now)
         }
         // The function has logged in with the value that is about to become current.
         if run.step == .testSecret { login = nil }
@@ -90,7 +91,7 @@ extension SecretRotation {
 
     /// Updates the rotation after any change to the secret, whether or not the rotation function made it.
     mutating func handleSecretChange(
-        _ record: SecretRecord, rules: DatabaseFunctionKind?, at now: Timestamp, _ level: FeatureLevel
+        _ record: SecretRecord, functionKind: DatabaseFunctionKind?, at now: Timestamp, _ level: FeatureLevel
     ) {
         if record.deletion != nil { disable(at: now) }
         let previousVersionID = currentVersion
@@ -109,7 +110,7 @@ extension SecretRotation {
                 return
             }
             // A database function has yet to create its version, and does so from the edited value.
-            if rules != nil, !run.hasValue, pendingVersionID == nil { return }
+            if functionKind != nil, !run.hasValue, pendingVersionID == nil { return }
             if run.hasValue || pendingVersionID != nil || currentVersion != previousVersionID {
                 abandon("Somebody has written another value, or moved AWSPENDING.", at: now)
             }

@@ -117,7 +117,7 @@ extension Transition {
         guard let current = update.record.version(labelled: .current), current.createdAt > run.startedAt else {
             return false
         }
-        return try databaseRules(for: update.rotation, in: txn) != nil
+        return try databaseFunctionKind(for: update.rotation, in: txn) != nil
     }
 
     /// Adds `copy` as the AWSPENDING version, and begins a test of the rotation function on it.
@@ -152,7 +152,8 @@ extension Transition {
             guard oldRotation.invocation == key else { return }
             if oldRotation.run?.phase == .invoked { update.dropTestCopy() }
             update.rotation.handleResult(
-                result, rules: try databaseRules(for: oldRotation, in: txn), at: mutation.at, mutation.level)
+                result, functionKind: try databaseFunctionKind(for: oldRotation, in: txn), at: mutation.at,
+                mutation.level)
         }
         try save(update, replacing: record, oldRotation, in: &txn)
     }
@@ -165,7 +166,7 @@ extension Transition {
         guard try store.secrets.primaryRegion(of: record, in: txn) == nil else { return }
         var newRotation = oldRotation
         newRotation.handleSecretChange(
-            record, rules: try databaseRules(for: oldRotation, in: txn), at: mutation.at, mutation.level)
+            record, functionKind: try databaseFunctionKind(for: oldRotation, in: txn), at: mutation.at, mutation.level)
         try save(newRotation, of: record, replacing: oldRotation, in: &txn)
     }
 

@@ -55,11 +55,14 @@ final class LockoutFindings: Sendable {
     }
 
     private func cause(of rotation: SecretRotation, in txn: borrowing ReadTransaction) throws -> String {
-        guard let run = rotation.run, !run.isTest else {
-            return
-                "The rotation was abandoned. If you have repaired the login by hand, 'conclave rotation check' ends this finding."
+        let check = "If applications do log in, 'conclave rotation check' ends this finding."
+        guard rotation.unfinishedPasswordEvent?.kind != .stepFailed else {
+            return "That is not certain, since the runner stopped during setSecret. Make sure that one is running."
         }
-        guard run.phase != .paused else { return "Rotation was turned off midway, and the repair turns it on again." }
+        guard let run = rotation.run, !run.isTest else { return "The rotation was abandoned. \(check)" }
+        guard run.phase != .paused else {
+            return "Rotation was turned off midway, and the repair turns it on again. \(check)"
+        }
         guard let failure = rotation.events.last(where: { $0.kind == .stepFailed && $0.token == run.token }) else {
             return "No runner has completed \(run.step), so make sure that one is running."
         }
@@ -106,12 +109,12 @@ extension RotationQueries {
 
     /// Whether a rotation has replaced the database's only password, and has not made the new one current in time.
     func isLockedOut(_ rotation: SecretRotation, at now: Timestamp, in txn: borrowing ReadTransaction) throws -> Bool {
-        guard let since = rotation.unfinishedPasswordSetAt else { return false }
-        let isGoingWell = rotation.run.map { run in
+        guard let since = rotation.unfinishedPasswordEvent?.at else { return false }
+        let isProgressing = rotation.run.map { run in
             !run.isTest && run.isAttemptInProgress && run.startedAt <= since
                 && !rotation.events.contains { $0.kind == .stepFailed && $0.at >= since }
         }
-        if isGoingWell == true, now < since.adding(milliseconds: Self.lockoutGraceMilliseconds) { return false }
+        if isProgressing == true, now < since.adding(milliseconds: Self.lockoutGraceMilliseconds) { return false }
         return try databaseFunctionKind(of: rotation, in: txn) == .replacesPassword
     }
 }

@@ -67,7 +67,7 @@ struct LoginAdvice {
             return "'\(name)' is a database URL, and only a login can rotate. To make one:\n"
                 + steps(
                     login, parts: "the URL's parts, with %-escapes decoded,", template: "\(scheme)://\(url)",
-                    ", and append the rest of your URL, such as its options")
+                    "\n   Append the rest of your URL, such as its options.")
         case .password:
             return "'\(name)' seems to be a password alone, so a rotation could not tell its server. "
                 + "For PostgreSQL, MySQL, MariaDB, Valkey or Redis, make a login:\n"
@@ -93,17 +93,23 @@ struct LoginAdvice {
     }
 
     private func steps(_ login: String, parts: String, template: String, _ addition: String) -> String {
-        """
-        1. Write \(parts) into login.json. Store it, and delete the file:
-             \(sampleLogin)
-             conclave secret set \(login) --file login.json
-        2. Add this to .conclave.yaml\(addition):
-             env:
-               \(variable): "\(template)"
-        3. Start the application again with 'conclave run --restart'. Then run:
-             conclave secret delete \(name)
-             conclave secret rotate \(login) --every 30d
-        """
+        let alternative =
+            engine.hasDatabases
+            ? "With one user, logins fail until the application has restarted. To avoid that, store"
+            : "Unless this user may run ACL SETUSER, store"
+        return """
+            1. Write \(parts) into login.json. Store it, and delete the file:
+                 \(sampleLogin)
+                 conclave secret set \(login) --file login.json
+            2. In .conclave.yaml, add this line under 'env:' of the environment that reads this secret.\(addition)
+                 \(variable): "\(template)"
+            3. Start the application again with 'conclave run --restart'. Then delete the old value:
+                 conclave secret delete \(name)
+            4. \(alternative)
+               an administrator's login in another folder, and name it as "masterarn" in \(login).
+            5. Rotate:
+                 conclave secret rotate \(login) --every 30d
+            """
     }
 
     private static func content(of value: SecretBytes, isNamedLikePassword: Bool) -> Content {

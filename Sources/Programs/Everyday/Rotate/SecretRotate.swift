@@ -70,6 +70,8 @@ struct SecretRotate: AsyncParsableCommand {
         // Without a runner the rotation is still queued, but not waited for a second time.
         if let function, try await checkLogin(of: metadata, with: function, timeoutSeconds, client.client) == .timedOut
         {
+            FileHandles.printToStandardError(
+                "Warning: no runner has checked the login, so the rotation is queued unchecked.")
             timeoutSeconds = 1
         }
         let waiter = try await RotationWaiter(secret: secret, client: client.client)

@@ -2,7 +2,7 @@ internal import Crypto
 internal import JSON
 
 /// Rotates a database user's password. This type handles the secrets; ``DatabaseHelper`` talks to the database.
-struct DatabaseStrategy: RotationStrategy {
+struct DatabaseStrategy: LoginStrategy {
     enum Engine: String { case postgresql, mysql }
     enum UserMode: String { case single, alternating }
 
@@ -15,42 +15,30 @@ struct DatabaseStrategy: RotationStrategy {
     var alternatesUsers: Bool { userMode == .alternating }
 
     func newValue(for secret: RotatingSecret) async throws -> SecretBytes {
-        try await revisedValue(of: SecretObject(), for: secret).text
-    }
-
-    /// Keeps the pending password, which the database may have, unless that is the current one.
-    func revisedValue(of pending: SecretObject, for secret: RotatingSecret) async throws -> SecretObject {
         var value = try await secret.currentValue()
+        // Validate first: a pending value cannot be changed later, so it must not inherit a missing field.
         for name in ["host", "username", "password"] + (userMode == .alternating ? ["masterarn"] : [])
         where value.secret(name) == nil {
             throw Self.missingField(name)
         }
-        if let password = pending.password(differingFrom: value) {
-            value.set("password", .secret(password))
-            // After a rollback, both versions name the same user, whose password this rotation may have replaced.
-            if namesSameAlternatingUser(pending, value), try await logsIn(value, secret) { return value }
-        } else {
-            let password =
-                Self.isRedshift(value) ? try await Self.redshiftPassword(for: secret) : try await secret.newPassword()
-            value.set("password", .secret(password))
-        }
         if userMode == .alternating {
             value.set("username", .string(try alternateUser(than: value, secret.invocation)))
         }
-        return value
+        value.set(
+            "password",
+            .secret(
+                Self.isRedshift(value) ? try await Self.redshiftPassword(for: secret) : try await secret.newPassword()))
+        return value.text
     }
 
-    private func namesSameAlternatingUser(_ pending: SecretObject, _ current: SecretObject) -> Bool {
-        userMode == .alternating && pending.string("username") == current.string("username")
+    func pendingUser(for current: SecretObject, _ invocation: ClaimedInvocation) throws -> String? {
+        alternatesUsers ? try alternateUser(than: current, invocation) : current.string("username")
     }
 
-    /// - Throws: Unless the server has either accepted or refused the login.
-    private func logsIn(_ login: SecretObject, _ secret: RotatingSecret) async throws -> Bool {
-        do {
-            _ = try await helper.send(
-                request("test", .single, current: login, pending: login).text, for: secret.invocation)
-            return true
-        } catch let failure as FunctionFailure where failure.isWrongPassword { return false }
+    func testCurrent(_ secret: RotatingSecret) async throws {
+        let current = try await secret.currentValue()
+        _ = try await helper.send(
+            request("login", .single, current: current, pending: current).text, for: secret.invocation)
     }
 
     private func request(_ action: String, _ users: UserMode, current: SecretObject, pending: SecretObject)
@@ -120,8 +108,10 @@ struct DatabaseStrategy: RotationStrategy {
         guard let pending = pendingBytes.flatMap(SecretObject.init) ?? (isDryRun ? current : nil) else {
             throw FunctionFailure.configuration("The secret's pending version does not hold a JSON object.")
         }
-        if action != "check", secret.invocation.revisionPrefix != nil, namesSameAlternatingUser(pending, current) {
-            // `revisedValue` has found that the current user has the pending password, so nothing is left to set.
+        if action != "check", secret.invocation.revisionPrefix != nil, alternatesUsers,
+            pending.string("username") == current.string("username")
+        {
+            // The users are swapped and AWSCURRENT is refused, so only a password that is set already can help.
             return try await helper.send(
                 request("test", .single, current: current, pending: pending).text, for: secret.invocation)
         }

@@ -3,15 +3,6 @@ internal import Crypto
 internal import HTTPClient
 internal import JSON
 
-extension SecretObject {
-    /// Returns this login's password, unless it has none or `other` has the same.
-    func password(differingFrom other: SecretObject) -> SecretBytes? {
-        guard let password = secret("password") else { return nil }
-        guard let otherPassword = other.secret("password") else { return password }
-        return isEqualInConstantTime(password.bytes, otherPassword.bytes) ? nil : password
-    }
-}
-
 extension RotatingSecret {
     /// Maps the environment variables of AWS's rotation templates to GetRandomPassword parameters.
     private static let passwordFlags: [(variable: String, member: StaticString)] = [

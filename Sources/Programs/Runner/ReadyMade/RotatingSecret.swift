@@ -6,8 +6,6 @@ internal import JSON
 /// The target-specific part of a built-in rotation function. Each returned string describes what was done.
 protocol RotationStrategy: Sendable {
     func newValue(for secret: RotatingSecret) async throws -> SecretBytes
-    /// Returns what the pending value should be, given the secret's current value, which may have been edited since.
-    func revisedValue(of pending: SecretObject, for secret: RotatingSecret) async throws -> SecretObject
     /// The setSecret step: makes the target accept the pending value.
     func set(_ secret: RotatingSecret) async throws -> String
     /// The testSecret step: checks that the target accepts the pending value.
@@ -21,8 +19,6 @@ protocol RotationStrategy: Sendable {
 
 extension RotationStrategy {
     var alternatesUsers: Bool { false }
-
-    func revisedValue(of pending: SecretObject, for secret: RotatingSecret) -> SecretObject { pending }
 }
 
 /// The secret named in a rotation event, and the four rotation steps on its versions. Every step is idempotent.
@@ -64,6 +60,10 @@ struct RotatingSecret: Sendable {
         } else {
             try await secrets.currentObject(of: secretID, called: "The secret")
         }
+    }
+
+    func currentBytes() async throws -> SecretBytes {
+        try await secrets.currentValue(of: secretID, called: "The secret")
     }
 
     func pendingValue() async throws -> SecretBytes? {
@@ -143,13 +143,19 @@ struct RotatingSecret: Sendable {
         if let prefix = invocation.revisionPrefix, let value = try await revision(by: strategy) {
             secret.versionID = prefix + UUID().uuidString.lowercased()
             try await secret.putPending(value)
+            // The revision catches up on the steps that are done already.
+            if step == .testSecret || step == .finishSecret { _ = try await strategy.set(secret) }
         }
         switch step {
         case .createSecret: return try await secret.createPendingVersion(strategy)
         case .setSecret: return try await strategy.set(secret)
         case .testSecret: return try await strategy.test(secret)
         case .finishSecret:
-            if secret.versionID != versionID { _ = try await strategy.test(secret) }
+            if secret.versionID != versionID {
+                _ = try await strategy.test(secret)
+            } else if invocation.revisionPrefix != nil {
+                try await checkNotRevoked(strategy)
+            }
             // The labels were read before the values, so this fails if a later edit would be lost.
             return try await secret.finish(replacing: versionIDs["AWSCURRENT"])
         }
@@ -157,11 +163,13 @@ struct RotatingSecret: Sendable {
 
     /// Returns the value that must replace the pending one, because the secret was edited during its rotation.
     private func revision(by strategy: any RotationStrategy) async throws -> SecretBytes? {
-        guard invocation.revisionPrefix != nil, let pending = try await pendingValue().flatMap(SecretObject.init) else {
-            return nil
-        }
-        let (old, new) = (pending.text, try await strategy.revisedValue(of: pending, for: self).text)
-        return isEqualInConstantTime(old.bytes, new.bytes) ? nil : new
+        guard invocation.revisionPrefix != nil else { return nil }
+        return try await (strategy as? any LoginStrategy)?.revision(for: self)
+    }
+
+    /// Fails if the pending password was replaced by hand since testSecret. Any other failure would prolong a lockout.
+    private func checkNotRevoked(_ strategy: any RotationStrategy) async throws {
+        do { _ = try await strategy.test(self) } catch let failure as FunctionFailure where !failure.isWrongPassword {}
     }
 
     /// Performs a dry run. The event's version is the current one, a copy of it, or that of an unfinished rotation
@@ -179,6 +187,8 @@ struct RotatingSecret: Sendable {
         rotated.currentOverride = SecretObject(pending)
         func relabelled(_ text: String) -> String { text.replacing("AWSCURRENT", with: "AWSPENDING") }
         do { return relabelled(try await strategy.dryRun(rotated)) } catch let failure as FunctionFailure {
+            // Somebody may have set the database back to the current password.
+            if failure.isWrongPassword { return try await strategy.dryRun(self) }
             throw FunctionFailure(failure.type, relabelled(failure.message))
         }
     }

@@ -3,7 +3,7 @@ internal import JSON
 
 /// Rotates a Valkey or Redis user, which has two passwords at a time. This type handles the secrets; ``DatabaseHelper``
 /// talks to the servers.
-struct ValkeyStrategy: RotationStrategy {
+struct ValkeyStrategy: LoginStrategy {
     /// How many recent versions to read. Editing the secret or abandoning a rotation leaves a password on the server
     /// whose version has no label.
     private static let versionsMax = 10
@@ -11,24 +11,24 @@ struct ValkeyStrategy: RotationStrategy {
     let helper: DatabaseHelper
 
     func newValue(for secret: RotatingSecret) async throws -> SecretBytes {
-        try await revisedValue(of: SecretObject(), for: secret).text
-    }
-
-    func revisedValue(of pending: SecretObject, for secret: RotatingSecret) async throws -> SecretObject {
         var value = try await secret.currentValue()
+        // Validate first: a pending value cannot be changed later, so it must not inherit a missing field.
         for name in ["engine", "host", "username", "password"] where value.secret(name) == nil {
             throw Self.missingField(name)
         }
-        let password =
-            if let kept = pending.password(differingFrom: value) { kept } else { try await secret.newPassword() }
-        value.set("password", .secret(password))
-        return value
+        value.set("password", .secret(try await secret.newPassword()))
+        return value.text
     }
 
     private static func missingField(_ name: String) -> FunctionFailure {
         .configuration("The secret's JSON has no string '\(name)'.")
     }
 
+    func pendingUser(for current: SecretObject, _ invocation: ClaimedInvocation) -> String? {
+        current.string("username")
+    }
+
+    func testCurrent(_ secret: RotatingSecret) async throws { _ = try await dryRun(secret) }
     func set(_ secret: RotatingSecret) async throws -> String { try await runHelper("set", secret) }
     func test(_ secret: RotatingSecret) async throws -> String { try await runHelper("test", secret) }
     func dryRun(_ secret: RotatingSecret) async throws -> String { try await runHelper("check", secret) }
@@ -43,7 +43,8 @@ struct ValkeyStrategy: RotationStrategy {
         if !secret.invocation.isDryRun, let pending = try await secret.pendingValue().flatMap(SecretObject.init) {
             request.set("pending", pending.json)
         }
-        request.set("versions", .array(try await secret.newestValues(Self.versionsMax).compactMap(Self.passwordOnly)))
+        let versions = try await secret.newestValues(Self.versionsMax) + secret.abandonedValues().map(\.text)
+        request.set("versions", .array(versions.compactMap(Self.passwordOnly)))
         switch current.json["masterarn"] {
         case nil, .null?: break
         default:

@@ -16,7 +16,7 @@ struct ValkeySteps {
 
     /// Returns what was done, in words.
     func perform() throws(Failure) -> String {
-        guard request.action != .check else { return try dryRun() }
+        guard request.action == .set || request.action == .test else { return try dryRun() }
         do throws(Failure) {
             return request.action == .set ? try setPasswords() : try testPendingPassword()
         } catch  where error.isWrongPassword && (try? isPendingPasswordEverywhere()) == true {
@@ -59,8 +59,10 @@ struct ValkeySteps {
         let expectedHashes = Set([currentLogin, pending].map { ValkeyServer.hash($0.password) })
         for (server, hashes) in try inspectServers() {
             guard hashes == expectedHashes else {
-                throw Failure(
+                var failure = Failure(
                     .login, "the passwords of '\(currentLogin.user)' at \(server.name) have changed since setSecret")
+                failure.isWrongPassword = !hashes.contains(ValkeyServer.hash(pending.password))
+                throw failure
             }
             _ = try ValkeyConnection.open(
                 try Self.redirectedLogin(request.pending, to: server.name, named: "AWSPENDING"), as: "AWSPENDING")

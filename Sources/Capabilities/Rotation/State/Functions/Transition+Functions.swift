@@ -114,7 +114,7 @@ extension Transition {
         switch (invocation.purpose, result) {
         case (.rotationStep(_, let secret, _, _), _):
             let timeoutMessage =
-                invocation.claim.map { "The runner '\($0.runnerName)' has not reported in time." }
+                invocation.claim.map { "The runner '\($0.runnerName)' \(InvocationClaim.timeoutPhrase)" }
                 ?? "No runner has fetched the step."
             try handleStepResult(
                 of: secret, invocation.key, with: result ?? InvocationResult(isError: true, text: timeoutMessage),
