@@ -262,6 +262,20 @@ def test_cli_signs_in_through_the_browser(window, node, provider, person, tmp_pa
 
 
 @LONG
+def test_the_overview_shows_a_login_command_that_works(window, load_balancer, node, provider, person, tmp_path):
+    console = window(load_balancer)
+    sign_in(console.load("overview"), person)
+    console.press("Use in a terminal", "Copy the command")
+    laptop = Laptop(tmp_path, node, Browser(node, provider))
+    with laptop.start(*console.clipboard().split()[1:]) as process:
+        console.page.goto(sign_in_url(process))
+        authenticate(console, person)
+        console.press("Continue")
+        assert finish(process)[0] == 0
+    assert person.value in laptop.run("secret", "get", person.secret).stdout
+
+
+@LONG
 def test_browser_without_storage_is_handled(window, load_balancer, person):
     console = window(load_balancer)
     console.context.add_init_script(NO_DATABASE)

@@ -1,0 +1,298 @@
+"""`conclave login URL`, and profiles that live beside the settings for the real AWS."""
+
+from __future__ import annotations
+
+import hashlib
+import json
+import os
+import pty
+import shlex
+import ssl
+import subprocess
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+
+from support.certificates import Authority
+from support.laptop import Laptop, sign_in_url
+from support.marks import LONG
+from support.node import Node, executable
+from support.operator import conclave, refusal
+from support.sign_in import Browser, ScriptedProvider, enable
+from support.sign_in_providers import json_reply
+
+pytestmark = pytest.mark.about("login", "signin")
+
+CA_PATH = "/v1/sign-in/ca"
+AWS_CONFIG = "[default]\nregion = ap-south-1\n[profile real]\nregion = sa-east-1\n"
+AWS_KEYS = {"AWS_ACCESS_KEY_ID": "AKIA" + "A" * 16, "AWS_SECRET_ACCESS_KEY": "for-aws"}
+AWS_SETTINGS = [
+    {},
+    {**AWS_KEYS, "AWS_SESSION_TOKEN": "token"},
+    {"AWS_PROFILE": "real"},
+    {"AWS_DEFAULT_PROFILE": "real"},
+    {"AWS_REGION": "ap-south-1", "AWS_DEFAULT_REGION": "ap-south-1"},
+    {"AWS_CA_BUNDLE": "/nonexistent"},
+    {"AWS_ROLE_ARN": "arn:aws:iam::111111111111:role/pod", "AWS_WEB_IDENTITY_TOKEN_FILE": "/nonexistent"},
+    {"AWS_IGNORE_CONFIGURED_ENDPOINT_URLS": "true"},
+]
+
+
+@pytest.fixture(scope="module")
+def provider(tmp_path_factory: pytest.TempPathFactory) -> Iterator[ScriptedProvider]:
+    with ScriptedProvider(tmp_path_factory.mktemp("provider")) as made:
+        made.add_person("dev", groups=["shop"])
+        yield made
+
+
+@pytest.fixture(scope="module")
+def server(tmp_path_factory: pytest.TempPathFactory, provider: ScriptedProvider) -> Iterator[Node]:
+    made = Node(tmp_path_factory.mktemp("login"), region="eu-north-1")
+    try:
+        made.init()
+        made.start()
+        enable(made, provider)
+        output(conclave("access", "grant", "--team", "shop", "--read", "dev/*", **made.client_environment()))
+        made.client().create_secret(Name="dev/shop", SecretString='{"GREETING": "hello"}')
+        yield made
+    finally:
+        made.end()
+
+
+@pytest.fixture
+def other_server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[ScriptedProvider]:
+    """An HTTPS server that is not the cluster, and counts its requests."""
+    with ScriptedProvider(tmp_path_factory.mktemp("other")) as made:
+        yield made
+
+
+@pytest.fixture
+def laptop(tmp_path: Path, server: Node, provider: ScriptedProvider) -> Laptop:
+    return Laptop(tmp_path, server, Browser(server, provider))
+
+
+@pytest.fixture
+def aws_laptop(laptop: Laptop, server: Node) -> Laptop:
+    """Has profiles for AWS, and has signed in with all of AWS's variables set."""
+    laptop.config.parent.mkdir()
+    laptop.config.write_text(AWS_CONFIG)
+    laptop.login("dev", *login_line(server), **{name: text for row in AWS_SETTINGS for name, text in row.items()})
+    return laptop
+
+
+def output(done: subprocess.CompletedProcess) -> str:
+    assert done.returncode == 0, done.stderr
+    return done.stdout
+
+
+def login_line(node: Node, *options: str) -> list[str]:
+    """The arguments of the command that an administrator hands out."""
+    printed = json.loads(output(conclave("sign-in", "profile", "--data-dir", node.data, "--format", "json", *options)))
+    assert printed["login_command"] in printed["config"]
+    return shlex.split(printed["login_command"])[2:]
+
+
+def fingerprint(file: str | Path) -> str:
+    return hashlib.sha256(ssl.PEM_cert_to_DER_cert(Path(file).read_text())).hexdigest()
+
+
+def caller(laptop: Laptop, *options: str, **variables: str) -> str:
+    return json.loads(output(laptop.run("whoami", "--format", "json", *options, **variables)))["arn"]
+
+
+def login_on_terminal(laptop: Laptop, typed: str) -> str:
+    """Returns the messages of a sign-in that ends with a wrong code, if it gets that far."""
+    keyboard, terminal = pty.openpty()
+    try:
+        os.write(keyboard, f"{typed}\nno code\n".encode())
+        command = [executable(), "login", laptop.node.endpoint, "--remote"]
+        return subprocess.run(
+            command, env=laptop.environment, stdin=terminal, capture_output=True, text=True, timeout=60
+        ).stderr
+    finally:
+        os.close(keyboard)
+        os.close(terminal)
+
+
+def test_a_second_developer_needs_only_login_and_run(
+    server: Node, laptop: Laptop, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    (laptop.home / ".conclave.yaml").write_text("environments:\n  dev:\n    secrets: [dev/shop]\ndefault: dev\n")
+    monkeypatch.chdir(laptop.home)
+    assert "conclave login URL" in laptop.run("run", "--", "true").stderr
+    assert "export" not in laptop.login("dev", *login_line(server))
+    assert output(laptop.run("run", "--", "printenv", "GREETING")) == "hello\n"
+
+    assert "[default]" not in laptop.config.read_text() and laptop.profile()["region"] == server.region
+    assert fingerprint(laptop.profile()["ca_bundle"]) == fingerprint(server.ca_file)
+    config = laptop.config.read_text()
+    for again in ((), (f"{server.endpoint}/console#/secrets",), login_line(server)):
+        assert "Ended" in output(laptop.run("logout"))
+        assert "run 'conclave login'" in laptop.run("run", "--", "true").stderr
+        laptop.login("dev", *again)
+        assert laptop.config.read_text() == config
+    sts = laptop.botocore(monkeypatch).create_client("sts", endpoint_url=server.endpoint)
+    assert sts.get_caller_identity()["Arn"].endswith("/dev")
+
+
+def test_own_profiles_are_taken_whole(aws_laptop: Laptop, other_server: ScriptedProvider) -> None:
+    assert aws_laptop.config.read_text().startswith(AWS_CONFIG)
+    for variables in [*AWS_SETTINGS, {"AWS_ENDPOINT_URL_S3": other_server.url}]:
+        assert caller(aws_laptop, **variables).endswith("/dev"), variables
+    endpoints = {f"AWS_ENDPOINT_URL{end}": other_server.url for end in ("", "_STS", "_SIGNIN", "_SECRETS_MANAGER")}
+    for variables in AWS_SETTINGS:
+        aws_laptop.expire_in()
+        assert caller(aws_laptop, CONCLAVE_PROFILE="conclave", **variables, **endpoints).endswith("/dev"), variables
+    assert not other_server.calls
+
+
+def test_the_fallback_replaces_no_other_choice(server: Node, aws_laptop: Laptop) -> None:
+    variables = server.client_environment()
+    assert caller(aws_laptop, **variables).endswith(":root")
+    variables["AWS_ENDPOINT_URL_STS"] = variables.pop("AWS_ENDPOINT_URL")
+    assert caller(aws_laptop, **variables).endswith(":root")
+    assert caller(aws_laptop, "--profile", "conclave", CONCLAVE_PROFILE="real").endswith("/dev")
+    for options, variables, words in (
+        (("--profile", "real"), {}, "no cluster"),
+        ((), {"CONCLAVE_PROFILE": "real", "AWS_ENDPOINT_URL": server.endpoint}, "no cluster"),
+        ((), {"CONCLAVE_PROFILE": "typo"}, "typo (CONCLAVE_PROFILE)"),
+        ((), {"AWS_PROFILE": "typo"}, "typo (AWS_PROFILE)"),
+        ((), {"AWS_ENDPOINT_URL": f"http://{server.host}"}, "CONCLAVE_PROFILE=conclave"),
+        ((), {"AWS_ENDPOINT_URL": server.endpoint, "AWS_IGNORE_CONFIGURED_ENDPOINT_URLS": "true"}, "hides"),
+    ):
+        assert words in refusal(aws_laptop.run("whoami", *options, **variables))
+
+
+def test_a_profile_keeps_its_cluster(server: Node, aws_laptop: Laptop, other_server: ScriptedProvider) -> None:
+    done = aws_laptop.run("login", other_server.url, "--ca-bundle", other_server.ca_file)
+    assert "is for another cluster" in refusal(done) and not other_server.calls
+    assert "export CONCLAVE_PROFILE=work" in aws_laptop.login("dev", *login_line(server, "--name", "work"))
+    assert caller(aws_laptop, CONCLAVE_PROFILE="work").endswith("/dev")
+
+
+def test_bad_input_changes_nothing(server: Node, laptop: Laptop) -> None:
+    for arguments, words in (
+        ((server.endpoint,), "not one that you trust"),
+        ((server.endpoint, "--ca-fingerprint", "0" * 64), "does not match"),
+        ((server.endpoint, "--ca-fingerprint", "abc"), "64 hexadecimal"),
+        ((server.endpoint, "--ca-fingerprint", ""), "64 hexadecimal"),
+        ((server.endpoint, "--ca-bundle", "/nonexistent"), "/nonexistent"),
+        ((server.endpoint, "--endpoint-url", server.endpoint), "twice"),
+        ((*login_line(server), "--profile", "../x"), "not a name"),
+        (("--ca-fingerprint", "0" * 64), "needs the cluster's address"),
+        ((f"http://{server.host}",), "https://"),
+        (("",), "https://"),
+    ):
+        done = laptop.run("login", *arguments)
+        assert done.returncode > 0 and words in done.stderr and not list(laptop.home.iterdir()), arguments
+
+
+def test_a_copy_of_the_ca_does_not_make_a_server_trusted(
+    server: Node, laptop: Laptop, other_server: ScriptedProvider
+) -> None:
+    right = Path(server.ca_file).read_text()
+    own = other_server.ca_file.read_text()
+    for offered, words in (
+        (right, "not trusted"),
+        (right + own, "not trusted"),
+        (own + right, "not trusted"),
+        (own, "does not match"),
+        ("text", "--ca-bundle"),
+        (None, "--ca-bundle"),
+    ):
+        other_server.faults[CA_PATH] = lambda offered=offered: json_reply({"certificates": offered})
+        assert words in refusal(laptop.run("login", other_server.url, *login_line(server)[1:]))
+    assert set(other_server.calls) == {CA_PATH} and not list(laptop.home.iterdir())
+
+
+def test_only_a_first_ca_can_be_confirmed(server: Node, laptop: Laptop, provider: ScriptedProvider) -> None:
+    for typed in ("yes", "", "no"):
+        text = login_on_terminal(laptop, typed)
+        assert fingerprint(server.ca_file) in text and ("/v1/authorize" in text) == (typed == "yes")
+    laptop.login("dev", *login_line(server))
+    Path(laptop.profile()["ca_bundle"]).write_text(provider.ca_file.read_text())
+    assert "not one that you trust" in login_on_terminal(laptop, "yes")
+    assert "current 'conclave login' line" in refusal(laptop.run("login"))
+    as_in_openssl = bytes.fromhex(fingerprint(server.ca_file)).hex(":").upper()
+    laptop.login("dev", server.endpoint, "--ca-fingerprint", as_in_openssl)
+    assert caller(laptop).endswith("/dev")
+
+
+def test_the_line_repairs_a_profile(server: Node, laptop: Laptop) -> None:
+    laptop.add_profile()
+    text = laptop.config.read_text()
+    laptop.config.write_text(text.replace(server.ca_file, "/nonexistent").replace(server.region, "ap-south-1"))
+    laptop.login("dev", *login_line(server))
+    assert caller(laptop).endswith("/dev")
+
+
+def test_endpoint_url_warns_about_default_and_saves_the_right_region(server: Node, laptop: Laptop) -> None:
+    options = ("--endpoint-url", server.endpoint, "--ca-bundle", server.ca_file, "--region", "ap-south-1")
+    assert "points [default] at the cluster" in laptop.run("login", *options, "--remote").stderr
+    assert f"region is {server.region}, not ap-south-1 (--region)" in laptop.login("dev", *options)
+    assert laptop.profile("default")["region"] == server.region and caller(laptop).endswith("/dev")
+
+
+def test_login_keeps_a_profile_that_was_written_meanwhile(
+    server: Node, laptop: Laptop, provider: ScriptedProvider
+) -> None:
+    config = f"[profile conclave]\nendpoint_url = {provider.url}\n"
+    with laptop.start("login", *login_line(server)) as process:
+        url = sign_in_url(process)
+        laptop.config.write_text(config)
+        laptop.browser.approve(url, "dev")
+        assert process.wait(60) == 1 and laptop.config.read_text() == config
+
+
+def test_a_refused_key_or_region_names_its_origin(server: Node, aws_laptop: Laptop) -> None:
+    role = f"arn:aws:iam::{server.account}:role/job"
+    for command in (
+        ("whoami",),
+        ("secret", "get", "dev/shop"),
+        ("secret", "list"),
+        ("run", "--secret", "dev/shop", "--", "true"),
+        ("function", "list"),
+        ("access", "list"),
+        ("status",),
+    ):
+        for variables, words in (
+            (AWS_KEYS, "came from AWS_ACCESS_KEY_ID; to use the profile conclave"),
+            ({"AWS_SECRET_ACCESS_KEY": "wrong"}, "came from AWS_ACCESS_KEY_ID"),
+            ({**AWS_KEYS, "AWS_ROLE_ARN": role, "CONCLAVE_ID_TOKEN": "a.b.c"}, "the job's token was not used"),
+            ({"AWS_REGION": "ap-south-1"}, f"came from AWS_REGION; use the cluster's region, {server.region}"),
+        ):
+            done = aws_laptop.run(*command, **{**server.client_environment(), **variables})
+            assert done.returncode > 0 and words in " ".join(done.stderr.split()), (command, done.stderr)
+
+
+@LONG
+def test_a_certificate_of_another_ca(server: Node, laptop: Laptop) -> None:
+    laptop.login("dev", *login_line(server))
+    authority = Authority(laptop.home)
+    certificate, key = authority.issue()
+    laptop.browser._tls.load_verify_locations(authority.file)
+    system = {"SSL_CERT_FILE": str(authority.file)}
+    server.stop()
+    server.start(same_port=True, options=["--tls-certificate-file", str(certificate), "--tls-key-file", str(key)])
+    try:
+        for line in (login_line(server), [server.endpoint]):
+            assert "--ca-bundle" in refusal(laptop.run("login", *line))
+            laptop.login("dev", *line, **system)
+            assert "ca_bundle" not in laptop.profile() and caller(laptop, **system).endswith("/dev")
+        laptop.login("dev", *login_line(server), "--ca-bundle", authority.file)
+        assert caller(laptop).endswith("/dev")
+    finally:
+        server.stop()
+        server.start(same_port=True)
+
+
+@LONG
+def test_sign_ins_follow_a_ca_rotation(server: Node, laptop: Laptop, provider: ScriptedProvider) -> None:
+    laptop.login("dev", *login_line(server))
+    for options, count in (((), 2), (("--finish",), 1)):
+        output(conclave("operator", "rotate-authority", "--data-dir", server.data, *options))
+        assert caller(laptop).endswith("/dev")
+        laptop.browser = Browser(server, provider)
+        laptop.login("dev")
+        assert Path(laptop.profile()["ca_bundle"]).read_text().count("BEGIN CERTIFICATE") == count
