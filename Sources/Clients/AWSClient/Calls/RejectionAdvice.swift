@@ -18,7 +18,7 @@ struct RejectionAdvice: Sendable {
         var advice = "The credentials came from \(resolved.origin)"
         if resolved.identity == .environmentVariables {
             if source.rawSetting("role-arn") != nil, (try? JobToken(source.variable, account: "")) != nil {
-                advice += ", so the job's token was not used; if they are for AWS, unset that variable for this command"
+                advice += ", so the job's token was not used; to use it, give --job-token"
             } else if let name = source.profileWithEndpoint?.quotedName {
                 advice += "; to use the profile \(name) instead, set \(EnvironmentVariables.profile)=\(name)"
             }

@@ -32,7 +32,7 @@ extension ClientSettingsSource {
             )
         }
         let failure = missingSettingError("endpoint-url", "cluster to ask")
-        guard file == nil, profileFailure == nil, !hasFallbackProfile else { throw failure }
+        guard file == nil, profileFailure == nil, !hasFallbackProfile, !usesJobToken else { throw failure }
         throw CommandFailure("\(failure); to sign in, run 'conclave login URL'")
     }
 
