@@ -97,6 +97,11 @@ def fingerprint(file: str | Path) -> str:
     return hashlib.sha256(ssl.PEM_cert_to_DER_cert(Path(file).read_text())).hexdigest()
 
 
+def root_variables(node: Node) -> dict[str, str]:
+    """Connects through AWS's variables, and leaves the laptop's files visible."""
+    return {name: text for name, text in node.client_environment().items() if name != "HOME" and "_FILE" not in name}
+
+
 def caller(laptop: Laptop, *options: str, **variables: str) -> str:
     return json.loads(output(laptop.run("whoami", "--format", "json", *options, **variables)))["arn"]
 
@@ -136,6 +141,7 @@ def test_a_second_developer_needs_only_login_and_run(
     assert sts.get_caller_identity()["Arn"].endswith("/dev")
 
 
+@LONG
 def test_own_profiles_are_taken_whole(aws_laptop: Laptop, other_server: ScriptedProvider) -> None:
     assert aws_laptop.config.read_text().startswith(AWS_CONFIG)
     for variables in [*AWS_SETTINGS, {"AWS_ENDPOINT_URL_S3": other_server.url}]:
@@ -148,7 +154,7 @@ def test_own_profiles_are_taken_whole(aws_laptop: Laptop, other_server: Scripted
 
 
 def test_the_fallback_replaces_no_other_choice(server: Node, aws_laptop: Laptop) -> None:
-    variables = server.client_environment()
+    variables = root_variables(server)
     assert caller(aws_laptop, **variables).endswith(":root")
     variables["AWS_ENDPOINT_URL_STS"] = variables.pop("AWS_ENDPOINT_URL")
     assert caller(aws_laptop, **variables).endswith(":root")
@@ -164,6 +170,7 @@ def test_the_fallback_replaces_no_other_choice(server: Node, aws_laptop: Laptop)
         assert words in refusal(aws_laptop.run("whoami", *options, **variables))
 
 
+@LONG
 def test_a_profile_keeps_its_cluster(server: Node, aws_laptop: Laptop, other_server: ScriptedProvider) -> None:
     done = aws_laptop.run("login", other_server.url, "--ca-bundle", other_server.ca_file)
     assert "is for another cluster" in refusal(done) and not other_server.calls
@@ -171,6 +178,7 @@ def test_a_profile_keeps_its_cluster(server: Node, aws_laptop: Laptop, other_ser
     assert caller(aws_laptop, CONCLAVE_PROFILE="work").endswith("/dev")
 
 
+@LONG
 def test_bad_input_changes_nothing(server: Node, laptop: Laptop) -> None:
     for arguments, words in (
         ((server.endpoint,), "not one that you trust"),
@@ -206,6 +214,7 @@ def test_a_copy_of_the_ca_does_not_make_a_server_trusted(
     assert set(other_server.calls) == {CA_PATH} and not list(laptop.home.iterdir())
 
 
+@LONG
 def test_only_a_first_ca_can_be_confirmed(server: Node, laptop: Laptop, provider: ScriptedProvider) -> None:
     for typed in ("yes", "", "no"):
         text = login_on_terminal(laptop, typed)
@@ -219,6 +228,7 @@ def test_only_a_first_ca_can_be_confirmed(server: Node, laptop: Laptop, provider
     assert caller(laptop).endswith("/dev")
 
 
+@LONG
 def test_the_line_repairs_a_profile(server: Node, laptop: Laptop) -> None:
     laptop.add_profile()
     text = laptop.config.read_text()
@@ -227,6 +237,7 @@ def test_the_line_repairs_a_profile(server: Node, laptop: Laptop) -> None:
     assert caller(laptop).endswith("/dev")
 
 
+@LONG
 def test_endpoint_url_warns_about_default_and_saves_the_right_region(server: Node, laptop: Laptop) -> None:
     options = ("--endpoint-url", server.endpoint, "--ca-bundle", server.ca_file, "--region", "ap-south-1")
     assert "points [default] at the cluster" in laptop.run("login", *options, "--remote").stderr
@@ -234,6 +245,7 @@ def test_endpoint_url_warns_about_default_and_saves_the_right_region(server: Nod
     assert laptop.profile("default")["region"] == server.region and caller(laptop).endswith("/dev")
 
 
+@LONG
 def test_login_keeps_a_profile_that_was_written_meanwhile(
     server: Node, laptop: Laptop, provider: ScriptedProvider
 ) -> None:
@@ -245,6 +257,7 @@ def test_login_keeps_a_profile_that_was_written_meanwhile(
         assert process.wait(60) == 1 and laptop.config.read_text() == config
 
 
+@LONG
 def test_a_refused_key_or_region_names_its_origin(server: Node, aws_laptop: Laptop) -> None:
     role = f"arn:aws:iam::{server.account}:role/job"
     for command in (
@@ -262,18 +275,19 @@ def test_a_refused_key_or_region_names_its_origin(server: Node, aws_laptop: Lapt
             ({**AWS_KEYS, "AWS_ROLE_ARN": role, "CONCLAVE_ID_TOKEN": "a.b.c"}, "the job's token was not used"),
             ({"AWS_REGION": "ap-south-1"}, f"came from AWS_REGION; use the cluster's region, {server.region}"),
         ):
-            done = aws_laptop.run(*command, **{**server.client_environment(), **variables})
+            done = aws_laptop.run(*command, **{**root_variables(server), **variables})
             assert done.returncode > 0 and words in " ".join(done.stderr.split()), (command, done.stderr)
 
 
 @LONG
-def test_a_certificate_of_another_ca(server: Node, laptop: Laptop) -> None:
+def test_a_certificate_of_another_ca(server: Node, laptop: Laptop, monkeypatch: pytest.MonkeyPatch) -> None:
     laptop.login("dev", *login_line(server))
     authority = Authority(laptop.home)
     certificate, key = authority.issue()
     laptop.browser._tls.load_verify_locations(authority.file)
     system = {"SSL_CERT_FILE": str(authority.file)}
     server.stop()
+    monkeypatch.setattr(Node, "ca_file", str(authority.file))
     server.start(same_port=True, options=["--tls-certificate-file", str(certificate), "--tls-key-file", str(key)])
     try:
         for line in (login_line(server), [server.endpoint]):
@@ -284,6 +298,7 @@ def test_a_certificate_of_another_ca(server: Node, laptop: Laptop) -> None:
         assert caller(laptop).endswith("/dev")
     finally:
         server.stop()
+        monkeypatch.undo()
         server.start(same_port=True)
 
 
