@@ -53,7 +53,7 @@ SETTINGS = """
     DB_CONNECTION=mysql DB_HOST=shop.c9akciq32x7b.example.com DB_PORT=5432 DB_NAME=shop DB_DATABASE=orders
     DB_USERNAME=root DB_CHARSET=utf8mb4 CACHE_STORE=database QUEUE_CONNECTION=sync SESSION_DRIVER=file
     REDIS_URL=redis://cache:6379/0 REDIS_PASSWORD=null MAIL_MAILER=smtp MAIL_PASSWORD=null TOKEN_TTL=3600
-    MAIL_FROM_ADDRESS=hello@example.com S3_BUCKET=shop-assets S3_REGION=eu-west-1 BUILD_DIR=dist MODE=debug
+    MAIL_FROM_ADDRESS=hello@example.com CDN_BUCKET=shop-assets CDN_REGION=eu-west-1 BUILD_DIR=dist MODE=debug
 """
 SECRETS = ["DB_PASSWORD=Zx81kfQ0pw", "DATABASE_URL=postgres://shop:Hq72%2FmmTe@db:5432/shop", "PIN=4711", "THEME=dark"]
 BUILD_LOG = """\
