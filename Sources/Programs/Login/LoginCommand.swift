@@ -97,7 +97,7 @@ package struct LoginCommand: AsyncParsableCommand {
         FileHandles.print(
             options.format == .json
                 ? JSONText.line(["profile": profile.name, "session": session, "endpoint_url": endpoint.url])
-                : "The profile \(profile.name) is signed in as \(callerARN(ofSession: session)).\n"
+                : LineWrapping.wrap("The profile \(profile.name) is signed in as \(callerARN(ofSession: session)).\n")
                     + (isSelected ? "" : "To use it: \(selection)\n"))
         if isSelected, source.variable("AWS_ACCESS_KEY_ID") != nil {
             FileHandles.printToStandardError(

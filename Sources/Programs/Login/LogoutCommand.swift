@@ -64,6 +64,7 @@ package struct LogoutCommand: AsyncParsableCommand {
             session.map { "Ended the session \(callerARN(ofSession: $0).asOneLine).\n" }
             ?? "The profile \(profile.name.asOneLine) is not signed in.\n"
         FileHandles.print(
-            options.format == .json ? JSONText.line(Outcome(profile: profile.name, endedSession: session)) : text)
+            options.format == .json
+                ? JSONText.line(Outcome(profile: profile.name, endedSession: session)) : LineWrapping.wrap(text))
     }
 }

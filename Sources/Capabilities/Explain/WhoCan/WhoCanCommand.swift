@@ -44,12 +44,19 @@ extension SecretAccess {
             ([secret] + notes).map { $0.asOneLine + "\n" }.joined(),
             TextTable.text(["PRINCIPAL", "TYPE", "READ", "CHANGE"], rows),
         ]
-        return (parts + principals.map { $0.lines.map { $0.asOneLine + "\n" }.joined() }).joined(separator: "\n")
+        return (parts + principals.map { $0.text }).joined(separator: "\n")
     }
 }
 
 extension SecretAccess.Entry {
-    fileprivate var lines: [String] {
+    fileprivate var text: String {
+        lines.map { line in
+            let indent = String(line.prefix { $0 == " " })
+            return LineWrapping.wrap(String(line.dropFirst(indent.count)).asOneLine, after: indent) + "\n"
+        }.joined()
+    }
+
+    private var lines: [String] {
         var lines = [type == .public ? "* (every other account of the cluster)" : principal]
         for grant in grants {
             let actions = grant.actions.map { $0.split(separator: ":").last ?? "" }.joined(separator: ", ")

@@ -33,7 +33,7 @@ struct OffboardReport: Encodable {
         return "\(isDryRun ? "Would end" : "Ended") \(count(access.sessions, "session")), "
             + "\(count(access.grants.count, "grant")) and \(count(access.requests.count, "request")) "
             + "of \(name)\(subject).\n"
-            + lines.map { "  \($0.asOneLine)\n" }.joined()
+            + lines.map(listItem).joined()
     }
 
     private func valuesText(isRotating: Bool) -> String {
@@ -81,13 +81,13 @@ struct OffboardReport: Encodable {
     private var givenGrantsText: String {
         guard let grants = exposure?.givenGrants, !grants.isEmpty else { return "" }
         return "Grants that they gave or changed. Review these, and revoke any that they could use themselves:\n"
-            + grants.map { "  \($0.text.asOneLine)\n" }.joined()
+            + grants.map { listItem($0.text) }.joined()
     }
 
     private var approverText: String {
         guard let grants = access.approverOf else { return "" }
         return "Grants that still name them as an approver. Repeat 'conclave access grant' with other approvers:\n"
-            + grants.map { "  \($0.text.asOneLine)\n" }.joined()
+            + grants.map { listItem($0.text) }.joined()
     }
 
     private var remainingText: String {
@@ -96,7 +96,7 @@ struct OffboardReport: Encodable {
             text += ", and the grants to their teams apply; 'conclave access list' shows those"
         }
         guard !access.remaining.isEmpty else { return text + ".\n" }
-        return text + ". These grants remain:\n" + access.remaining.map { "  \($0.text.asOneLine)\n" }.joined()
+        return text + ". These grants remain:\n" + access.remaining.map { listItem($0.text) }.joined()
             + access.sharedAddresses.map {
                 "Somebody else has also signed in as \($0.asOneLine), so its grants are kept.\n"
             }
@@ -119,3 +119,5 @@ extension PersonAccess.Grant {
             + (needsApproval == true ? ", only with approval" : "")
     }
 }
+
+private func listItem(_ text: String) -> String { LineWrapping.wrap(text.asOneLine, after: "  ") + "\n" }
