@@ -101,7 +101,8 @@ struct GrantWarningTests {
             (Self.entra, .team("t"), [], false), ("accounts.google.com", .team("t"), [], true),
             ("accounts.google.com", address, [], false), ("i", objectID, [], false),
             ("i", address, [verified, unverified], true), ("i", .person(address: "c@x.org"), [unverified], true),
-            ("i", .team("b@x.org"), [verified], true),
+            ("i", .team("b@x.org"), [verified], true), ("i/application/o/conclave/", address, [], true),
+            ("i/application/o/conclave/", address, [verified], false),
         ]
         for (issuer, grantee, people, isReported) in cases {
             let warning = GranteeCheck(settings(issuer), signedIn: people).warning(about: grantee)

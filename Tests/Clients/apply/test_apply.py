@@ -382,3 +382,15 @@ def test_ownership_follows_a_shared_account(tmp_path, provider, write):
         assert "home" in str(call(away, None, "ApplyAccessGrant", **removal))
     finally:
         regions.end()
+
+
+@pytest.mark.parametrize("run", [apply, on_node])
+def test_plan_warns_of_patterns_that_match_nothing(node, write, run):
+    folder = new_folder(node, *"abcdefghijk")
+    node.client(service="ssm").put_parameter(Name=f"/{folder}/a", Value="x", Type="String")
+    matching = [f"{folder}/{name}" for name in "abcdefghijk*"] + [f"ssm:/{folder}/*"]
+    mistyped = ["stagign/shop/*", "ssm:/stagign/*", folder]
+    path = write(grants=[{"team": new_name("team"), "read": matching + mistyped}])
+    output = run(node, path, "--dry-run", "--only-grants", status=1)
+    assert sorted(re.findall(r"Warning: '(\S+)' matches no", output)) == sorted(mistyped)
+    assert f"For that folder, use '{folder}/*'" in output

@@ -9,6 +9,7 @@ test_option_values.py tries its spellings. CommandConventionTests.swift repeats 
 
 from __future__ import annotations
 
+import importlib
 import json
 import re
 from collections.abc import Iterator
@@ -204,3 +205,17 @@ def test_released_previews_exit_with_0_and_say_that_nothing_was_changed(standby)
     wait_for(lambda: primary(home) == AWAY, 60, "the former primary to learn of the promotion")
     check_previews(home, "rejoin", AWAY)
     assert standby.region_json(home, "rejoin", AWAY)["secrets"]
+
+
+@LONG
+def test_the_reference_calls_exactly_the_options_repeatable_that_take_a_second_value(program, monkeypatch):
+    monkeypatch.syspath_prepend(ROOT / "Tests/Checks")
+    argument_row = importlib.import_module("reference").argument_row
+    for path, command in program.items():
+        for name, option in declared(command, "option").items():
+            if re.search("Repeatable|be repeated", argument_row(option)[1]):
+                assert option["isRepeating"], f"{path} --{name}"
+                assert path not in ("access grant", "access revoke") or name == "approver-person", f"{path} --{name}"
+            elif option["isRepeating"] and option["shouldDisplay"]:
+                done = conclave(*path.split(), "--github=a/b", "--branch=c", "--read=r", f"--{name}=a", f"--{name}=b")
+                assert done.returncode == 64 and " once" in done.stderr, f"{path} --{name}"

@@ -192,3 +192,12 @@ def test_explain_shell_quotes_the_email_in_its_suggested_command(first_node, pro
     )
     (advice,) = [change for change in json.loads(done.stdout)["changes"] if "conclave sign-in grant" in change]
     assert f"--email {shlex.quote(address)}" in advice and ACCOUNT in advice
+
+
+def test_end_advises_an_offboarding_that_works_for_an_unverified_address(first_node, provider, role):
+    address = "unverified@example.org"
+    laptop = first_node.client_environment()
+    sign_in(first_node, provider, add_person(provider, email=address, email_verified=False), role)
+    advice = conclave("sign-in", "end", address, **laptop).stderr.splitlines()[0].split("run: conclave ")[1]
+    done = conclave(*shlex.split(advice), "--dry-run", **laptop)
+    assert done.returncode == 0, done.stderr
