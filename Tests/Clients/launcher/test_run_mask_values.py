@@ -53,7 +53,7 @@ SETTINGS = """
     DB_CONNECTION=mysql DB_HOST=shop.c9akciq32x7b.example.com DB_PORT=5432 DB_NAME=shop DB_DATABASE=orders
     DB_USERNAME=root DB_CHARSET=utf8mb4 CACHE_STORE=database QUEUE_CONNECTION=sync SESSION_DRIVER=file
     REDIS_URL=redis://cache:6379/0 REDIS_PASSWORD=null MAIL_MAILER=smtp MAIL_PASSWORD=null TOKEN_TTL=3600
-    MAIL_FROM_ADDRESS=hello@example.com CDN_BUCKET=shop-assets CDN_REGION=eu-west-1 BUILD_DIR=dist MODE=debug
+    MAIL_FROM_ADDRESS=hello@example.com S3_BUCKET=shop-assets S3_REGION=eu-west-1 BUILD_DIR=dist MODE=debug
 """
 SECRETS = ["DB_PASSWORD=Zx81kfQ0pw", "DATABASE_URL=postgres://shop:Hq72%2FmmTe@db:5432/shop", "PIN=4711", "THEME=dark"]
 BUILD_LOG = """\
@@ -101,7 +101,8 @@ def test_output_without_secrets_is_unchanged_under_a_typical_env_file(node, sm, 
     report = {"next": None, "ok": True, "ms": 130004, "port": 3000, "settings": SETTINGS, "log": BUILD_LOG}
     harmless = BUILD_LOG + json.dumps(report, indent=2)
     text = harmless + "\nZx81kfQ0pw postgresql://shop:Hq72%2FmmTe@db Hq72/mmTe id4711 dark"
-    done = run(node, "--mask", f"--prefix={name}/", "--", "cat", how={"input": text.encode()})
+    options = ["--mask", "--connection-variables=drop", f"--prefix={name}/"]
+    done = run(node, *options, "--", "cat", how={"input": text.encode()})
     assert (done.stdout.decode(), done.stderr) == (harmless + "\n*** postgresql://shop:***@db *** id*** ***", b"")
 
 
