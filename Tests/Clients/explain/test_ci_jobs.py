@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import os
+import re
 import subprocess
 
 import pytest
@@ -11,7 +12,7 @@ import yaml
 from botocore.exceptions import ClientError
 
 from support.audit import AUDITED, assert_not_stored, records
-from support.ci_jobs import CLAIMS, JobIssuer
+from support.ci_jobs import CLAIMS, JobIssuer, connection_flags
 from support.cluster import Cluster
 from support.grants import access
 from support.identities import client_with_credentials
@@ -108,6 +109,17 @@ class Repository:
         claims = CLAIMS[self.platform](self.path, **claims)
         return self.issuer.prepare(text or self.granted["job"], claims, self.node, folder)
 
+    def job_with_aws_variables(self, folder):
+        """A job that connects through AWS's variables, without --job-token."""
+        runner, _ = self.job(folder)
+        runner.environment |= {
+            "AWS_ENDPOINT_URL": self.node.endpoint,
+            "AWS_CA_BUNDLE": str(self.node.ca_file),
+            "AWS_REGION": self.node.region,
+            "AWS_ROLE_ARN": self.arn,
+        }
+        return runner
+
     def rows(self):
         grants = json.loads(access(self.node, "list", "--format", "json").stdout)["grants"]
         return [row for row in grants if self.role in (row.get("role"), row["name"])]
@@ -162,7 +174,7 @@ CASES = {
         },
     ),
     ("github", PRODUCTION): (
-        [{"ref": "refs/tags/v1", "event_name": "release"}, {"ref": "refs/heads/other"}],
+        [{"ref": "refs/tags/v1", "event_name": "release"}, {"ref": "refs/heads/other"}, {"environment": "PRODUCTION"}],
         {
             "event_name": ["pull_request_target", "workflow_run"],
             "ref": ["refs/pull/1/merge", None],
@@ -181,7 +193,7 @@ CASES = {
     ),
     ("gitlab", PRODUCTION): (
         [{"ref": "v1", "ref_type": "tag"}],
-        {"ref_protected": ["false", None], "environment": ["staging", None]},
+        {"ref_protected": ["false", None], "environment": ["staging", "Production", None]},
     ),
 }
 
@@ -312,8 +324,81 @@ def test_a_job_in_a_subdirectory_gets_the_region_of_its_application(node, issuer
     assert "AWS_REGION=eu-west-1" in (runner.directory / "web/variables").read_text()
 
 
+@pytest.mark.parametrize("platform", CLAIMS)
+def test_a_folder_cannot_replace_the_variables_of_a_job(node, issuer, tmp_path, platform):
+    folder = new_name("prod/")
+    node.client().create_secret(Name=f"{folder}/CI_REGISTRY", SecretString="stored")
+    repository = Repository(node, issuer, platform)
+    job = repository.change("grant", pattern=f"{folder}/*")["job"]
+    assert "AWS_" not in job and ("stage: deploy" in job) == (platform == "gitlab")
+    runner, script = repository.job(tmp_path, job)
+    runner.run(f"CI_REGISTRY=own {script}")
+    assert "CI_REGISTRY=own" in (runner.directory / "variables").read_text()
+
+
+def test_job_token_never_falls_back_to_other_settings(node, issuer, tmp_path):
+    repository = Repository(node, issuer, "gitlab")
+    runner, script = repository.job(tmp_path)
+    runner.environment |= {name: value for name, value in node.client_environment().items() if name.startswith("AWS_")}
+    runner.environment |= {"AWS_ROLE_ARN": repository.arn, "AWS_PROFILE": "missing", "CONCLAVE_PROFILE": "missing"}
+    whoami = f"conclave whoami {connection_flags(script)}"
+    done = runner.attempt(whoami)
+    assert f"assumed-role/{repository.role}" in done.stdout and "AWS_" not in done.stdout and done.stderr == ""
+    for flag in ("--endpoint-url", "--region", "--role-arn"):
+        assert f"give {flag}" in refusal(runner.attempt(re.sub(rf"{flag} \S+", "", whoami)))
+    for flag in ("--profile", "--web-identity-token-file", "--shared-credentials-file"):
+        assert f"--job-token and {flag}" in refusal(runner.attempt(f"{whoami} {flag} other"))
+    assert "found no token" in refusal(runner.attempt(f"CONCLAVE_ID_TOKEN= GITLAB_CI= {whoami}"))
+
+
+@LONG
+@pytest.mark.parametrize("platform", CLAIMS)
+def test_several_commands_share_a_settings_file_and_can_be_nested(node, issuer, tmp_path, platform):
+    repository = Repository(node, issuer, platform)
+    runner, script = repository.job(tmp_path)
+    settings, command = blocks(GUIDE, "Several commands in one job")
+    settings = settings.replace("https://conclave.example.org:8443", node.endpoint)
+    (runner.directory / "conclave-ci.yaml").write_text(re.sub(r"arn:aws\S+", repository.arn, settings))
+    assert runner.run(command) == "using ***\n"
+    nested = script.replace("./deploy.sh", command)
+    assert "--keep-credentials" in refusal(runner.attempt(nested))
+    assert runner.run(nested.replace("--mask", "--mask --keep-credentials", 1)) == "using ***\n"
+
+
+@LONG
+@pytest.mark.parametrize("platform", CLAIMS)
+def test_a_grant_and_job_of_0_11_0_keep_working(node, issuer, tmp_path, platform):
+    repository = Repository(node, issuer, platform, PRODUCTION)
+    repository.change("revoke")
+    folder = new_name("prod/")
+    for name, value in ("AWS_REGION", "eu-west-1"), ("DB_PASSWORD", VALUE):
+        node.client().create_secret(Name=f"{folder}/{name}", SecretString=value)
+    grant = [previous_executable("--last"), "access", "grant", *repository.options, "--read", f"{folder}/*"]
+    granted = subprocess.check_output([*grant, "--format", "json"], env=node.client_environment(), timeout=60)
+    job = json.loads(granted)["job"]
+    assert "AWS_ROLE_ARN" in job
+    runner, script = repository.job(tmp_path, job, environment="Production" if platform == "github" else "production")
+    assert runner.run(script) == "using ***\n"
+    variables = (runner.directory / "variables").read_text()
+    assert "AWS_REGION=eu-west-1" in variables
+    assert not re.search("ID_TOKEN|AWS_ROLE_ARN|AWS_ENDPOINT_URL|AWS_CA_BUNDLE", variables)
+    assert not repository.change("grant", pattern=f"{folder}/*")["changed"]
+
+
+def test_only_a_grant_ignores_the_case_of_an_environment_and_only_in_ascii(node, issuer):
+    repository = Repository(node, issuer, jobs=("--environment", "Desk-\u00e9"))
+    repository.assume(environment="dESK-\u00e9")
+    for lookalike in ("Des\u212a-\u00e9", "De\u017fk-\u00e9", "Desk-\u00c9", "Desk-e\u0301"):
+        assert outcome(repository.assume, environment=lookalike) == "AccessDenied", ascii(lookalike)
+    policy = repository.change("grant", "--dry-run")["trust_policy"]
+    policy["Statement"]["Sid"] = "Edited"
+    node.client(service="iam").update_assume_role_policy(RoleName=repository.role, PolicyDocument=json.dumps(policy))
+    repository.assume(environment="Desk-\u00e9")
+    assert outcome(repository.assume, environment="desk-\u00e9") == "AccessDenied"
+
+
 def test_other_credentials_come_before_the_token(node, issuer, tmp_path):
-    runner, _ = Repository(node, issuer).job(tmp_path)
+    runner = Repository(node, issuer).job_with_aws_variables(tmp_path)
     assert "token of the CI job" in runner.run("conclave whoami")
     calls = issuer.calls["/token"]
     assert runner.attempt("conclave whoami --shared-credentials-file mistyped").returncode != 0
@@ -348,8 +433,10 @@ def test_each_mistake_gets_its_remedy(node, issuer, tmp_path):
 @LONG
 def test_the_token_service_is_verified_and_retried(node, issuer, tmp_path):
     runner, script = Repository(node, issuer).job(tmp_path)
-    issuer.faults = [json_reply({}, 503), json_reply({}, 429)]
+    issuer.faults = [json_reply({}, 503), json_reply({}, 429)] * 2
     runner.run(script)
+    issuer.faults = [json_reply({}, 503)] * 12
+    assert "status 503" in refusal(runner.attempt(script)) and len(issuer.faults) == 1
     for status, reason in (403, "status 403"), (302, "status 302"), (200, "holds no token"):
         issuer.faults = [json_reply({"message": VALUE}, status)]
         said = refusal(runner.attempt(script))
@@ -363,7 +450,7 @@ def test_restart_fetches_a_new_token_when_its_session_has_ended(node, issuer, tm
     repository = Repository(node, issuer)
     name = new_name("prod/shop/")
     node.client().create_secret(Name=name, SecretString="first")
-    runner, _ = repository.job(tmp_path)
+    runner = repository.job_with_aws_variables(tmp_path)
     seen = runner.directory / "seen"
     seen.touch()
     command = [executable(), "run", "--restart", "--env", f"V={name}", "--", "sh", "-c", "echo $V >seen; exec sleep 99"]

@@ -50,6 +50,11 @@ def gitlab_claims(path: str, **changes: Any) -> dict:
 CLAIMS = {"github": github_claims, "gitlab": gitlab_claims}
 
 
+def connection_flags(script: str) -> str:
+    """The flags of a printed job that select the cluster and the identity."""
+    return script[script.index("--job-token") : script.index(" --mask")]
+
+
 class JobIssuer(Provider):
     """Serves discovery, keys and GitHub's token URL, which first answers with the replies in `faults`."""
 
@@ -83,14 +88,17 @@ class JobIssuer(Provider):
             return json_reply({}, 401)
         return json_reply({"value": self.token(claims, query["audience"])})
 
-    def prepare(self, text: str, claims: dict, node: Node, folder: Path) -> tuple[Terminal, str]:
-        """Returns the shell that a runner would give the job `deploy`, in a checkout, and the job's script."""
+    def prepare(self, text: str, claims: dict, node: Node, folder: Path, **pipeline: str) -> tuple[Terminal, str]:
+        """Returns the shell that a runner would give the job `deploy`, in a checkout, and the job's script.
+
+        The variables in `pipeline` yield to a step's at GitHub. At GitLab they are the project's, which beat the job's.
+        """
         document = yaml.safe_load(text)
         if "jobs" in document:
             job = document["jobs"]["deploy"]
             (step,) = [step for step in job["steps"] if "run" in step]
             script = step["run"]
-            variables = step["env"] | {"GITHUB_ACTIONS": "true", "SSL_CERT_FILE": str(self.ca_file)}
+            variables = pipeline | step.get("env", {}) | {"GITHUB_ACTIONS": "true", "SSL_CERT_FILE": str(self.ca_file)}
             if job["permissions"].get("id-token") == "write":
                 bearer = secrets.token_hex()
                 self.issued.append(bearer)
@@ -101,11 +109,14 @@ class JobIssuer(Provider):
             job = document["deploy"]
             script = "\n".join(job["script"])
             tokens = {name: self.token(claims, token["aud"]) for name, token in job.get("id_tokens", {}).items()}
-            variables = job["variables"] | tokens | {"GITLAB_CI": "true"}
-        assert variables["AWS_ENDPOINT_URL"] == node.endpoint
-        terminal = Terminal(folder / secrets.token_hex(4), **variables)
-        checkout = "${{ github.workspace }}" if "jobs" in document else "$CI_PROJECT_DIR"
-        terminal.environment["AWS_CA_BUNDLE"] = variables["AWS_CA_BUNDLE"].replace(checkout, str(terminal.directory))
+            variables = job.get("variables", {}) | pipeline | tokens | {"GITLAB_CI": "true"}
+        assert node.endpoint in text
+        checkout = folder / f"checkout {secrets.token_hex(4)}"
+        variables["GITHUB_WORKSPACE" if "jobs" in document else "CI_PROJECT_DIR"] = str(checkout)
+        placeholder = "${{ github.workspace }}" if "jobs" in document else "$CI_PROJECT_DIR"
+        terminal = Terminal(
+            checkout, **{name: value.replace(placeholder, str(checkout)) for name, value in variables.items()}
+        )
         shutil.copy(node.ca_file, terminal.directory / "conclave-ca.pem")
         (terminal.directory / "deploy.sh").write_text('#!/bin/sh\nenv > variables\necho "using $DB_PASSWORD"\n')
         (terminal.directory / "deploy.sh").chmod(0o755)

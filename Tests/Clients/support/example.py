@@ -119,6 +119,14 @@ class Example:
                 connection.request("GET", "/")
                 self.responses.append(json.load(connection.getresponse()))
 
+    def store_receipt(self) -> str:
+        """Makes the shop upload a receipt to S3, and returns its key."""
+        with closing(HTTPConnection("127.0.0.1", self.port, timeout=START_SECONDS)) as connection:
+            connection.request("POST", "/")
+            response = json.load(connection.getresponse())
+        assert "receipt" in response, f"{response}\n{self.output}"
+        return str(response["receipt"])
+
     def wait_for_login(self, user: str | None = None) -> None:
         """Waits for the shop's next login, as `user` if given. Fails if any login so far has failed."""
         start = len(self.responses)
