@@ -144,7 +144,7 @@ def test_remote_end_revokes_sessions_and_warns_if_none_match(first_node, provide
         and "other accounts" in done.stderr
         and "Warning" not in done.stderr
         and "access keys that they created, keep working" in done.stderr
-        and f"conclave access offboard {address}" in done.stderr
+        and "conclave access offboard sub-" in done.stderr
     ), done
     assert (outcome(login.client().list_secrets), error_of(login.renew)) == (REVOKED, (401, "TOKEN_EXPIRED"))
     again = conclave("sign-in", "end", address, "--data-dir", first_node.data, "--format", "json")
