@@ -114,6 +114,7 @@ def test_every_command_that_calls_the_api_is_listed():
     assert set(api_commands(root)) == {*REFUSED, *(name for names in EXEMPT.values() for name in names)}
 
 
+@LONG
 def test_every_refusal_starts_with_what_to_do(node, files):
     variables = environment_of(node, restricted_user(node, statement("Deny", "*")))
     problems = []
