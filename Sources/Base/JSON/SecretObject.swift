@@ -10,7 +10,8 @@ package struct SecretObject: Sendable {
     package init?(_ text: SecretBytes) {
         var limits = JSONLimits()
         limits.values = max(text.count, 1)
-        guard case .object(let members)? = try? JSONReader.readSecret(text.bytes, limits: limits) else { return nil }
+        guard case .object(let members)? = try? JSONReader.readSecret(text.bytes, limits: limits)
+        else { return nil }
         self.members = members
     }
 
@@ -37,6 +38,16 @@ package struct SecretObject: Sendable {
             members[index] = member
         } else {
             members.append(member)
+        }
+    }
+}
+
+extension SecretBytes {
+    /// The text without a leading byte order mark, which Windows editors add and RFC 8259 allows parsers to ignore.
+    package var withoutByteOrderMark: SecretBytes {
+        withUnsafeBytes {
+            $0.starts(with: [0xEF, 0xBB, 0xBF])
+                ? SecretBytes(copying: UnsafeRawBufferPointer(rebasing: $0.dropFirst(3))) : self
         }
     }
 }

@@ -28,29 +28,36 @@ package struct RotationWaiter {
             + "'conclave secret rotate \(secret)' succeeds."
     }
 
-    /// Returns once the rotation to `version` has succeeded.
+    /// Returns once the rotation to `version` has succeeded, with the notes of its `setSecret`, if it left any.
     ///
     /// - Throws: ``CommandFailure`` with the cause, and with what the cluster does next.
-    package func wait(for version: String, timeoutSeconds: Int, isInterrupted: () -> Bool = { false }) async throws {
+    @discardableResult
+    package func wait(for version: String, timeoutSeconds: Int, isInterrupted: () -> Bool = { false }) async throws
+        -> String?
+    {
         let progress = ProgressLine("Rotating")
         defer { progress.end() }
         let start = ContinuousClock.now
         var lastChange = (step: String?.none, time: start)
         var lastFailure: ClientFailure?
         while true {
+            let now = ContinuousClock.now
             do throws(ClientFailure) {
                 if let status = try await fetchStatus() {
-                    if try hasSucceeded(version, in: status) { return }
+                    if try hasSucceeded(version, in: status) { return notes(of: version, in: status) }
                     let step = status["Step"]?.text
-                    if status["State"]?.text != "waiting" || step != lastChange.step { lastChange = (step, .now) }
+                    if status["State"]?.text != "waiting" || step != lastChange.step {
+                        // The first step has waited since the start, however long the first response took.
+                        lastChange = (step, lastChange.step == nil && status["State"]?.text == "waiting" ? start : now)
+                    }
                     progress.update("Rotating: \(step?.asOneLine ?? "")")
-                    guard .now - lastChange.time < min(Self.claimTimeout, .seconds(timeoutSeconds)) else {
+                    guard now - lastChange.time < min(Self.claimTimeout, .seconds(timeoutSeconds)) else {
                         throw ClientFailure(
                             "no runner has fetched the rotation, which stays queued; start 'conclave function runner' "
                                 + "with a key of this account")
                     }
                 } else if try await isCurrent(version) {
-                    return
+                    return nil
                 }
                 lastFailure = nil
             } catch {
@@ -59,11 +66,18 @@ package struct RotationWaiter {
                 lastFailure = error
             }
             if isInterrupted() { throw unfinished("interrupted") }
-            guard .now - start < .seconds(timeoutSeconds) else {
+            guard now - start < .seconds(timeoutSeconds) else {
                 throw unfinished("no result after \(timeoutSeconds) s" + (lastFailure.map { " (\($0))" } ?? ""))
             }
             try await Task.sleep(for: min(.milliseconds(100) + (.now - start) / 10, .seconds(1)))
         }
+    }
+
+    private func notes(of version: String, in status: JSONValue) -> String? {
+        let event = status.list("Events").last {
+            $0["VersionId"]?.text == version && $0["Kind"]?.text == "stepDone" && $0["Step"]?.text == "setSecret"
+        }
+        return event?["Detail"]?.text.flatMap { $0.isEmpty ? nil : $0.asOneLine }
     }
 
     private var showCommand: String { "'conclave rotation show \(secret)'" }

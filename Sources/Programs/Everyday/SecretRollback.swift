@@ -48,7 +48,8 @@ struct SecretRollback: AsyncParsableCommand, VersionSelectingCommand {
         options.printResult(outcome, "Rolled \(outcome.name) back to version \(target.asOneLine).\n")
         if case .bool(true)? = description["RotationEnabled"] {
             FileHandles.printToStandardError(
-                "The secret is rotated, and a rollback changes no password in its database; check that the earlier one still works."
+                "This secret rotates, and a rollback changes no password in its database. If applications cannot log in now, "
+                    + "undo it: conclave secret rollback \(outcome.name)"
             )
         }
     }

@@ -81,12 +81,18 @@ struct SingleSecretClient {
         }
     }
 
-    /// Returns the warning for a write that is about to be made, if a rotation is under way. A caller who may not
-    /// describe the secret gets none.
-    mutating func rotationWarning() async throws -> String? {
+    /// Returns the warning for a write that is about to be made, if a rotation is under way, or if the write sets
+    /// the password of a secret that rotates. A caller who may not describe the secret gets none.
+    mutating func rotationWarning(setsPassword: Bool = false) async throws -> String? {
         guard try await !client.lacksPermission("secretsmanager:DescribeSecret", on: id),
-            let json = try await send("DescribeSecret").json, SecretMetadata(json).isRotationUnderWay
+            let json = try await send("DescribeSecret").json
         else { return nil }
+        let secret = SecretMetadata(json)
+        guard secret.isRotationUnderWay else {
+            guard setsPassword, secret.isRotationEnabled else { return nil }
+            return "Warning: this secret rotates, and a write changes no password in its database. If the password "
+                + "that you stored is out of date, applications cannot log in. To undo the write: conclave secret rollback \(secret.name)"
+        }
         return "Warning: a rotation was under way. A built-in database function continues with these settings and its "
             + "own new password. Any other rotation may have ended, or may replace this value; check with 'conclave rotation show'."
     }

@@ -12,7 +12,7 @@ enum ValueWarning: Equatable {
     static func all(for value: SecretBytes) -> [ValueWarning] {
         if isUTF16(value) { return [.utf16] }
         guard value.isUTF8 else { return [.notUTF8] }
-        let text = value.withUnsafeBytes(withoutByteOrderMark)
+        let text = value.withoutByteOrderMark
         var warnings: [ValueWarning] = text.count < value.count ? [.byteOrderMark] : []
         var isJSON = false
         if text.withUnsafeBytes(resemblesJSON) {
@@ -57,11 +57,6 @@ enum ValueWarning: Equatable {
             guard case .utf16 = TextEncoding(of: bytes) else { return false }
             return bytes.count % 2 == 0 && bytes.count(where: { $0 == 0 }) * 4 >= bytes.count
         }
-    }
-
-    private static func withoutByteOrderMark(_ bytes: UnsafeRawBufferPointer) -> SecretBytes {
-        SecretBytes(
-            copying: UnsafeRawBufferPointer(rebasing: bytes.dropFirst(bytes.starts(with: "\u{FEFF}".utf8) ? 3 : 0)))
     }
 
     /// Whether the text starts like a JSON object or a list of strings or objects, even with wrong or missing quotes.

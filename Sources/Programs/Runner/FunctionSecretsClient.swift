@@ -47,7 +47,8 @@ struct FunctionSecretsClient: Sendable {
     }
 
     func currentObject(of secret: String, called displayName: String) async throws -> SecretObject {
-        guard let object = SecretObject(try await currentValue(of: secret, called: displayName)) else {
+        guard let object = SecretObject(try await currentValue(of: secret, called: displayName).withoutByteOrderMark)
+        else {
             throw FunctionFailure.configuration("\(displayName) does not hold a JSON object.")
         }
         return object

@@ -26,7 +26,9 @@ struct Login {
     init(_ value: DatabaseSecret?, named name: String, for engine: Engine) throws(Failure) {
         guard let members = value?.members else { throw Failure(.secret, "\(name) is missing") }
         func invalidField(_ key: String, _ rule: String) -> Failure {
-            Failure(.secret, "\"\(key)\" in \(name) must be \(rule)")
+            let hasLineBreak = if case .text(let text)? = members[key] { text.last?.isNewline == true } else { false }
+            let hint = hasLineBreak ? ", but ends with a line break; set it with printf instead of echo" : ""
+            return Failure(.secret, "\"\(key)\" in \(name) must be \(rule)\(hint)")
         }
         func text(_ key: String) throws(Failure) -> String {
             guard let member = members[key] else { throw Failure(.secret, "\(name) has no \"\(key)\"") }

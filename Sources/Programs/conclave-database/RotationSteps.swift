@@ -114,7 +114,14 @@ struct RotationSteps<Database: DatabaseSession> {
 
     /// Appends the warnings to a step's message. The cluster stores the message from the first "Note: " onward.
     private func report(_ message: String, _ warnings: Warnings) -> String {
-        message + warnings.map { " Note: \(Failure.oneLine($0))." }.joined()
+        var warnings = warnings
+        if request.users == .single, request.current.members["masterarn"] != nil {
+            warnings.append(
+                "this function rotates one user, and ignores \"masterarn\". To alternate, run 'conclave function create NAME "
+                    + "--kind \(request.engine)-alternating-users --secret SECRET --read-secret MASTERARN', and rotate with --function NAME"
+            )
+        }
+        return message + warnings.map { " Note: \(Failure.oneLine($0))." }.joined()
     }
 
     // MARK: Logging in

@@ -57,6 +57,15 @@ def test_login_in_the_folder_replaces_the_imported_url(node, sm, name, write):
     assert program_variables(node, "--quiet") == (got, "")
 
 
+@LONG
+def test_shared_line_from_another_folder_does_not_advise_a_deletion(node, sm, name, write):
+    store(sm, "right", f"{name}/prod/DATABASE_URL")
+    shared = {"DATABASE_URL": url(store(sm, LOGIN, f"{name}/dev/db")), "DATA": "${HOME}/data"}
+    write({"folders": f"{name}/prod/"}, {"env": shared})
+    log = program_variables(node)[1]
+    assert "another environment" in log and "delete" not in log and "DATA keeps ${...} as text" in log
+
+
 def test_literals_parameters_and_their_precedence(node, sm, write):
     parameter = f"{new_path()}/host"
     put(node.client(service="ssm"), parameter, Value="db")

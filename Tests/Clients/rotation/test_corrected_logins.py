@@ -122,7 +122,7 @@ def test_edits_between_rotations_are_kept_and_the_password_changes(conclave, ser
             login.write("member", "team", team)
         before = login.read()
         done = login.cli.attempt("rotate", login.name)
-    assert (done.returncode, done.stderr) == (0, b"")
+    assert done.returncode == 0 and b"under way" not in done.stderr
     assert login.read() != before and login.read()["team"] == "b" and server.accepts(login.read())
 
 

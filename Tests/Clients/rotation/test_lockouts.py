@@ -204,3 +204,20 @@ def test_check_finds_an_unreported_lockout_and_confirms_a_repair_by_hand(own_nod
         login.write("put", "password", login.read("AWSPENDING")["password"])
         done = command(own_node, "rotation", "check", login.name)
     assert (done.returncode, done.stderr) == (0, "") and "LockedOut" not in rotation(own_node, login.name)
+
+
+@LONG
+def test_saved_file_rotates_and_storing_it_again_warns(own_node, database):
+    login = RotatedLogin(own_node, database)
+    saved = json.dumps(login.first, indent=2).replace("\n", "\r\n").encode("utf-8-sig")
+    login.cli("set", login.name, typed=saved)
+    with login.runner():
+        login.cli("rotate", login.name)
+        assert (
+            f"conclave secret rollback {login.name}"
+            in login.cli.attempt("set", login.name, typed=saved).stderr.decode()
+        )
+        login.cli("rollback", login.name)
+        assert database.accepts(login.read())
+        login.write("member", "masterarn", "keeper")
+        assert b"--kind postgresql-alternating-users" in login.cli.attempt("rotate", login.name).stderr

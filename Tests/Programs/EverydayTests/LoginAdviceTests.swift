@@ -25,11 +25,17 @@ struct LoginAdviceTests {
 
     @Test(arguments: [
         "mongodb+srv://a:zq@b/c", "zq://zq", "Server=a;Password=zq", "host=a password=zq", "Uid=a;Pwd=zq",
-        #"{"username": "a", "password": "zq"}"#, #"{"URL": "postgres://a:zq@b"}"#, "app:zq@tcp(db:3306)/shop",
+        #"{"username": "a", "password": "zq"}"#, "app:zq@tcp(db:3306)/shop",
     ])
     func `no connection string is offered a generated value`(value: String) {
         let text = advice("MAIN", value)
         #expect(text.contains("'engine'") && !text.contains("zq") && !text.contains("generated"))
+    }
+
+    @Test func `a URL among other members does not get their secret deleted`() {
+        let text = advice("all", #"{"PORT": "1", "MAIN_URL": "postgres://a:zq@b"}"#)
+        #expect(
+            text.contains("MAIN_URL: \"postgres://") && text.contains("secret edit") && !text.contains("secret delete"))
     }
 
     @Test(arguments: ["", "zq"]) func `another value may be generated`(value: String) {

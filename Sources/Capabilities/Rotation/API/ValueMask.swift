@@ -22,7 +22,9 @@ struct ValueMask {
 
     init(_ values: [SecretBytes]) {
         secrets = values.flatMap { value -> [SecretBytes] in
-            guard case .object(let members)? = try? JSONReader.readSecret(value.bytes) else { return [value] }
+            guard case .object(let members)? = try? JSONReader.readSecret(value.withoutByteOrderMark.bytes) else {
+                return [value]
+            }
             // Error messages need to mention the connection's members.
             return members.filter { !DatabaseSecret.connectionMembers.contains($0.name) }
                 .flatMap { Self.texts(in: $0.value) }

@@ -44,6 +44,9 @@ package struct ProjectVariable: Sendable {
                 "\(location): \(name) is plain text, but resembles a reference; "
                     + "to read a value, write \"{{secret:NAME#member}}\" or \"{{ssm:NAME}}\"")
         }
+        if text.contains("${") {
+            warnings.append("\(location): \(name) keeps ${...} as text; to insert a value, write {{secret:NAME}}")
+        }
         if hasUnescapedUserInfo {
             warnings.append(
                 "\(location): a password with @, / or % would break the URL in \(name); "

@@ -45,19 +45,13 @@ package struct FetchedVersion: Sendable {
         limits.numberBytes = max(value.bytes.count, 1)
         let errorPrefix = "\(displayName) has no members: its value is"
         let json: JSONValue
-        do throws(JSONError) { json = try JSONReader.readSecret(withoutByteOrderMark.bytes, limits: limits) } catch {
+        do throws(JSONError) {
+            json = try JSONReader.readSecret(value.bytes.withoutByteOrderMark.bytes, limits: limits)
+        } catch {
             throw ClientFailure("\(errorPrefix) not JSON (\(error))")
         }
         guard case .object(let members) = json else { throw ClientFailure("\(errorPrefix) JSON, but not an object") }
         return members
-    }
-
-    /// The value without a leading byte order mark, which Windows editors add and RFC 8259 allows parsers to ignore.
-    private var withoutByteOrderMark: SecretBytes {
-        value.bytes.withUnsafeBytes {
-            $0.starts(with: [0xEF, 0xBB, 0xBF])
-                ? SecretBytes(copying: UnsafeRawBufferPointer(rebasing: $0.dropFirst(3))) : value.bytes
-        }
     }
 }
 

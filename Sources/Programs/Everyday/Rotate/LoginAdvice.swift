@@ -34,6 +34,8 @@ struct LoginAdvice {
     private let name: String
     private let folder: String
     private let variable: String
+    /// Whether ``content`` describes one member of the secret.
+    private let isMember: Bool
     private let content: Content
     private let engine: Engine
 
@@ -41,7 +43,17 @@ struct LoginAdvice {
         self.name = name
         let leaf = String(name.split(separator: "/", omittingEmptySubsequences: false).last ?? "")
         folder = String(name.dropLast(leaf.count))
-        variable = VariableName.derived(from: leaf) ?? "DATABASE_URL"
+        // A whole .env file may be stored as one JSON object.
+        let urlMember = SecretObject(value)?.json.children.first {
+            if case .databaseURL = Self.content(of: $0.value.memberText, isNamedLikePassword: false) {
+                true
+            } else {
+                false
+            }
+        }
+        isMember = urlMember != nil
+        variable = VariableName.derived(from: urlMember?.name ?? leaf) ?? "DATABASE_URL"
+        let value = urlMember?.value.memberText ?? value
         let words = name.lowercased().split { !$0.isLetter }.map(String.init)
         content = Self.content(
             of: value, isNamedLikePassword: words.contains { $0.contains("pass") || Self.passwordWords.contains($0) })
@@ -54,6 +66,13 @@ struct LoginAdvice {
     /// The name for the login, unless it is taken.
     var preferredLoginName: String { folder + (engine.hasDatabases ? "db" : "cache") }
 
+    var hasSteps: Bool {
+        switch content {
+        case .databaseURL, .password: true
+        case .unknownServer, .other: false
+        }
+    }
+
     func text(loginName login: String) -> String {
         func member(_ name: String) -> String { "{{secret:\(login)#\(name)}}" }
         switch content {
@@ -64,7 +83,7 @@ struct LoginAdvice {
             let url =
                 scheme.hasPrefix("jdbc:")
                 ? "\(address)?user=\(user)&password=\(password)" : "\(user):\(password)@\(address)"
-            return "'\(name)' is a database URL, and only a login can rotate. To make one:\n"
+            return "'\(name)' \(isMember ? "holds" : "is") a database URL, and only a login can rotate. To make one:\n"
                 + steps(
                     login, parts: "the URL's parts, with %-escapes decoded,", template: "\(scheme)://\(url)",
                     "\n   Append the rest of your URL, such as its options.")
@@ -75,13 +94,14 @@ struct LoginAdvice {
                 + "\nFor any other value, give --function; see 'conclave function create --help'."
         case .unknownServer:
             return """
-                '\(name)' has no rotation function, and is no login with the 'engine' postgres, mysql, mariadb, valkey or redis. \
+                '\(name)' has no rotation function, and is not a login with the 'engine' postgres, mysql, mariadb, valkey or redis. \
                 Such a login looks like this:
                   \(sampleLogin)
+                Under 'env:' in .conclave.yaml, placeholders like \(member("password")) then build the value.
                 For any other server, give --function with one that changes the password there.
                 """
         case .other:
-            return "'\(name)' has no rotation function, and is no login with the 'engine' of a supported database. "
+            return "'\(name)' has no rotation function, and is not a login with the 'engine' of a supported database. "
                 + "Give --function. For a random value that no other system must be told, make one with "
                 + "'conclave function create NAME --kind generated --secret \(name)'"
         }
@@ -89,7 +109,8 @@ struct LoginAdvice {
 
     private var sampleLogin: String {
         #"{"engine": "\#(engine.name)", "host": "HOST", "port": \#(engine.port), "#
-            + (engine.hasDatabases ? #""dbname": "DATABASE", "# : "") + #""username": "USER", "password": "PASSWORD"}"#
+            + (engine.hasDatabases ? #""dbname": "DATABASE", "username": "USER", "# : #""username": "default", "#)
+            + #""password": "PASSWORD"}"#
     }
 
     private func steps(_ login: String, parts: String, template: String, _ addition: String) -> String {
@@ -104,7 +125,7 @@ struct LoginAdvice {
             2. In .conclave.yaml, add this line under 'env:' of the environment that reads this secret.\(addition)
                  \(variable): "\(template)"
             3. Start the application again with 'conclave run --restart'. Then delete the old value:
-                 conclave secret delete \(name)
+                 conclave secret \(isMember ? "edit" : "delete") \(name)
             4. \(alternative)
                an administrator's login in another folder, and name it as "masterarn" in \(login).
             5. Rotate:

@@ -78,9 +78,10 @@ struct SecretRotate: AsyncParsableCommand {
         Interruption.startDeferring()
         let token = try await start(with: function?.arn, schedule, &client)
         do {
-            try await waiter.wait(for: token, timeoutSeconds: timeoutSeconds) {
+            let notes = try await waiter.wait(for: token, timeoutSeconds: timeoutSeconds) {
                 Interruption.isRequested
             }
+            if let notes { FileHandles.printToStandardError(notes) }
         } catch {
             FileHandles.printToStandardError(AccessDenial.rewording("Error: \(metadata.name) is not rotated: \(error)"))
             Interruption.exitIfRequested()
@@ -167,7 +168,7 @@ struct SecretRotate: AsyncParsableCommand {
         guard let engine = try? login.member("engine").unwipedString,
             let kind = Self.builtInFunction(engine: engine, hasAdministrator: administratorID != nil)
         else {
-            let advice = LoginAdvice(name: metadata.name, value: login.value.bytes)
+            let advice = LoginAdvice(name: metadata.name, value: login.value.bytes.withoutByteOrderMark)
             var loginName = metadata.name + "-login"
             // The advice must not overwrite another secret.
             if try await !secret.client.lacksPermission("secretsmanager:DescribeSecret", on: advice.preferredLoginName)
@@ -177,7 +178,11 @@ struct SecretRotate: AsyncParsableCommand {
                 }
                 if answer.code == SingleSecretClient.notFoundCode { loginName = advice.preferredLoginName }
             }
-            throw CommandFailure(advice.text(loginName: loginName))
+            let reuse =
+                loginName == advice.preferredLoginName || !advice.hasSteps
+                ? ""
+                : "\nIf \(advice.preferredLoginName) is that login already, use that name instead, and skip step 1."
+            throw CommandFailure(advice.text(loginName: loginName) + reuse)
         }
         var administrator: String?
         if let administratorID {
@@ -212,7 +217,7 @@ struct SecretRotate: AsyncParsableCommand {
                 "cannot create the function for '\(secret.name)': \(error)\n"
                     + "The first rotation needs lambda:GetFunctionConfiguration, CreateFunction and AddPermission, and "
                     + "iam:CreateRole, GetRole, UpdateAssumeRolePolicy, PutRolePolicy and PassRole. Ask an "
-                    + "administrator to run this command once.")
+                    + "administrator to run this command.")
         }
     }
 

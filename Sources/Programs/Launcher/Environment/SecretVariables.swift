@@ -144,9 +144,13 @@ struct SecretVariables: Sendable {
         } else if winner.isLiteral {
             warnings.append("\(conflict); to use the stored value, remove that line")
         } else if winner.kind == .projectVariable, let source = loser.listedSource, source.kind == .secret {
-            warnings.append(
-                "\(conflict); once nothing else reads that secret, run: conclave secret delete \(source.id.asShellWord)"
-            )
+            // A line that reads from elsewhere may be meant for another environment, and the secret be the right one.
+            let folder = source.id.lastIndex(of: "/").map { source.id[...$0] } ?? ""
+            let advice =
+                winner.sourceARNs.contains { $0.contains(":secret:" + folder) }
+                ? "once nothing else reads that secret, run: conclave secret delete \(source.id.asShellWord)"
+                : "that line reads from another folder, so move it if it belongs to another environment"
+            warnings.append("\(conflict); \(advice)")
         } else if rules.environment != nil, winner.kind != loser.kind {
             warnings.append("\(conflict); remove the one that is no longer needed")
         } else if rules.environment != nil {

@@ -84,7 +84,9 @@ struct RotatingSecret: Sendable {
         try await secrets.call("DescribeSecret") { $0.member("SecretId", secretID) }.json?["RotationLambdaARN"] != nil
     }
 
-    func previousValue() async throws -> SecretBytes? { try await secrets.value(of: secretID, stage: "AWSPREVIOUS") }
+    func previousValue() async throws -> SecretBytes? {
+        try await secrets.value(of: secretID, stage: "AWSPREVIOUS")?.withoutByteOrderMark
+    }
 
     /// Returns the values of the `count` newest versions and of all labelled versions.
     func newestValues(_ count: Int) async throws -> [SecretBytes] {

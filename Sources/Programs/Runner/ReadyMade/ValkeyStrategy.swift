@@ -57,6 +57,8 @@ struct ValkeyStrategy: LoginStrategy {
     }
 
     private static func passwordOnly(of value: SecretBytes) -> JSONValue? {
-        SecretObject(value)?.secret("password").map { .object([JSONMember(name: "password", value: .secret($0))]) }
+        SecretObject(value.withoutByteOrderMark)?.secret("password").map {
+            .object([JSONMember(name: "password", value: .secret($0))])
+        }
     }
 }
