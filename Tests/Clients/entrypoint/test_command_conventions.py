@@ -40,8 +40,8 @@ ADDITIVE = set(
     "access-request account action folder outcome prefix principal read read-secret request-id secret write".split()
 )
 PLAIN_ENDINGS = tuple(
-    """-advertise -arn -bundle -bytes -claim -dir -directory -file -host -id -listen -mib -profile -region -signal
-    -url""".split()
+    """-advertise -arn -bundle -bytes -claim -dir -directory -file -fingerprint -host -id -listen -mib -profile -region
+    -signal -url""".split()
 )
 PLAIN = set(
     """accept-timeline admin-secret approver-person approvers as audit audit-on-failure audit-sink audit-syslog branch
@@ -121,6 +121,8 @@ def test_only_confirmation_asks_for_consent():
     assert not files_with(r"var (yes|acceptDataLoss)\b") | files_with(r'customLong\("(yes|accept-data-loss)"')
     # These read a value, a setting, a sign-in code or a socket, or ask about a mistake in the input.
     assert files_with(r"readLine\((\)|stripping)") == {
+        # A --yes must not be able to trust a CA.
+        "ClusterTrust",
         "HiddenPrompt",
         "AuthorizationCodeFlow",
         "ValkeyConnection",
