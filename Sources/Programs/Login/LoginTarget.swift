@@ -33,13 +33,15 @@ struct LoginTarget {
         let configured = ClusterTrust(caFile: caFile)
         let isFromFlag = source.flags["ca-bundle"] != nil
         if isFromFlag { _ = try configured.tls.context() }
-        // A CA that differs from the one on this machine may be an attacker's, so a quick "yes" must not replace it.
+        // A CA that differs from the one on this machine may be an attacker's, so neither a quick "yes" nor the
+        // system's authorities may replace it.
+        let reliesOnSystem = caFile == nil && profile.cache != nil
         let hasCA = caFile.map { access($0, F_OK) == 0 } ?? false
         (client, publicURL, trust) = try await nodes.firstResponse { endpoint async throws(ClientFailure) in
             try SignInClient.checkIsNotAWS(endpoint)
             let trust = try await ClusterTrust.establish(
                 with: endpoint, fingerprint: fingerprint,
-                known: (hasCA ? [configured] : []) + (isFromFlag ? [] : [.system]), mayAsk: !hasCA)
+                known: [hasCA ? configured : .system], mayAsk: !hasCA && !reliesOnSystem)
             let client = try SignInClient(endpoint, tls: trust.tls)
             return (client, try await client.publicURL(), trust)
         }

@@ -30,6 +30,10 @@ package struct LogoutCommand: AsyncParsableCommand {
             throw CommandFailure("'\(profile.configFile)' lacks \(profile.displayName); give --profile")
         }
         guard let cache = profile.cache, let token = try await cache.read(advice: "delete it") else {
+            if source.mayFallBackElsewhere {
+                FileHandles.printToStandardError(
+                    "To end a session of the profile conclave, run: conclave logout --profile conclave")
+            }
             return show(profile, ended: nil)
         }
         guard !token.isIssuedByAWS else {

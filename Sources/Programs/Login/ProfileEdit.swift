@@ -14,7 +14,7 @@ struct ProfileEdit {
     /// Where the profile keeps the CAs that it has downloaded.
     let savedCAFile: String
 
-    /// - Throws: If a path cannot stand in a profile, so that the command fails before the user signs in.
+    /// - Throws: If a path is not valid in a profile, so that the command fails before the user signs in.
     init(_ profile: LoginProfile, _ source: ClientSettingsSource, replacesSettings: Bool) throws {
         self.profile = profile
         self.replacesSettings = replacesSettings
@@ -120,7 +120,7 @@ struct ProfileEdit {
     /// Does not resolve symbolic links, since a link may point to another file after the CA is renewed.
     private static func absolutePath(_ text: String) throws(InvalidValue) -> String {
         let path = text.hasPrefix("/") ? text : (getcwd(nil, 0).map(consumeCString) ?? ".") + "/" + text
-        guard path == path.asOneLine.trimmed else { throw InvalidValue("cannot stand in a profile; rename the file") }
+        guard path == path.asOneLine.trimmed else { throw InvalidValue("is not valid in a profile; rename the file") }
         return path
     }
 

@@ -73,3 +73,23 @@ def test_a_stored_key_is_not_mixed_with_the_session_token_of_another(shell, fold
         variables = inherited(shell, f"conclave run {option}")
         assert variables["AWS_ACCESS_KEY_ID"] == "AKIASTORED" and "AWS_SESSION_TOKEN" not in variables
     assert "AWS_SESSION_TOKEN" in inherited(shell, "AWS_ACCESS_KEY_ID=AKIASTORED conclave run --override")
+
+
+def test_a_nested_command_does_not_fall_back_to_another_profile(shell, tmp_path):
+    staging = (tmp_path / "config").read_text()
+    (tmp_path / ".aws").mkdir()
+    (tmp_path / ".aws/config").touch(0o600)
+    (tmp_path / ".aws/config").write_text(staging + staging.replace("work", "other").replace("staging", "conclave"))
+    run = f'env -i PATH="$PATH" HOME={tmp_path} conclave run'
+    shell.run(f"{run} -- conclave whoami")
+    shell.run(f"{run} --profile staging -- conclave whoami --profile staging")
+    assert shell.attempt(f"{run} --profile staging -- conclave whoami").returncode != 0
+
+
+def test_mask_hides_inherited_copies_and_passwords_that_look_like_settings(node, shell, folder):
+    values = {"DB_PASSWORD": "inherited-too", "ROOTPW": "hunter2", "passwords/app_user": "correct-horse"}
+    values |= {"HOOK_HOST": "a1" * 16 + ".example.net", "SHARE_URL": "https://example.net/k7f3q9z"}
+    for variable, value in values.items():
+        node.client().create_secret(Name=folder + variable, SecretString=value)
+    printed = shell.run("DB_PASSWORD=inherited-too conclave run --mask -- echo -p" + " -p".join(values.values()))
+    assert printed.split() == ["-p***"] * len(values)

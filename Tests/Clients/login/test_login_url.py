@@ -286,12 +286,14 @@ def test_a_certificate_of_another_ca(server: Node, laptop: Laptop, monkeypatch: 
     certificate, key = authority.issue()
     laptop.browser._tls.load_verify_locations(authority.file)
     system = {"SSL_CERT_FILE": str(authority.file)}
+    laptop.login("dev", *login_line(server), "--profile", "pinned")
     server.stop()
     monkeypatch.setattr(Node, "ca_file", str(authority.file))
     server.start(same_port=True, options=["--tls-certificate-file", str(certificate), "--tls-key-file", str(key)])
     try:
         for line in (login_line(server), [server.endpoint]):
             assert "--ca-bundle" in refusal(laptop.run("login", *line))
+            assert "--ca-bundle" in refusal(laptop.run("login", *line, "--profile", "pinned", **system))
             laptop.login("dev", *line, **system)
             assert "ca_bundle" not in laptop.profile() and caller(laptop, **system).endswith("/dev")
         laptop.login("dev", *login_line(server), "--ca-bundle", authority.file)

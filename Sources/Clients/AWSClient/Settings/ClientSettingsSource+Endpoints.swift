@@ -53,6 +53,7 @@ extension ClientSettingsSource {
     /// Whether the fallback profile exists, and the other settings name no endpoint. A mistyped profile or endpoint
     /// stays an error, since it may be meant for another cluster than the fallback's.
     var needsFallbackProfile: Bool {
+        guard variable(EnvironmentVariables.noFallbackProfile) == nil else { return false }
         guard hasFallbackProfile, profileFailure == nil, rawSetting("profile", in: .file) == nil else { return false }
         let endpointSettings = [
             rawSetting("endpoint-url"), variableSetting(AWSService.secretsManager.endpointVariable),
@@ -71,6 +72,15 @@ extension ClientSettingsSource {
         return [profile, profiles.profile(named: Self.fallbackProfileName)].compactMap(\.self).first {
             (try? $0["endpoint_url"]?.endpoints())?.contains(where: nodes.contains) == true
         }
+    }
+
+    /// Whether a nested command that inherits no endpoint could switch to the fallback profile, and so to another cluster.
+    package var mayFallBackElsewhere: Bool {
+        if usesJobToken { return true }
+        guard !isIndependentOfAWS, profileName != Self.fallbackProfileName else { return false }
+        // The program may not inherit the variables that name other files than those in the home directory.
+        let atHome = ClientSettingsSource(variable: { [variable] in $0 == "HOME" ? variable($0) : nil })
+        return hasFallbackProfile || atHome.hasFallbackProfile
     }
 
     private var hasFallbackProfile: Bool { profiles.profile(named: Self.fallbackProfileName) != nil }

@@ -19,12 +19,14 @@ struct ConnectionVariables: Sendable {
     /// Whether the inherited `AWS_*` variables belong to the program: the connection ignores them, and none of them
     /// names the cluster.
     let passesAWSVariables: Bool
+    let blocksFallbackProfile: Bool
     private let handling: Handling?
     /// The variables with the cluster's address and CA.
     private var names: Set<String> = []
     private var credentialNames: Set<String>
 
-    init(_ settings: ClientSettings, profileName: String, handling: Handling?) {
+    init(_ settings: ClientSettings, source: ClientSettingsSource, handling: Handling?) {
+        blocksFallbackProfile = source.mayFallBackElsewhere
         self.handling = handling
         names = Self.endpointVariables(naming: settings.endpoints(for: "secretsmanager"))
         passesAWSVariables = settings.isIndependentOfAWS && names.isEmpty
@@ -41,7 +43,7 @@ struct ConnectionVariables: Sendable {
         }
         if case .job = settings.identity { return }
         // The cluster's profile would send the program's calls to Conclave.
-        credentialNames.formUnion(Self.profileNames.filter { EnvironmentVariables.text($0) == profileName })
+        credentialNames.formUnion(Self.profileNames.filter { EnvironmentVariables.text($0) == source.profileName })
         // Without the profile's name, a nested command would silently call the cluster of the fallback profile.
         if settings.isIndependentOfAWS { credentialNames.remove(EnvironmentVariables.profile) }
     }

@@ -29,6 +29,16 @@ struct SecretVariables: Sendable {
         var reference: ValueReference?
 
         var isLiteral: Bool { kind == .projectVariable && substitutedValues.isEmpty }
+
+        /// Returns the value and then its parts, or nil for a literal.
+        func maskedValues(as variable: String) -> [NamedValue]? {
+            guard !isLiteral else { return nil }
+            // In a secret or folder like `db-passwords`, the name `app_user` belongs to that user's password.
+            let isPassword = sourceARNs.contains { $0.lowercased().contains("passwords") }
+            return ([NamedValue(value, variable: variable, from: reference)] + substitutedValues).map {
+                NamedValue($0.value, names: $0.names, isCredential: $0.isCredential || isPassword)
+            }
+        }
     }
 
     private(set) var values: [String: SecretBytes] = [:]
@@ -66,6 +76,8 @@ struct SecretVariables: Sendable {
         values[name] = try Self.validatedValue(
             SecretBytes(utf8: marker.text), for: name, from: "the environment's name")
     }
+
+    mutating func blockFallbackProfile() { values[EnvironmentVariables.noFallbackProfile] = SecretBytes(utf8: "1") }
 
     mutating func copy(_ source: String, to variable: String) { values[variable] = values[source] }
 
@@ -121,6 +133,8 @@ struct SecretVariables: Sendable {
             return false
         }
         guard isInherited else { return true }
+        // The program has this stored value even if the entry is left out.
+        if isUnchanged { maskedValues[variable] = entry.maskedValues(as: variable) }
         // A run takes over the values of an outer run of the same environment, so that --mask and --restart cover them.
         let isNested = rules.environment != nil && rules.environment == EnvironmentMarker.inherited
         if isUnchanged, isNested || entry.isLiteral { return true }
@@ -170,9 +184,7 @@ struct SecretVariables: Sendable {
         guard !isOmitted(entry) else { return }
         values[variable] = try Self.validatedValue(entry.value, for: variable, from: entry.origin)
         listedSources[variable] = entry.listedSource
-        maskedValues[variable] =
-            entry.isLiteral
-            ? nil : [NamedValue(entry.value, variable: variable, from: entry.reference)] + entry.substitutedValues
+        maskedValues[variable] = entry.maskedValues(as: variable)
         winners[variable] = entry
         if entry.isNull, rules.nulls == nil {
             warnings.append(

@@ -77,6 +77,7 @@ struct VariableFetcher: Sendable {
             inheritedNames: program.inheritedNames.subtracting(replaceableNames), rules: rules)
         try VariableBuilder(selection: selection, versions: versions, listings: listings).addVariables(to: &variables)
         connectionVariables.applyRegion(to: &variables)
+        if connectionVariables.blocksFallbackProfile { variables.blockFallbackProfile() }
         try variables.addEnvironmentMarker()
         if let warning = connectionVariables.warning(
             for: Set(variables.values.keys), inheritedNames: program.inheritedNames)

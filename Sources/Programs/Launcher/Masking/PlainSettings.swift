@@ -7,7 +7,8 @@ internal import ValueScanning
 enum PlainSettings {
     /// Matched as whole words, since `pin` is also in `shipping`.
     private static let credentials = Vocabulary(
-        "pw pin otp totp psk salt pepper seed mnemonic private signature webhook cvv")
+        "pw rootpw bindpw adminpw dbpw pin pincode otp totp psk salt pepper seed mnemonic private signature webhook cvv"
+    )
     /// `TOKEN_TTL` is the name of a duration, and not of a token.
     private static let durations = Vocabulary("ttl timeout lifetime interval delay ms seconds minutes hours days")
     private static let hosts = Vocabulary("host hostname pghost domain")
@@ -27,6 +28,8 @@ enum PlainSettings {
     private static let constants = Vocabulary("true false null")
     /// A longer name or value is masked without a closer look.
     private static let byteCountMax = 255
+    /// A longer word in a host's name may be a token.
+    private static let labelByteCountMax = 15
 
     static func isCredential(_ name: String) -> Bool {
         guard name.utf8.count <= byteCountMax else { return true }
@@ -58,7 +61,7 @@ enum PlainSettings {
         }
     }
 
-    /// Accepts `eu-west-1`, `Europe/Berlin`, `MyShop` and `utf8mb4`, but nothing that may be random.
+    /// Accepts `eu-west-1`, `Europe/Berlin`, `MyShop` and `utf8mb4`, but no long or mixed text that looks generated.
     static func hasOrdinaryWords(_ text: UnsafeRawBufferPointer) -> Bool {
         !text.looksGenerated
             && text.split { $0.isAny(of: "+_-./,") }.allSatisfy { word in
@@ -73,6 +76,7 @@ enum PlainSettings {
 
     private static func isDomain(_ text: UnsafeRawBufferPointer) -> Bool {
         text.has(".") && text.allSatisfy { $0.isLowercase || $0.isDigit || $0.isAny(of: ".-") }
+            && text.split { $0.isAny(of: ".-") }.allSatisfy { $0.count <= labelByteCountMax }
     }
 
     private static func isEmailAddress(_ text: UnsafeRawBufferPointer) -> Bool {
@@ -88,6 +92,12 @@ enum PlainSettings {
         let portEnd = text.has(":", at: hostEnd) ? text.skip(from: hostEnd + 1) { $0.isDigit } : hostEnd
         let path = text.part(portEnd..<text.count)
         return hasOrdinaryWords(text.part(hostStart..<hostEnd)) && portEnd - hostEnd <= ":65535".count
-            && (path.isEmpty || path.has("/", at: 0) && path.count <= "/api/v1/".count && hasOrdinaryWords(path))
+            && (path.isEmpty || path.has("/", at: 0) && isAPIPath(path))
+    }
+
+    private static func isAPIPath(_ path: UnsafeRawBufferPointer) -> Bool {
+        path.count <= "/api/v1/".count
+            && path.split(separator: UInt8(ascii: "/")).allSatisfy { $0.count <= "api".count }
+            && hasOrdinaryWords(path)
     }
 }
