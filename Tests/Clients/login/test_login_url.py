@@ -281,7 +281,6 @@ def test_a_refused_key_or_region_names_its_origin(server: Node, aws_laptop: Lapt
 
 @LONG
 def test_a_certificate_of_another_ca(server: Node, laptop: Laptop, monkeypatch: pytest.MonkeyPatch) -> None:
-    laptop.login("dev", *login_line(server))
     authority = Authority(laptop.home)
     certificate, key = authority.issue()
     laptop.browser._tls.load_verify_locations(authority.file)

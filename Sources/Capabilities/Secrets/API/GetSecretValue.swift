@@ -38,7 +38,8 @@ package enum GetSecretValue: ReadOperation, SecretIDOperation {
         -> ByteBuffer
     {
         let canBatch = input.checksBatch && call.canBatchSecrets(permissions)
-        return try call.readValue(call.secret, id: input.secretID, input.selector, permissions) { stored, value, material in
+        return try call.readValue(call.secret, id: input.secretID, input.selector, permissions) {
+            stored, value, material in
             let name = stored.arn.name.rawValue
             let context = stored.context
             var json = JSONWriter(
