@@ -75,6 +75,9 @@ extension RaftCore {
             digest.fold(fetch.meta.image.fingerprint)
             digest.fold(fetch.offset)
             digest.fold(fetch.isStoring)
+            digest.fold(fetch.source)
+            digest.fold(fetch.requestedAt)
+            digest.fold(fetch.timeout.nanoseconds)
             digest.fold(fetch.retryAt)
         }
         digest.fold(isMakingSnapshot)

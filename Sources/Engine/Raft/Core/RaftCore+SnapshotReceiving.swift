@@ -13,6 +13,10 @@ struct SnapshotFetch: Sendable, Equatable {
     var offset: UInt64
     /// A chunk is being stored; the next one is asked for when that is done.
     var isStoring = false
+    /// When the awaited chunk was first requested.
+    var requestedAt: Instant
+    /// How long a request may go unanswered. It follows the link's speed, since the leader answers each repetition in full (`spec/raft.md` C16).
+    var timeout: Interval
     var retryAt: Instant
 }
 
@@ -30,13 +34,13 @@ extension RaftCore {
             return send(.snapshotRefusal(meta.image, .featureLevel), to: node)
         }
         if let running = fetch, running.meta.image == meta.image {
-            fetch?.source = node
-            if !running.isStoring { requestNextChunk() }
+            // A leader repeats its offer while a chunk is still on its way.
+            if running.source != node { requestNextChunk() }
             return
         }
         let offset = stagedEarlier?.image == meta.image ? stagedEarlier?.offset ?? 0 : 0
         stagedEarlier = nil
-        fetch = SnapshotFetch(meta: meta, source: node, offset: offset, retryAt: clock)
+        fetch = SnapshotFetch(meta: meta, source: node, offset: offset, requestedAt: clock, timeout: settings.retryInterval, retryAt: clock)
         out.snapshots.append(.beginFetch(meta, offset: offset))
         requestNextChunk()
     }
@@ -48,7 +52,19 @@ extension RaftCore {
         // Without a leader there is nobody to ask; the next one offers an image, or sends the log.
         guard let leader else { return }
         fetch?.source = leader
+        fetch?.retryAt = clock + current.timeout
         send(.snapshotRequest(current.meta.image, offset: current.offset), to: leader)
+    }
+
+    mutating func retryChunkRequest() {
+        guard let current = fetch, !current.isStoring, clock >= current.retryAt else { return }
+        if leader != nil { setChunkTimeout(current.timeout * 2) }
+        requestNextChunk()
+    }
+
+    private mutating func setChunkTimeout(_ timeout: Interval) {
+        let bounded = min(max(timeout, settings.retryInterval), settings.retryInterval * 64)
+        fetch?.timeout = bounded
     }
 
     mutating func receiveChunk(_ chunk: SnapshotChunk, from node: NodeID) {
@@ -56,6 +72,7 @@ extension RaftCore {
             chunk.offset == current.offset, !chunk.bytes.isEmpty || chunk.isLast
         else { return }
         fetch?.isStoring = true
+        setChunkTimeout(clock.elapsed(since: current.requestedAt) * 3)
         out.snapshots.append(.store(chunk))
     }
 
@@ -63,6 +80,7 @@ extension RaftCore {
         guard let current = fetch, current.meta.image == image, current.isStoring else { return }
         fetch?.isStoring = false
         fetch?.offset = next
+        fetch?.requestedAt = clock
         if isComplete { install(current.meta) } else { requestNextChunk() }
     }
 

@@ -9,7 +9,7 @@ extension RaftCore {
             if isTimeout || isPlanted(.staleTimerAccepted) { electionTimedOut() }
             continueFailover()
             retryReads()
-            if let fetch, clock >= fetch.retryAt { requestNextChunk() }
+            retryChunkRequest()
         }
         expireProposals()
     }
