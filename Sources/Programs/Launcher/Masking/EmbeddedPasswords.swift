@@ -4,12 +4,16 @@ internal import ValueScanning
 /// Finds the passwords inside URLs and connection strings, which a program may print by themselves.
 enum EmbeddedPasswords {
     private static let parameterEndings = Vocabulary("password passwd pass pwd secret token key sig signature")
+    /// A longer part of a path is a token unless it consists of words.
+    private static let pathWordByteCountMax = 19
 
     static func find(in value: SecretBytes) -> [SecretBytes] {
         value.withUnsafeBytes { text in
             let logins = text.indices.filter { text[$0] == UInt8(ascii: ":") && text.has("://", at: $0) }
                 .flatMap { loginParts(in: text, from: $0 + 3) }
-            return (logins + parameters(in: text)).map { SecretBytes(text[$0]) }
+            return (logins + pathTokens(in: text) + dataSourcePassword(in: text) + parameters(in: text)).map {
+                SecretBytes(text[$0])
+            }
         }
     }
 
@@ -27,6 +31,26 @@ enum EmbeddedPasswords {
             let isToken = user.looksGenerated || password.isEmpty && !PlainSettings.hasOrdinaryWords(user)
             return isToken ? [start..<userEnd, password] : [password]
         }
+    }
+
+    /// Finds the tokens in a webhook's path, which HTTP libraries print without the host.
+    private static func pathTokens(in text: UnsafeRawBufferPointer) -> [Range<Int>] {
+        guard text.has("https://", at: 0) || text.has("http://", at: 0) else { return [] }
+        let end = text.skip(from: 0) { !$0.isAny(of: "?# \r\n") }
+        return text[..<end].split(separator: UInt8(ascii: "/")).dropFirst(2).map(\.indices).filter { range in
+            let part = text.part(range)
+            return part.looksGenerated || part.count > pathWordByteCountMax && !PlainSettings.hasOrdinaryWords(part)
+        }
+    }
+
+    /// Finds the password in `user:password@tcp(host)/database`, the form of Go's MySQL driver.
+    private static func dataSourcePassword(in text: UnsafeRawBufferPointer) -> [Range<Int>] {
+        let networks: [StaticString] = ["@tcp(", "@unix(", "@(", "@/"]
+        guard let atSign = text.lastIndex(of: UInt8(ascii: "@")),
+            networks.contains(where: { text.has($0, at: atSign) }),
+            let colon = text[..<atSign].firstIndex(of: UInt8(ascii: ":"))
+        else { return [] }
+        return [colon + 1..<atSign]
     }
 
     /// Finds the values in `?password=...&` and `;Pwd=...;`.

@@ -11,6 +11,8 @@ enum PlainSettings {
     )
     /// `TOKEN_TTL` is the name of a duration, and not of a token.
     private static let durations = Vocabulary("ttl timeout lifetime interval delay ms seconds minutes hours days")
+    /// Likewise, `AUTH_PROVIDER` and `PASSWORD_MIN_LENGTH` only describe a credential.
+    private static let descriptions = Vocabulary("_provider _driver _backend _algorithm _length max_tokens")
     private static let hosts = Vocabulary("host hostname pghost domain")
     /// Under other names, `scott/tiger` and `admin:1234` may be logins.
     private static let paths = Vocabulary("dir directory path prefix tz timezone")
@@ -35,7 +37,7 @@ enum PlainSettings {
         guard name.utf8.count <= byteCountMax else { return true }
         return Array(name.utf8).withUnsafeBytes { name in
             let words = SettingNames.words(in: name)
-            guard words.last.map(durations.contains) != true else { return false }
+            guard words.last.map(durations.contains) != true, !descriptions.hasSuffix(of: name) else { return false }
             return SettingNames.isCredential(name) || words.contains(where: credentials.contains)
         }
     }
@@ -55,7 +57,7 @@ enum PlainSettings {
                 if paths.contains(lastWord) { return hasOrdinaryWords(text) }
                 let isKnown =
                     SettingNames.isHarmless(name, isBesidePassword: false) || SettingNames.isPublic(name)
-                    || lastWords.contains(lastWord) || endings.hasSuffix(of: name)
+                    || lastWords.contains(lastWord) || endings.hasSuffix(of: name) || descriptions.hasSuffix(of: name)
                 return isKnown && !text.has("/") && (hasOrdinaryWords(text) || isEmailAddress(text))
             }
         }
