@@ -207,6 +207,18 @@ tests:
           - {labels: 'ALERTS{alertname="ConclaveCertificateExpires", alertstate="firing", certificate="api", instance="a", severity="critical"}', value: 1}
           - {labels: 'ALERTS{alertname="ConclaveMixedVersions", alertstate="firing", severity="warning"}', value: 1}
 
+  - name: the authority enters its last year
+    interval: 1m
+    input_series:
+      - {series: 'conclave_authority_expiry_seconds{instance="a"}', values: 31539600-60x120}
+      - {series: 'conclave_authority_expiry_seconds{instance="b"}', values: 31539600-60x120}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 1h}
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 2h
+        exp_samples:
+          - {labels: 'ALERTS{alertname="ConclaveAuthorityExpires", alertstate="firing", severity="warning"}', value: 1}
+
   - name: snapshots are saved every six hours until the directory is full, and the last of them cannot be restored
     interval: 1m
     input_series:

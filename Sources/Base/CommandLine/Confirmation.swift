@@ -11,6 +11,11 @@ package enum PlainConsent: ConsentLevel {
     package static let acceptsYes = true
 }
 
+/// `--yes` confirms only a plan that loses nothing. The command checks ``Confirmation/acceptsLoss``.
+package enum PlanDependentConsent: ConsentLevel {
+    package static let acceptsYes = true
+}
+
 /// Only `--accept-data-loss` confirms.
 package enum DataLossConsent: ConsentLevel {
     package static let acceptsYes = false
@@ -25,7 +30,8 @@ package struct Confirmation<Level: ConsentLevel>: ParsableArguments {
     var yes = false
     @Flag(
         help: ArgumentHelp(
-            Level.acceptsYes ? "The same as --yes." : "Carry out the plan without asking, although it may lose data."))
+            Level.self == PlainConsent.self
+                ? "The same as --yes." : "Carry out the plan without asking, although it may lose data."))
     var acceptDataLoss = false
 
     package init() {}
@@ -35,6 +41,9 @@ package struct Confirmation<Level: ConsentLevel>: ParsableArguments {
 
     /// Whether the command may proceed without asking.
     package var isConfirmed: Bool { hasConsentFlag && !isDryRun }
+
+    /// Whether the consent covers a loss, as a typed one does.
+    package var acceptsLoss: Bool { acceptDataLoss || !yes }
 
     private var flag: String { Level.acceptsYes ? "--yes" : "--accept-data-loss" }
 

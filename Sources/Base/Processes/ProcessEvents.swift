@@ -2,7 +2,7 @@ internal import Dispatch
 internal import Glibc
 internal import Synchronization
 
-/// What happens to a running node from outside: signals, and the passing of time.
+/// What happens to a running node from outside: signals, and requests to stop.
 ///
 /// Sendable: the sources are kept alive and never touched after `init`.
 package final class ProcessEvents: @unchecked Sendable {
@@ -11,8 +11,6 @@ package final class ProcessEvents: @unchecked Sendable {
         case stop
         /// SIGHUP, for a node: read the certificate anew.
         case reload
-        /// An hour has passed.
-        case hour
     }
 
     /// Who asked for the stop.
@@ -29,9 +27,6 @@ package final class ProcessEvents: @unchecked Sendable {
         firstCause.withLock { if $0 == nil || $0 == .closed { $0 = cause } }
         continuation.yield(.stop)
     }
-
-    /// Sends ``Event/hour`` now, for hourly work that cannot wait.
-    package func runHourlyWork() { continuation.yield(.hour) }
 
     /// Nil until the stop is asked for.
     package var stopCause: StopCause? { firstCause.withLock { $0 } }
@@ -56,10 +51,6 @@ package final class ProcessEvents: @unchecked Sendable {
             source.setEventHandler { [unowned self] in if event == .stop { stop(.signal) } else { continuation.yield(event) } }
             sources.append(source)
         }
-        let timer = DispatchSource.makeTimerSource(queue: queue)
-        timer.schedule(deadline: .now() + .seconds(3_600), repeating: .seconds(3_600))
-        timer.setEventHandler { [continuation] in continuation.yield(.hour) }
-        sources.append(timer)
         for source in sources { source.resume() }
     }
 }

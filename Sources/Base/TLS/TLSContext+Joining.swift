@@ -51,7 +51,7 @@ private let verifyPinned: @convention(c) (OpaquePointer?, UnsafeMutableRawPointe
     }.filter { context.pinnedAuthorities.contains($0.sha256) }
     guard !authorities.isEmpty else { return refuse(X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY) }
     do throws(CertificateError) {
-        try leaf.verify(against: authorities, for: .serverAuthentication, now: Int64(time(nil)))
+        try leaf.verify(against: authorities, for: .serverAuthentication, now: Int64(time(nil)), ignoresAuthorityDates: true)
     } catch {
         guard case .rejected(let result) = error.code else { return refuse(X509_V_ERR_UNSPECIFIED) }
         return refuse(CInt(result))

@@ -61,6 +61,7 @@ let verifyPeer: @convention(c) (CInt, OpaquePointer?) -> CInt = { isRightSoFar, 
     let session = Unmanaged<TLSSession>.fromOpaque(owner).takeUnretainedValue()
     let leaf = Certificate(owning: pointer)
     guard isRightSoFar == 1 else {
+        if session.context.ignoresAuthorityDates, Certificate.clearAuthorityDateError(in: store) { return 1 }
         session.rejectedIssuer = leaf.issuerName
         return 0
     }

@@ -43,6 +43,8 @@ package final class TLSContext: @unchecked Sendable {
     let accepts: @Sendable (Certificate) -> Bool
     /// SHA-256 of the only authorities that a joining node trusts; set before the factory function returns, empty for the other kinds.
     var pinnedAuthorities: Set<Digest> = []
+    /// True between nodes, which trust an authority by its key (crypto.md section 7.3).
+    private(set) var ignoresAuthorityDates = false
     /// Whether a connection of TLS 1.3 gets one session ticket, with the first answer.
     private(set) var givesTicket = false
 
@@ -154,6 +156,7 @@ package final class TLSContext: @unchecked Sendable {
             isProtocolRequired: true, accepts: accepts)
         try context.use(credential)
         try context.trust(authoritiesPEM)
+        context.ignoresAuthorityDates = true
         X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(context.pointer), UInt(X509_V_FLAG_X509_STRICT))
         // With open protocols a certificate is asked for; the choice of the protocol decides whether it must be shown.
         SSL_CTX_set_verify(context.pointer, openProtocols.isEmpty ? certificateRequired : SSL_VERIFY_PEER, verifyPeer)

@@ -33,7 +33,7 @@ package final class TLSSession {
 
     let ssl: OpaquePointer
     /// Kept alive here because its callbacks get it unretained.
-    private let context: TLSContext
+    let context: TLSContext
     private let wire: UnsafeMutablePointer<Wire>
     /// Ciphertext inside libssl, a part of a record: at most that many bytes.
     private var heldBytesMax = 0

@@ -29,7 +29,8 @@ package struct AccessRequestsCapability: SimpleCapability {
                 name: "conclave", format: .json(targetPrefix: "Conclave."), operations: operations,
                 writeMode: .afterBarrier, answersWritesEarly: true,
                 recordedParameters: RecordedParameters("Right Pattern DurationSeconds Reason Approvers IncludeEnded"),
-                secretMembers: [], requiredComponents: [StoredApprovals.self])
+                secretMembers: [], requiredComponents: [StoredApprovals.self]
+            ).servingFailover()
         ]
     }
 

@@ -37,7 +37,9 @@ struct RequestCloser: LeaderTask {
         }
         add(open.filter { $0.expiresAt <= now }, AccessRequestCommand.expire)
         add(orphans) { .end($0, by: AccessRequestRecord.changedGrantCause) }
-        add(try state.store.accessRequests.removable(at: now), AccessRequestCommand.remove)
+        if try state.store.permissions(at: now).pruneByAge.isAllowed {
+            add(try state.store.accessRequests.removable(at: now), AccessRequestCommand.remove)
+        }
         try await commands.attemptEach { account, command in
             try await state.proposeAndWait(Command(command), in: account).throwIfRefused()
         }

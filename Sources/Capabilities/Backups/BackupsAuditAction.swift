@@ -13,7 +13,7 @@ enum BackupsAuditAction: String, DocumentedAuditAction {
     // System events
     case scheduledSnapshot = "ScheduledSnapshot"
     case snapshotProof = "SnapshotProof"
-    case backupTimelineStarted = "BackupTimelineStarted"
+    case backupSeriesStarted = "BackupTimelineStarted"
 
     static let topic = "Backups"
 
@@ -26,7 +26,7 @@ enum BackupsAuditAction: String, DocumentedAuditAction {
         case .readBackup: "An operator's command read a snapshot of the backup through the node."
         case .scheduledSnapshot: "The cluster saved a scheduled snapshot, or failed to."
         case .snapshotProof: "A snapshot passed or failed its restore test."
-        case .backupTimelineStarted: "The continuous backup began a new timeline."
+        case .backupSeriesStarted: "The continuous backup began a new backup series."
         }
     }
 }

@@ -1,7 +1,22 @@
 internal import CommandLine
 internal import Node
 package import Operator
-internal import State
+package import Replicas
+package import State
+
+extension BackupsCapability: NewerBackupReporter {
+    package func hasUnexaminedBackup(on node: NodeContext) throws -> Bool {
+        // The examination ends with a new series.
+        let backups = try node.store.backups.record()
+        return try backups.schedule != nil && node.store.backups.predatesRevert(backups)
+    }
+
+    package func report(on backup: RevertRecord.NewerBackup, afterTaking taken: [Difference], node: NodeContext) async
+        -> NewerBackupReport
+    {
+        await LostHistory(snapshots).report(on: backup, afterTaking: taken)
+    }
+}
 
 extension BackupsCapability: BackupResumer {
     package func droppedSchedule(on node: NodeContext) throws -> String? {

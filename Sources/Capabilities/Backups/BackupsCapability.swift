@@ -32,7 +32,8 @@ package struct BackupsCapability<Main: Program>: Capability, SnapshotStoreOwner 
     }
 
     private let node: NodeContext
-    private let snapshots: SharedSnapshots
+    let snapshots: SharedSnapshots
+    private let seriesGuard: SeriesGuard
     private let storeMonitor: SnapshotStoreMonitor
     private let verifier: BackupVerifier
     private let tasks: [Task<Void, Never>]
@@ -51,6 +52,7 @@ package struct BackupsCapability<Main: Program>: Capability, SnapshotStoreOwner 
     package init(on node: NodeContext, early settings: BackupSettings) {
         self.node = node
         snapshots = SharedSnapshots(member: node.member, store: node.store, settings: settings, logger: node.logger)
+        seriesGuard = SeriesGuard(snapshots: snapshots, logger: node.logger)
         storeMonitor = SnapshotStoreMonitor(snapshots, on: node.member.node.id, dataDirectory: node.directory.path)
         verifier = BackupVerifier(snapshots: snapshots, logger: node.logger)
         tasks = [Task { await RootSealTask(node: node).run() }, Task { [storeMonitor] in await storeMonitor.run() }]
@@ -59,13 +61,17 @@ package struct BackupsCapability<Main: Program>: Capability, SnapshotStoreOwner 
     package func makeComponents() -> [any Component] { [] }
 
     package func serve(_ services: Services) -> [any LeaderTask] {
-        [
+        node.store.revertChecks.add { [weak seriesGuard] _ in try seriesGuard?.revertStatus() ?? .passed }
+        let listingInterval = Duration.seconds(services.allowsShortSchedules ? 10 : 60)
+        return [
+            SeriesGuard.Loop(seriesGuard: seriesGuard, idleInterval: listingInterval),
             SnapshotTask(
-                node: node.member.node.id, snapshots: snapshots, clock: node.member.node.clock, logger: node.logger),
-            LogShipper(snapshots: snapshots, logger: node.logger),
+                node: node.member.node.id, snapshots: snapshots, seriesGuard: seriesGuard,
+                clock: node.member.node.clock, logger: node.logger),
+            LogShipper(snapshots: snapshots, seriesGuard: seriesGuard, logger: node.logger),
             LagMonitor(snapshots: snapshots),
             ChangePruner(snapshots: snapshots, logger: node.logger),
-            BackupVerifier.Loop(verifier: verifier, interval: .seconds(services.allowsShortSchedules ? 10 : 60)),
+            BackupVerifier.Loop(verifier: verifier, interval: listingInterval),
         ]
     }
 
@@ -98,14 +104,16 @@ package struct BackupsCapability<Main: Program>: Capability, SnapshotStoreOwner 
         let backups = try node.store.backups.record()
         if let leader = node.member.lastView?.leader, leader.id != node.member.node.id.raw {
             snapshots.shippingStatus.lastReportedProgress.withLock { $0 = leader.backup }
+            if leader.backup?.restorableIndex != nil { seriesGuard.leaderDidShip() }
         }
         // Until the first snapshot, the findings about that say more.
         let lag = backups.saveProgress.lastSuccessAt == nil ? nil : node.member.lastView?.backupLag
+        let divergenceFindings = try seriesGuard.findings(backups)
         return backups.findings(
             at: WallClock.now, hasSnapshotStore: snapshots.settings.store != nil,
             lostSchedule: try node.store.backups.scheduleBeforeRestore()) + (lag?.findings ?? [])
             + storeMonitor.findings + verifier.findings
-            + snapshots.pruningFindings(backups)
+            + snapshots.pruningFindings(backups) + divergenceFindings
     }
 
     package func close() async { for task in tasks { task.cancel() } }

@@ -7,10 +7,12 @@ enum BackupsFindingCode: String, FindingCode {
     case backupFailing = "backup-failing"
     case backupOverdue = "backup-overdue"
     case backupMissing = "backup-missing"
+    case backupVanished = "backup-vanished"
     case backupNotPruned = "backup-not-pruned"
     case backupUnproved = "backup-unproved"
     case backupIncomplete = "backup-incomplete"
     case backupDatedAhead = "backup-dated-ahead"
+    case backupForeignWriter = "backup-foreign-writer"
 
     static let topic = "Backups"
 
@@ -62,6 +64,17 @@ enum BackupsFindingCode: String, FindingCode {
                     Mount the same directory on every node, or fix what the text says about S3. If the file is lost, \
                     the leader saves a new one within five minutes.
                     """)
+        case .backupVanished:
+            FindingEntry(
+                .warning,
+                meaning: """
+                    After its start, the leader found none of the cluster's snapshots, so it could not check for \
+                    [reverted machines](docs/run/backup.md#reverted-machines).
+                    """,
+                fix: """
+                    Mount the backup's volume while the node runs. If the backup was moved on purpose or is lost, set \
+                    the schedule again on that node.
+                    """)
         case .backupNotPruned:
             FindingEntry(
                 .warning,
@@ -85,6 +98,17 @@ enum BackupsFindingCode: String, FindingCode {
                     Find what deletes or changes files in the store, and put them back if you have a copy. Otherwise the \
                     finding ends when that part of the backup is pruned.
                     """)
+        case .backupForeignWriter:
+            FindingEntry(
+                .warning,
+                meaning: """
+                    The backup has files that this cluster has not written, as from a \
+                    [cloned machine](docs/run/backup.md#a-cloned-machine). The cluster backs up into another series.
+                    """,
+                fix:
+                    "Stop the clone. Then set the schedule again on the original, which marks its series as the right one. "
+                    + "If there is no clone, the machines were reverted: restore the series that the finding names."
+            )
         case .backupDatedAhead:
             FindingEntry(
                 .advice,

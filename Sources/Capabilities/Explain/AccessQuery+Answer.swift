@@ -59,6 +59,8 @@ extension AccessQuery {
         -> AccessAnswer
     {
         let action = try QueriedAction(action, on: resource, among: services.offeredServices)
+        var caller = caller
+        caller.failover = try caller.failover ?? failover(for: action, of: caller.account.basis.account, services)
         let resource = try QueriedResource(resource, for: action, by: caller, services)
         try Self.requireAccount(resource.name.account, toBe: account)
         if let answer = Self.answerWithoutPolicies(caller, action, resource) { return answer }
@@ -72,6 +74,14 @@ extension AccessQuery {
                         ? "The person's grants and teams decide."
                         : "It shows only secrets that the caller has rights to."),
                 notes: [])
+        }
+        let isViaService = try contextOverrides[ConditionKey("kms:ViaService")] != nil
+        if answer.allowed,
+            let reason = try caller.failover?.refusal(of: action, on: resource, isViaService: isViaService)?.message
+        {
+            return AccessAnswer(
+                decision: .implicitDeny, principal: caller.principal.arn, action: action.action.name,
+                resource: resource.text, reason: reason)
         }
         if action.isAllowedUnlessDenied, !answer.allowed { return answer.keepingOnlyExclusions }
         func evaluate(_ otherAction: String, on text: String) async throws -> AccessAnswer {
@@ -181,6 +191,8 @@ extension AccessQuery {
             return nil
         }
         var overrides = try contextOverrides
+        // Each variant of a failover call has its own region.
+        if caller.failover != nil { overrides[.known(.requestedRegion)] = nil }
         if let person = caller.person, case .text(let name)? = overrides[.known(.sourceIdentity)] {
             overrides[.known(.sourceIdentity)] = person.conditionValue(ofName: name)
         }
@@ -188,9 +200,9 @@ extension AccessQuery {
             caller: caller, permissions: permissions, contextOverrides: overrides, services: services,
             onlyAccount: account, primaryRegion: resource.primaryRegion)
         if let key = resource.key { return try keyEvaluator.answer(action.action, on: key, alias: resource.alias) }
-        func explain(_ resource: QueriedResource, in region: String?) -> DecisionExplainer {
+        func explain(_ resource: QueriedResource, _ requestValue: @escaping ConditionValues) -> DecisionExplainer {
             let conditionValue = { (key: ConditionKey) in
-                overrides[key] ?? resource.conditionValue(key) ?? requestAttributes.inRegion(region).value(key)
+                overrides[key] ?? resource.conditionValue(key) ?? requestValue(key)
             }
             let explanation = permissions.policies.explain(
                 AccessRequest(caller: permissions.caller, action: action.action, resource: resource.name),
@@ -199,15 +211,28 @@ extension AccessQuery {
                 caller: caller, action: action.action, resource: resource, explanation: explanation,
                 callerARN: permissions.arn, conditionValue: conditionValue)
         }
-        var explainer = explain(resource, in: nil)
+        var explainer = explain(resource) { requestAttributes.value($0) }
         var steps = explainer.steps
         if let primary = resource.asPrimary {
             notes.append("This is a standby replica, so policies must also allow the call on \(primary.text).")
             notes.append("A replica is read-only. Change it, and grants and policies, in the primary's region.")
-            let primaryExplainer = explain(primary, in: resource.primaryRegion)
+            let primaryExplainer = explain(primary) { requestAttributes.inRegion(resource.primaryRegion).value($0) }
             steps += primaryExplainer.steps
             if primaryExplainer.explanation.decision.isStricter(than: explainer.explanation.decision) {
                 explainer = primaryExplainer
+            }
+        }
+        if let failover = caller.failover {
+            let rule = failover.region.isPromoted ? "a Deny for either region holds" : "policies must allow it in both"
+            notes.append("\(caller.region) answers this call for \(failover.region.name), so \(rule).")
+            for variant in failover.variants {
+                let other = explain(resource.inRegion(variant.resourceRegion)) {
+                    requestAttributes.value($0, in: variant)
+                }
+                if variant.needsAllow || other.explanation.decision.isForbidden { steps += other.steps }
+                if variant.overrides(explainer.explanation.decision, with: other.explanation.decision) {
+                    explainer = other
+                }
             }
         }
         let explanation = explainer.explanation

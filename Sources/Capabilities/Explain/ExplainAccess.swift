@@ -1,6 +1,7 @@
 internal import API
 internal import CommandLine
 internal import Operator
+internal import State
 
 /// The admin query behind `conclave access explain`; it wraps an ``AccessQuery``.
 struct ExplainAccess: AdminQuery {
@@ -18,7 +19,12 @@ struct ExplainAccess: AdminQuery {
     }
 
     func answer(for viewer: Viewer, on node: NodeContext) async throws -> AccessAnswer {
-        try await accessQuery.answer(by: try node.services(), within: viewer.onlyAccount)
+        var query = accessQuery
+        // A client that signs for a failover region asks about calls like its own.
+        if let region = viewer.call?.failover?.region.name, query.requestedRegion == nil {
+            query.context["aws:RequestedRegion"] = [region]
+        }
+        return try await query.answer(by: try node.services(), within: viewer.onlyAccount)
     }
 
     func send(_ node: AdminClient) throws -> AccessAnswer {

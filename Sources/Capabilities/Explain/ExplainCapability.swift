@@ -9,7 +9,8 @@ package struct ExplainCapability: SimpleCapability {
     package static var stateDescription: StateDescription { .none }
     package static var services: [Service] {
         [
-            .adminQueries(ExplainAccess.self, ListSecretAccess.self), .conclavePermissionCheck, .accessGrants,
+            .adminQueries(ExplainAccess.self).servingFailover(), .adminQueries(ListSecretAccess.self),
+            .conclavePermissionCheck, .accessGrants,
             .requestableNames,
         ]
     }

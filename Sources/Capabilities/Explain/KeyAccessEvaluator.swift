@@ -158,16 +158,16 @@ struct KeyAccessEvaluator {
         var check = KeyCheck(caller, permissions, key, use)
         // A replica's context comes from `use`, so that it can be translated for the primary's region.
         check.conditionOverrides = contextOverrides.filter { key, value in
-            use.primaryKeys == nil || use.value(key) != value
+            use.primaryKeys == nil && caller.failover == nil || use.value(key) != value
         }
         let verdict = try check.decide(action)
         let primaryCheck = try check.primaryDenial(of: action)?.check
-        if let primaryCheck { check = primaryCheck }
+        check = try primaryCheck ?? check.failoverDenial(of: action)?.check ?? check
         let resource =
             primaryCheck == nil
             ? QueriedResource(key) : QueriedResource(key, asPrimaryKey: check.name, policy: check.policy)
         let conditionValue = { [check] (conditionKey: ConditionKey) in try? check.value(conditionKey) }
-        let request = AccessRequest(caller: permissions.caller, action: action, resource: resource.name)
+        let request = AccessRequest(caller: permissions.caller, action: action, resource: check.name)
         let explanation = permissions.policies.explain(
             request, resourcePolicy: resource.policy, context: conditionValue)
         let explainer = DecisionExplainer(

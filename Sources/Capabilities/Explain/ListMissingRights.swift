@@ -15,7 +15,8 @@ extension Service {
     static let conclavePermissionCheck = Service(
         name: "conclave", format: .json(targetPrefix: "Conclave."), operations: [ListMissingRights.self],
         writeMode: .afterBarrier,
-        recordedParameters: RecordedParameters(""), secretMembers: [], requiredComponents: [])
+        recordedParameters: RecordedParameters(""), secretMembers: [], requiredComponents: []
+    ).servingFailover()
 }
 
 /// Tells a caller which of the given calls would certainly be refused, so that the console can disable their buttons.
@@ -188,7 +189,12 @@ private struct CallerPermissionChecker: Sendable {
                 value($0, in: region)
             }
         }
-        let decision = decide(on: resource.name, in: nil)
+        var decision = decide(on: resource.name, in: nil)
+        if let failover = call.failover {
+            decision = failover.restrict(decision) {
+                decide(on: resource.name.inRegion($0.resourceRegion), in: $0.requestedRegion)
+            }
+        }
         // The answer for a reference must not reveal that its secret exists as a replica.
         guard resource.dependency == nil else { return (decision, dependsOnRequest) }
         let primaryDecision = resource.asPrimary.map { decide(on: $0.name, in: resource.primaryRegion) } ?? decision

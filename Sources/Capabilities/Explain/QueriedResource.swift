@@ -44,10 +44,13 @@ struct QueriedResource {
     private(set) var dependency: (action: String, resource: String)?
     /// A remark to add to the answer.
     private(set) var note: String?
+    /// The secret or parameter that a failover call must reach.
+    private(set) var item: ItemSelector?
 
     /// - Parameter text: An ARN, `*`, or the name of a secret, a key, an alias or a function.
     /// - Throws: ``CommandFailure``, or a storage error if the state cannot be read.
     init(_ text: String, for action: QueriedAction, by caller: QueriedCaller, _ services: Services) throws {
+        let text = caller.failover?.localID(of: text) ?? text
         let account = caller.principal.account
         if text == "*" {
             guard !action.needsSecret else {
@@ -70,6 +73,8 @@ struct QueriedResource {
             || ARN(text)?.service == Service.secretsManager.name
         {
             self = try Self.secret(text, for: action, by: caller, services)
+            let address = SecretIdentifier(text, in: services.scope).address(for: caller.account.basis.account)
+            item = address.map { ItemSelector(.secret, $0.key.resource) }
         } else if action.service == Service.kms.name {
             // An alias operation targets the alias itself, not its key.
             let isAlias = action.action.name.hasSuffix("Alias") && text.contains("alias/")
@@ -191,10 +196,11 @@ struct QueriedResource {
     var primaryRegion: String? { secretAttributes?.standbyPrimaryRegion ?? explainerDetails?.primaryRegion }
 
     /// Returns a standby replica with the name of its primary; nil for any other resource.
-    var asPrimary: QueriedResource? {
-        guard let primaryRegion else { return nil }
+    var asPrimary: QueriedResource? { primaryRegion.map(inRegion) }
+
+    func inRegion(_ region: String) -> QueriedResource {
         var resource = self
-        resource.name = name.inRegion(primaryRegion)
+        resource.name = name.inRegion(region)
         resource.text = resource.name.text
         return resource
     }
@@ -212,6 +218,7 @@ struct QueriedResource {
         blocker = explainerDetails.blocker
         dependency = explainerDetails.dependentPermission
         note = explainerDetails.caveat
+        item = explainerDetails.item
     }
 
     private init(_ secretAttributes: ParsedSecretAttributes) {

@@ -22,6 +22,8 @@ package struct LocalClusterContext: Sendable {
     package let functionCheck: StandbyFunctionCheck?
     /// Proposes changes to this cluster's log.
     package private(set) var handle: StateHandle
+    package var predecessorTracker = PredecessorTracker()
+    let senderTracker = SenderTracker()
     private let credentialProvider: @Sendable () async throws -> Credential
 
     package var store: StateStore { state.store }

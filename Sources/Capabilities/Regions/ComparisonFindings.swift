@@ -18,7 +18,7 @@ enum ComparisonFindingCode: String, FindingCode {
                 .warning,
                 meaning: """
                     A region has other values, policies, tags or identities than their primary, and a repair may lose \
-                    a value or widen access. Critical if the primary's disks were rolled back, which stops deliveries.
+                    a value or widen access. Critical if it stands for `cluster-reverted` during an upgrade.
                     """,
                 fix: "Run `conclave region compare REGION`. Repeat here what you want to keep, and confirm the rest.")
         case .regionReplicaOrphaned:
@@ -47,7 +47,10 @@ extension ComparisonQueries {
                     ComparisonFindingCode.regionDiffers, severity: isHeld ? .critical : nil,
                     subject: "region \(region)",
                     text: cause + "The command lists the differences, and asks.",
-                    advice: "conclave region compare \(region) --data-dir DIRECTORY"))
+                    advice: isHeld
+                        ? "If this is a clone, stop it. Otherwise finish the upgrade with 'conclave cluster upgrade "
+                            + "--activate', and then run: conclave operator resume --data-dir DIRECTORY"
+                        : "conclave region compare \(region) --data-dir DIRECTORY"))
         }
         // A new rule may still adopt the replicas.
         guard try !store.standby.records(.outgoing).contains(where: { $0.region == region && $0.backfill != nil })
@@ -66,7 +69,8 @@ extension ComparisonQueries {
             switch resource {
             case .secret:
                 AWSCommand.fillingPlaceholder(
-                    AWSCommand.text("secretsmanager", "stop-replication-to-replica", "--secret-id", arn),
+                    AWSCommand.text(
+                        region: region, "secretsmanager", "stop-replication-to-replica", "--secret-id", arn),
                     endpoint: "ITS_ENDPOINT")
             case .parameter(let id, _):
                 "conclave region standby detach \(id.name.path) --account \(id.account) --data-dir ITS_DIRECTORY"

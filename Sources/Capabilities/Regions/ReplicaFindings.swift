@@ -17,16 +17,26 @@ struct ReplicaFindings: Sendable {
     private static let unreachableAfter = Swift.Duration.seconds(10)
     /// The grace period for failed replicas, since a replica may arrive just before its account.
     private static let gracePeriod = Swift.Duration.seconds(8)
+    private static let listCommand = "conclave region list --data-dir DIRECTORY"
 
     let store: StateStore
     let contactTracker: RegionContactTracker
+    var predecessorTracker: PredecessorTracker?
     var scope = FindingScope.summary
 
     func findings(at now: Timestamp) throws -> [Finding] {
         let regions = try store.replicas.regions()
-        var findings = try store.replicas.takenOverCountByRegion().map { name, counts in
+        let standbys = try store.permissions().takenOverBy
+        let takenOverCounts = try store.replicas.takenOverCountByRegion()
+        var findings = takenOverCounts.map { name, counts in
             Self.rejoinNeededFinding(
-                by: name, counts: counts, isPaired: regions.contains { $0.region.name == name })
+                by: name, counts: counts, isPaired: regions.contains { $0.region.name == name },
+                isStandby: standbys.contains(name))
+        }
+        findings += standbys.filter { takenOverCounts[$0] == nil }.map(undeliveredTakeoverFinding)
+        for name in regions.map(\.region.name)
+        where try predecessorTracker?.isPredecessorRunning(in: name, store: store) == true {
+            findings.append(Self.originalReturnedFinding(in: name))
         }
         for record in regions { findings += try self.findings(of: record, at: now) }
         for record in regions { findings += try store.functions.copyFindings(from: record.region.name) }
@@ -38,7 +48,9 @@ struct ReplicaFindings: Sendable {
 
     // MARK: Regions
 
-    private static func rejoinNeededFinding(by region: String, counts: [ReplicatedResource.Kind: Int], isPaired: Bool)
+    private static func rejoinNeededFinding(
+        by region: String, counts: [ReplicatedResource.Kind: Int], isPaired: Bool, isStandby: Bool
+    )
         -> Finding
     {
         let takenOverText =
@@ -48,19 +60,40 @@ struct ReplicaFindings: Sendable {
             "Pair the regions again, or call StopReplicationToReplica on each secret"
             + (counts[.parameter] == nil ? "" : ", run 'conclave region standby detach' on each parameter,")
             + " and run: conclave region accounts leave --data-dir DIRECTORY"
+        let effect =
+            isStandby
+            ? "Until this region rejoins, it fails /health, and answers 503 for what it has lost."
+            : "This region still serves what it had before, which may be out of date, and refuses changes to it."
         return Finding(
             ReplicasFindingCode.regionRejoinNeeded, subject: "region \(region)",
             text:
-                "Region \(region) has taken over \(takenOverText). This region still serves what it had before, which may be out of date, and refuses "
-                + "changes to it.",
+                "Region \(region) has taken over \(takenOverText). \(effect)",
             advice: isPaired ? "conclave region rejoin \(region) --data-dir DIRECTORY" : unpairedAdvice)
+    }
+
+    private func undeliveredTakeoverFinding(by region: String) -> Finding {
+        Finding(
+            ReplicasFindingCode.regionRejoinNeeded, subject: "region \(region)",
+            text:
+                "Region \(region) has taken over, and its changes have not all arrived. This region fails /health until it has rejoined and has them.",
+            advice:
+                "Restore the link, resume a paused region, and fix the failed replicas that 'conclave status' shows in \(region).",
+            gracePeriod: Self.gracePeriod)
+    }
+
+    private static func originalReturnedFinding(in region: String) -> Finding {
+        Finding(
+            ReplicasFindingCode.regionOriginalReturned, subject: "region \(region)",
+            text:
+                "A superseded cluster of region \(region) is running beside its successor. It may have writes and revocations that the successor lacks.",
+            advice: "Save its last writes, as 'conclave status' on its nodes describes. Then stop it.")
     }
 
     private func findings(of record: RegionRecord, at now: Timestamp) throws -> [Finding] {
         let name = record.region.name
         let subject = "region \(name)"
-        if let hold = try store.recovery.resumeHold(of: name) { return [hold.finding(for: name)] }
-        guard !record.isPaused else {
+        guard try store.replicas.deliveryPermission(to: name).isAllowed else {
+            if let hold = try store.recovery.resumeHold(of: name) { return [hold.finding(for: name)] }
             return [
                 Finding(
                     ReplicasFindingCode.regionPaused, subject: subject,
@@ -70,17 +103,20 @@ struct ReplicaFindings: Sendable {
             ]
         }
         var findings = try store.comparisons.findings(of: name, listedMax: scope.listedMax)
+        var advice = "Find the cause in the region's row: \(Self.listCommand)"
         if let contact = contactTracker[name], .now - contact.lastSuccessAt > Self.unreachableAfter {
             let fault = contact.lastFailure?.description ?? "does not answer"
             let nextStep =
                 try awaitsRejoin(of: record)
                 ? "This region has taken over. When \(name) is back, run 'conclave region rejoin \(store.scope.region)' there."
-                : "Bring back its nodes or the network. If it is lost, take over with 'conclave region promote'."
+                : "It may still be serving its clients. Only if it is lost, take over with 'conclave region promote --from \(name)'."
+            advice =
+                "Start its nodes, or repair the network. If all its addresses have changed, pair again, with 'conclave region token create' "
+                + "there and 'conclave region add \(name)' here. Then check the link: \(Self.listCommand)"
             findings.append(
                 Finding(
                     ReplicasFindingCode.regionUnreachable, subject: subject,
-                    text: "Region \(name) \(fault). \(nextStep)",
-                    advice: "conclave region list --data-dir DIRECTORY"))
+                    text: "Region \(name) \(fault). \(nextStep)", advice: advice))
         }
         let lag = try RegionLag(of: name, in: store, at: now)
         if lag.seconds > Self.lagSecondsMax {
@@ -90,7 +126,7 @@ struct ReplicaFindings: Sendable {
                     text: "Changes that the region has not confirmed: \(lag.changeCount). It serves older values"
                         + (lag.accountCount > 0
                             ? ", and keys and rights that were revoked here may still work there." : "."),
-                    advice: "conclave region list --data-dir DIRECTORY",
+                    advice: advice,
                     since: now.adding(milliseconds: -Int64(lag.seconds * 1_000))))
         }
         return findings
@@ -119,7 +155,7 @@ struct ReplicaFindings: Sendable {
             var findings: [Finding] = []
             for (group, entries) in index.entries {
                 switch group {
-                case .superseded, .demoted, .failedRuleReplica(_, .nameTaken): break
+                case .takenOver, .rejoining, .demoted, .failedRuleReplica(_, .nameTaken): break
                 case .nameConflict:
                     findings += try truncatedFindings(entries.lazy.map(\.key)) { key in
                         try store.replicas.replicationRow(at: key, in: txn).flatMap {
@@ -137,7 +173,7 @@ struct ReplicaFindings: Sendable {
                         Finding(
                             ReplicasFindingCode.regionNotRejoined, subject: "region \(region)",
                             text:
-                                "The region is back, and still serves its old values of the secrets and parameters that this region took over: \(entries.count). "
+                                "The region is back, and still has its old values of the secrets and parameters that this region took over: \(entries.count). "
                                 + "Run the command on a node of \(region). If this region is paused there, also run 'conclave region resume \(store.scope.region)'.",
                             advice: "conclave region rejoin \(store.scope.region) --data-dir ITS_DIRECTORY"))
                 case .failedRuleReplica(let region, let result):
@@ -161,7 +197,8 @@ struct ReplicaFindings: Sendable {
             guard case .failed(let result) = replica.status, result != .superseded else { continue }
             let key = replica.kmsKeyID == nil ? "" : ",KmsKeyId=KEY"
             let retryCommand = AWSCommand.text(
-                "secretsmanager", "replicate-secret-to-regions", "--secret-id", arn, "--add-replica-regions",
+                region: store.scope.region, "secretsmanager", "replicate-secret-to-regions", "--secret-id", arn,
+                "--add-replica-regions",
                 "Region=\(replica.region)\(key)")
             return Finding(
                 ReplicasFindingCode.replicaFailed, subject: arn, owner: .secret(row.resource.account, arn: arn),
@@ -174,7 +211,7 @@ struct ReplicaFindings: Sendable {
     }
 
     private static let waitAdvice =
-        "Fix the cause. The cluster then tries again within five minutes, or at the secret's next change."
+        "Correct the account, KMS key or disk that the finding names. The cluster then tries again within five minutes, or at the secret's next change."
 
     private func crossAccountFindings() throws -> [Finding] {
         try store.withIndex(DeliveryGroup.self) { index, txn in

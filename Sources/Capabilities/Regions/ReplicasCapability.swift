@@ -21,8 +21,11 @@ package struct ReplicasCapability: Capability {
     package static var services: [Service] { [.adminQueries(ListRegions.self, CheckStandby.self)] }
     package static var auditActions: [any DocumentedAuditAction] { ReplicasAuditAction.allCases }
     package static var findingCodes: [any FindingCode] {
-        ReplicasFindingCode.allCases + StandbyFindingCode.allCases + StandbyGap.allCases
-            + ComparisonFindingCode.allCases
+        let codes: [[any FindingCode]] = [
+            ReplicasFindingCode.allCases, StandbyFindingCode.allCases, StandbyGap.allCases, StandbyWarning.allCases,
+            ComparisonFindingCode.allCases,
+        ]
+        return Array(codes.joined())
     }
     package static var limits: [LimitSection] { ReplicasLimits.sections }
     package static var commands: [any ParsableCommand.Type] { [RegionCommands.self] }
@@ -43,6 +46,7 @@ package struct ReplicasCapability: Capability {
     private let node: NodeContext
     let listener: RegionListener
     let contactTracker = RegionContactTracker()
+    private let predecessorTracker = PredecessorTracker()
 
     /// Other regions connect to the peer port, so their protocols must be known before it opens.
     package static func startEarly(_ settings: Void, on node: inout StartingNode) -> RegionListener {
@@ -64,7 +68,7 @@ package struct ReplicasCapability: Capability {
         ]) {
             [store = node.store, contactTracker] in
             try ReplicaFindings(store: store, contactTracker: contactTracker, scope: $0).findings(at: WallClock.now)
-                .withSafeAdvice(for: store.timeline().role)
+                .withSafeAdvice(for: store.permissions())
         }
         return [
             findings, StandbyGate(node.member.stateHandle, logger: node.logger), RemoteKeyReader(store: node.store),
@@ -74,14 +78,19 @@ package struct ReplicasCapability: Capability {
     package func serve(_ services: Services) -> [any LeaderTask] {
         let member = node.member
         let clock = node.member.node.clock
-        let localCluster = LocalClusterContext(
+        var localCluster = LocalClusterContext(
             services.state, channelTypes: StandbyRegistry.channelTypes,
             overwriteAuthorizer: ReplicationAuthorizer(services), functionCheck: StandbyFunctionCheck(services),
             clock: { clock.now }
         ) { try await member.credential() }
+        localCluster.predecessorTracker = predecessorTracker
         listener.open(localCluster)
         var replicator = RegionReplicator(localCluster, group: MultiThreadedEventLoopGroup.singleton)
         replicator.contactTracker = contactTracker
+        replicator.startIndex = member.node.foundIndex
+        node.store.revertChecks.add { [startIndex = member.node.foundIndex] in
+            try $0.comparisons.revertStatus(since: startIndex)
+        }
         return [
             AccountReplicator(services),
             ReadinessReporter(node: node),
@@ -118,15 +127,17 @@ package struct ReplicasCapability: Capability {
     package func findings() async throws -> [Finding] {
         let standbyFindings = try await runBlocking { [store = node.store] in
             try store.standby.peers().flatMap { try store.standby.comparisons(with: $0, at: WallClock.now) }
-                .flatMap(\.findings)
+                .flatMap(\.findings) + node.certificateNameFindings()
         }
         return try await replicationFindings() + standbyFindings
     }
 
     func replicationFindings() async throws -> [Finding] {
         try await runBlocking {
-            try ReplicaFindings(store: node.store, contactTracker: contactTracker).findings(at: WallClock.now)
-                .withSafeAdvice(for: node.store.timeline().role)
+            try ReplicaFindings(
+                store: node.store, contactTracker: contactTracker, predecessorTracker: predecessorTracker
+            ).findings(at: WallClock.now)
+                .withSafeAdvice(for: node.store.permissions())
         }
     }
 

@@ -4,6 +4,7 @@ package import Operator
 package enum ReplicasFindingCode: String, FindingCode {
     case regionRejoinNeeded = "region-rejoin-needed"
     case regionNotRejoined = "region-not-rejoined"
+    case regionOriginalReturned = "region-original-returned"
     case regionUnreachable = "region-unreachable"
     case regionLagging = "region-lagging"
     case regionPaused = "region-paused"
@@ -20,15 +21,20 @@ package enum ReplicasFindingCode: String, FindingCode {
             FindingEntry(
                 .critical,
                 meaning: """
-                    Another [region](docs/run/regions.md) has taken over from this one, which still serves its old \
-                    values.
+                    Another [region](docs/run/regions.md) has taken over from this one. If it was a standby, this \
+                    region fails `/health`. Otherwise it still serves its old values.
                     """,
                 fix: "Run `conclave region rejoin REGION`.")
         case .regionNotRejoined:
             FindingEntry(
                 .warning,
-                meaning: "This region has taken over from another, which still serves its old values.",
+                meaning: "This region has taken over from another, which is back with its old values.",
                 fix: "Run `conclave region rejoin` in the other region.")
+        case .regionOriginalReturned:
+            FindingEntry(
+                .warning,
+                meaning: "A paired region's superseded cluster has been running within the last 20 seconds.",
+                fix: "[Save its last writes](docs/run/succession.md#when-the-original-returns), and stop it.")
         case .regionUnreachable:
             FindingEntry(
                 .warning,
@@ -37,7 +43,8 @@ package enum ReplicasFindingCode: String, FindingCode {
                     cluster cannot dial shows only as `region-lagging`.
                     """,
                 fix: """
-                    Bring back its nodes or the network. If it is lost, [take \
+                    Bring back its nodes or the network. If all its addresses have changed, pair the regions again. \
+                    If it is lost, [take \
                     over](docs/run/emergencies.md#a-region-is-lost).
                     """)
         case .regionLagging:

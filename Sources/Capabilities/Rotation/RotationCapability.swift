@@ -54,7 +54,7 @@ package struct RotationCapability: SimpleCapability {
 
     package func serve(_ services: Services) -> [any LeaderTask] {
         gate.storage.withLock { $0 = services.state.rotationGate }
-        return [RotationScheduler(logger: node.logger, gate: gate.current)]
+        return [RotationScheduler(logger: node.logger, gate: gate.current), Rescheduler(logger: node.logger)]
     }
 
     package func addMetrics(to page: inout MetricsPage) {
@@ -65,10 +65,10 @@ package struct RotationCapability: SimpleCapability {
         page.add(
             "conclave_rotations_overdue", .gauge, "Secrets whose window has closed without a rotation.",
             counts.overdueCount)
-        guard let isPaused = try? node.store.areRotationsPaused() else { return }
+        guard let mayRotate = try? node.store.permissions().rotate.isAllowed else { return }
         page.add(
             "conclave_rotations_paused", .gauge,
-            "Whether a restored cluster still waits for 'conclave rotation resume'.", isPaused ? 1 : 0)
+            "Whether a restored cluster still waits for 'conclave rotation resume'.", mayRotate ? 0 : 1)
     }
 
     package func findings() async throws -> [Finding] {
@@ -84,16 +84,13 @@ package struct RotationCapability: SimpleCapability {
 
 extension RotationCapability {
     package static var pauseFlag: StatusFlag {
-        StatusFlag("rotationsPaused", notice: pauseNotice()) { try $0.store.areRotationsPaused() }
+        StatusFlag("rotationsPaused", notice: pauseNotice) { try !$0.store.permissions().rotate.isAllowed }
     }
 
     /// The notice that commands print when the cluster's rotations are paused.
-    package static func pauseNotice(dataDirectory: String = "DIRECTORY") -> String {
+    static let pauseNotice = """
+        Rotations are paused, as are functions and scheduled deletions, because this cluster was restored or reverted.
+        If its original is gone for good, run on one of its nodes: conclave operator resume --data-dir DIRECTORY
+        Never do that in a rehearsal. Like 'conclave rotation resume', it changes the original's passwords.
         """
-        Rotations are paused, and no function runs, because this cluster was restored from a snapshot. Scheduled deletions wait too. When it \
-        takes the place of the original for good, run on one of its nodes: conclave operator resume --data-dir \(dataDirectory)
-        In a rehearsal, run neither that nor 'conclave rotation resume --data-dir \(dataDirectory)': both change \
-        the original's passwords.
-        """
-    }
 }

@@ -121,7 +121,7 @@ enum RotationFindingCode: String, FindingCode {
             FindingEntry(
                 .warning,
                 meaning: """
-                    The cluster was restored from a snapshot. It reports no finding on single rotations meanwhile.
+                    The cluster was restored or reverted. It reports no finding on single rotations meanwhile.
                     """,
                 fix: "Run `conclave rotation resume`, once the original is gone for good.")
         case .deletionsOverdue:

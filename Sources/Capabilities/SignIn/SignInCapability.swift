@@ -11,7 +11,10 @@ internal import Synchronization
 package struct SignInCapability: SimpleCapability {
     package static var stateDescription: StateDescription { SignInState.description }
     package static var services: [Service] {
-        [.adminQueries(DescribeSignIn.self, ListSignInSessions.self), .consoleSessions, .endSignInSessions]
+        [
+            .adminQueries(DescribeSignIn.self, ListSignInSessions.self).servingFailover(), .consoleSessions,
+            .endSignInSessions,
+        ]
     }
     package static var auditActions: [any DocumentedAuditAction] { SignInAuditAction.allCases }
     package static var findingCodes: [any FindingCode] { SignInFindingCode.allCases }

@@ -4,7 +4,7 @@ internal import LMDB
 internal import Requests
 internal import State
 
-/// The ID of the log's history. After a restore or the loss of a quorum, the same log indexes refer to different
+/// The ID of the log's history. After a restore, a revert or the loss of a quorum, the same log indexes refer to other
 /// entries, so the history gets a new ID. A cluster without this row is in its first history.
 struct LogHistory {
     fileprivate static let idByteCount = 16
@@ -30,7 +30,10 @@ extension LogHistory: SingleRow {
 
 struct LogHistoryObserver: StateObserver {
     func handle(_ event: StateEvent, in transition: inout Transition, _ txn: inout WriteTransaction) throws {
-        guard case .refounded(isRestored: false) = event, transition.mutation.level >= .v0_9 else { return }
+        switch event {
+        case .refounded(isRestored: false) where transition.mutation.level >= .v0_9, .reverted: break
+        default: return
+        }
         let id = transition.mutation.id
         try transition.put(LogHistory(id: id.high.encoded + id.low.encoded), in: &txn)
     }

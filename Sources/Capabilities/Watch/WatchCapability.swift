@@ -52,6 +52,7 @@ package struct WatchCapability<Main: WatchKindProvider>: SimpleCapability {
         Service(
             name: "conclave", format: .json(targetPrefix: "Conclave."), operations: [WatchSecrets<Main>.self],
             writeMode: .afterBarrier, recordedParameters: RecordedParameters(""), secretMembers: [],
-            requiredComponents: Main.watchKinds.flatMap { $0.requiredComponents } + [WatcherRegistry.self])
+            requiredComponents: Main.watchKinds.flatMap { $0.requiredComponents } + [WatcherRegistry.self]
+        ).servingFailover()
     }
 }

@@ -49,6 +49,7 @@ enum WatchSecrets<Main: WatchKindProvider>: Operation {
     static func resource(of input: Input, _ call: Call) -> Resource { .any }
 
     static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<Output> {
+        let call = try addressingItems(of: input, call)
         let watchSet = try makeWatchSet(input, call)
         let cursor = input.cursor
         let waitSeconds = input.waitSeconds
@@ -94,5 +95,14 @@ enum WatchSecrets<Main: WatchKindProvider>: Operation {
             throw APIError(.invalidParameter, ([demand] + usages.compactMap(\.hint)).joined(separator: " "))
         }
         return WatchSet(try input.kinds.map { kind throws(APIError) in try kind.resources(for: call) })
+    }
+}
+
+extension WatchSecrets {
+    /// One ARN of a failover region makes the whole watch a failover call.
+    private static func addressingItems(of input: Input, _ call: Call) throws(APIError) -> Call {
+        var call = call
+        for id in input.kinds.flatMap({ $0.itemIDs }) { call = try call.addressing(id) }
+        return call
     }
 }

@@ -23,23 +23,32 @@ package struct APIClient: Sendable {
     package var responseTimeout: TimeAmount?
     /// Receives a warning for each change of node.
     package var logger: Logger?
+    /// If set, a read that the cluster refuses as outdated is repeated as a stale read, after a call of this closure.
+    package var onOutdatedRead: (@Sendable () -> Void)?
     private var credentialsProvider: (@Sendable () -> AccessCredentials?)?
+    private var onSessionReplaced: (@Sendable (AccessCredentials) -> Void)?
     private let failover: Failover
     private let cache = CredentialsCache()
 
     /// Reads the settings, but neither fetches credentials nor contacts a node.
-    package init(_ source: ClientSettingsSource, retryPolicy: RetryPolicy = .interactive) throws(CommandFailure) {
-        self.init(try ClientSettings(source), retryPolicy: retryPolicy)
+    ///
+    /// - Parameter followsDNS: For a long-running client that only reads: when the endpoint's name moves, calls are
+    ///   interrupted and repeated at the new address.
+    package init(_ source: ClientSettingsSource, retryPolicy: RetryPolicy = .interactive, followsDNS: Bool = false)
+        throws(CommandFailure)
+    {
+        self.init(try ClientSettings(source), retryPolicy: retryPolicy, followsDNS: followsDNS)
     }
 
     /// - Parameter unknownCAAdvice: Shown if a server's certificate is not trusted.
     package init(
-        _ settings: ClientSettings, retryPolicy: RetryPolicy,
+        _ settings: ClientSettings, retryPolicy: RetryPolicy, followsDNS: Bool = false,
         unknownCAAdvice: String = ClientTLS.clusterAdvice
     ) {
         self.settings = settings
         self.retryPolicy = retryPolicy
-        failover = Failover(tls: ClientTLS(caPath: settings.caFile, unknownCAAdvice: unknownCAAdvice))
+        failover = Failover(
+            tls: ClientTLS(caPath: settings.caFile, unknownCAAdvice: unknownCAAdvice), followsDNS: followsDNS)
     }
 
     /// The node that gets the next call of the service.
@@ -47,10 +56,20 @@ package struct APIClient: Sendable {
         failover.ordered(settings.endpoints(for: service)).first ?? settings.endpoint
     }
 
+    /// Whether the next call of the service can reuse a connection.
+    package func isConnected(to service: String) -> Bool { failover.isConnected(to: currentEndpoint(for: service)) }
+
     /// Returns a copy that signs with credentials that the caller renews itself.
-    package func signing(with provider: @escaping @Sendable () -> AccessCredentials?) -> APIClient {
+    ///
+    /// - Parameter onSessionReplaced: If set, the copy replaces a session that the cluster rejects, as another region
+    ///   does, and passes the new one to this closure.
+    package func signing(
+        with provider: @escaping @Sendable () -> AccessCredentials?,
+        onSessionReplaced: (@Sendable (AccessCredentials) -> Void)? = nil
+    ) -> APIClient {
         var client = self
         client.credentialsProvider = provider
+        client.onSessionReplaced = onSessionReplaced
         return client
     }
 
@@ -121,23 +140,34 @@ package struct APIClient: Sendable {
     }
 
     /// Uses cached credentials until they are about to expire or are rejected. After a rejection it repeats the request
-    /// with new ones, since another program may have replaced the key in its file.
+    /// with new ones, since another program may have replaced the key in its file, or another region may be answering.
     private func withCredentials(_ send: (AccessCredentials) async throws(ClientFailure) -> ClientResponse)
         async throws(ClientFailure) -> ClientResponse
     {
+        func sendUnlessRejected(_ credentials: AccessCredentials) async throws(ClientFailure) -> ClientResponse? {
+            do throws(ClientFailure) {
+                let response = try await send(credentials)
+                return response.rejectsCredentials ? nil : response
+            } catch {
+                guard error.isCallerRejected else { throw error }
+                return nil
+            }
+        }
         if let credentialsProvider {
             guard let credentials = credentialsProvider() else {
                 throw ClientFailure("there are no credentials yet", isRetryable: true)
             }
-            return try await send(credentials)
+            guard let onSessionReplaced, credentials.sessionToken != nil else { return try await send(credentials) }
+            if let response = try await sendUnlessRejected(credentials) { return response }
+            let replacement = try await fetchCredentials()
+            if replacement.accessKeyID != credentials.accessKeyID { onSessionReplaced(replacement) }
+            return try await send(replacement)
         }
         if let cached = cache.credentials.withLock({ $0 }),
-            cached.isValid(at: WallClock.seconds + Self.renewalLeadSeconds)
+            cached.isValid(at: WallClock.seconds + Self.renewalLeadSeconds),
+            let response = try await sendUnlessRejected(cached)
         {
-            do throws(ClientFailure) {
-                let response = try await send(cached)
-                if !response.rejectsCredentials { return response }
-            } catch { if !error.isCallerRejected { throw error } }
+            return response
         }
         let credentials = try await fetchCredentials()
         cache.credentials.withLock { $0 = credentials }

@@ -8,6 +8,8 @@ internal import Synchronization
 package final class Failover: Sendable {
     /// Enough for a page of secrets with all their tags, or for a few hundred thousand keys of Vault.
     package static let responseMebibytesMax = 16
+    /// How long a long-running client reuses a connection. Behind a proxy, only a new connection finds a moved name.
+    private static let connectionAgeMax = TimeAmount.minutes(5)
 
     private struct State {
         /// The servers whose last request failed, oldest failure first.
@@ -15,10 +17,25 @@ package final class Failover: Sendable {
         var idleConnections: [HTTPSConnection] = []
     }
 
+    /// Whether connections end when the server's name moves. That interrupts requests, so it suits only readers.
+    var followsDNS: Bool { dnsPolicy != nil }
+    private let dnsPolicy: DNSChangePolicy?
     private let tls: ClientTLS
     private let state = Mutex(State())
 
-    package init(tls: ClientTLS) { self.tls = tls }
+    package init(tls: ClientTLS, followsDNS: Bool = false) {
+        self.tls = tls
+        dnsPolicy = followsDNS ? DNSChangePolicy() : nil
+    }
+
+    /// - Parameter tls: Replaces the settings that this object was created with.
+    func connect(to endpoint: APIEndpoint, tls: ClientTLS? = nil) async throws(ClientFailure) -> HTTPSConnection {
+        try await HTTPSConnection.open(
+            endpoint, tls: tls ?? self.tls, responseByteCountMax: Self.responseMebibytesMax << 20,
+            dnsPolicy: dnsPolicy)
+    }
+
+    func keepForReuse(_ connection: HTTPSConnection) { state.withLock { $0.idleConnections.append(connection) } }
 
     /// Returns the endpoints in the order in which they are tried: those that failed come last.
     func ordered(_ endpoints: [APIEndpoint]) -> [APIEndpoint] {
@@ -28,7 +45,8 @@ package final class Failover: Sendable {
 
     /// Whether the server has answered a request on a connection that is still open.
     func isConnected(to endpoint: APIEndpoint) -> Bool {
-        state.withLock { $0.idleConnections.contains { $0.endpoint == endpoint && $0.isOpen } }
+        removeUnusableConnections()
+        return state.withLock { $0.idleConnections.contains { $0.endpoint == endpoint } }
     }
 
     /// Tries each server once until one succeeds, and remembers which ones failed.
@@ -36,10 +54,17 @@ package final class Failover: Sendable {
         of endpoints: [APIEndpoint], logger: Logger? = nil,
         _ attempt: (APIEndpoint) async throws(ClientFailure) -> Answer
     ) async throws(ClientFailure) -> Answer {
+        func attemptFollowingDNS(_ endpoint: APIEndpoint) async throws(ClientFailure) -> Answer {
+            do throws(ClientFailure) { return try await attempt(endpoint) } catch {
+                guard error.isDNSChange, !Task.isCancelled else { throw error }
+                for stale in takeIdleConnections(to: endpoint) { await stale.close() }
+                return try await attempt(endpoint)
+            }
+        }
         var failures: [ClientFailure] = []
         return try await ordered(endpoints).firstResponse { endpoint async throws(ClientFailure) in
             do throws(ClientFailure) {
-                let answer = try await attempt(endpoint)
+                let answer = try await attemptFollowingDNS(endpoint)
                 state.withLock { $0.failedEndpoints.removeAll { $0 == endpoint } }
                 if !failures.isEmpty {
                     logger?.warning(
@@ -71,7 +96,7 @@ package final class Failover: Sendable {
                 guard response.status < 500, !response.isThrottled else {
                     throw ClientFailure(busy: connection.endpoint, response, refusal: response.refusal)
                 }
-                state.withLock { $0.idleConnections.append(connection) }
+                keepForReuse(connection)
                 return response
             } catch {
                 // Close in the background, since a hung server would block the shutdown of a connection.
@@ -91,9 +116,7 @@ package final class Failover: Sendable {
                     guard error.isConnectionLost, !Task.isCancelled else { throw error }
                 }
             }
-            return try await send(
-                on: try await HTTPSConnection.open(
-                    endpoint, tls: tls, responseByteCountMax: Self.responseMebibytesMax << 20))
+            return try await send(on: try await connect(to: endpoint))
         }
     }
 
@@ -101,10 +124,22 @@ package final class Failover: Sendable {
         for connection in takeIdleConnections(to: nil) { await connection.close() }
     }
 
-    private func takeIdleConnection(to endpoint: APIEndpoint) -> HTTPSConnection? {
+    private func removeUnusableConnections() {
         state.withLock { state in
-            state.idleConnections.removeAll { !$0.isOpen }
-            return state.idleConnections.lastIndex { $0.endpoint == endpoint }.map {
+            state.idleConnections.removeAll { connection in
+                guard followsDNS, connection.openedAt + Self.connectionAgeMax < .now() else {
+                    return !connection.isOpen
+                }
+                Task { await connection.close() }
+                return true
+            }
+        }
+    }
+
+    private func takeIdleConnection(to endpoint: APIEndpoint) -> HTTPSConnection? {
+        removeUnusableConnections()
+        return state.withLock { state in
+            state.idleConnections.lastIndex { $0.endpoint == endpoint }.map {
                 state.idleConnections.remove(at: $0)
             }
         }

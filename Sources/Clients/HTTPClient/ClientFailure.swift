@@ -22,8 +22,10 @@ package struct ClientFailure: Error, CustomStringConvertible {
     package var certificateError: String?
     /// Whether the response exceeded the connection's size limit.
     package private(set) var isResponseTooLong = false
-    /// Whether the connection failed, other than by a timeout or a size limit.
+    /// Whether the connection failed, other than by a timeout, a size limit or a change in DNS.
     package private(set) var isConnectionLost = false
+    /// Whether the client gave up the connection, because the server's name has moved to another address.
+    package private(set) var isDNSChange = false
     /// The server error or throttling response that caused the failure, if one did.
     package private(set) var busy: (endpoint: APIEndpoint, response: ClientResponse)?
 
@@ -71,7 +73,9 @@ package struct ClientFailure: Error, CustomStringConvertible {
         isRetryable = true
         certificateError = Self.certificateError(in: error)
         isResponseTooLong = error as? NIOHTTPObjectAggregatorError == .frameTooLong
-        isConnectionLost = !isResponseTooLong && !(error is ResponseTimeoutError)
+        let causes = (error as? NIOConnectionError)?.connectionErrors.map(\.error) ?? [error]
+        isDNSChange = causes.contains { $0 is DNSChangeError }
+        isConnectionLost = !isResponseTooLong && !(error is ResponseTimeoutError) && !isDNSChange
     }
 
     /// Returns the same failure, with `context` prepended to its description.

@@ -13,6 +13,7 @@ package struct HTTPSConnection: Sendable {
     package static let responseByteCountDefault = 1 << 20
 
     package let endpoint: APIEndpoint
+    package let openedAt = NIODeadline.now()
     private let channel: any Channel
     /// Overrides the timeout that the connection was opened with.
     package var responseTimeout: TimeAmount?
@@ -28,15 +29,17 @@ package struct HTTPSConnection: Sendable {
         try await open(endpoint, tls: ClientTLS(caPath: caFile), responseTimeout: responseTimeout)
     }
 
+    /// - Parameter dnsPolicy: If set, a direct connection fails when the endpoint's name moves to
+    ///   another address.
     package static func open(
         _ endpoint: APIEndpoint, tls: ClientTLS, responseTimeout: TimeAmount = .seconds(20),
-        responseByteCountMax: Int = responseByteCountDefault
+        responseByteCountMax: Int = responseByteCountDefault, dnsPolicy: DNSChangePolicy? = nil
     ) async throws(ClientFailure) -> HTTPSConnection {
         let context = try tls.context()
         return try await open(
             endpoint, dialing: endpoint.address.host, context: context, advice: tls.unknownCAAdvice,
             responseTimeout: responseTimeout,
-            responseByteCountMax: responseByteCountMax)
+            responseByteCountMax: responseByteCountMax, dnsPolicy: dnsPolicy)
     }
 
     /// - Parameter host: The endpoint's host name or one of its IP addresses. A proxy is given exactly this value, so
@@ -44,13 +47,13 @@ package struct HTTPSConnection: Sendable {
     package static func open(
         _ endpoint: APIEndpoint, dialing host: String, context: TLSContext, advice: String = ClientTLS.clusterAdvice,
         responseTimeout: TimeAmount,
-        responseByteCountMax: Int = responseByteCountDefault
+        responseByteCountMax: Int = responseByteCountDefault, dnsPolicy: DNSChangePolicy? = nil
     ) async throws(ClientFailure) -> HTTPSConnection {
         let address = endpoint.address
         func connect(through proxy: OutgoingProxy?) async throws -> HTTPSConnection {
             try await handshake(
                 endpoint, dialing: host, through: proxy, context: context, responseTimeout: responseTimeout,
-                responseByteCountMax: responseByteCountMax)
+                responseByteCountMax: responseByteCountMax, dnsPolicy: dnsPolicy)
         }
         if let proxy = OutgoingProxy.choose(for: address, dialing: host, environmentValue: EnvironmentVariables.text) {
             return try await ProxyFallback.open(endpoint, through: proxy, advice: advice) {
@@ -80,15 +83,16 @@ package struct HTTPSConnection: Sendable {
 
     private static func handshake(
         _ endpoint: APIEndpoint, dialing host: String, through proxy: OutgoingProxy?, context: TLSContext,
-        responseTimeout: TimeAmount, responseByteCountMax: Int
+        responseTimeout: TimeAmount, responseByteCountMax: Int, dnsPolicy: DNSChangePolicy? = nil
     ) async throws -> HTTPSConnection {
         let address = endpoint.address
         let loop = MultiThreadedEventLoopGroup.singleton.next()
         let handshakeDone = loop.makePromise(of: Void.self)
         do {
             // Add the handlers in the same event loop tick as the connect, before any data from the server is read.
-            let channel = try await dial(host, port: address.port, through: proxy, on: loop).flatMapThrowing {
-                channel in
+            let channel = try await dial(
+                host, port: address.port, through: proxy, dnsPolicy: dnsPolicy, on: loop
+            ).flatMapThrowing { channel in
                 let pipeline = channel.pipeline.syncOperations
                 try pipeline.addHTTPClientHandlers()
                 try pipeline.addHandler(NIOHTTPClientResponseAggregator(maxContentLength: responseByteCountMax))
@@ -110,14 +114,21 @@ package struct HTTPSConnection: Sendable {
     }
 
     /// Opens a channel to the host, directly or through a proxy tunnel.
-    private static func dial(_ host: String, port: UInt16, through proxy: OutgoingProxy?, on loop: any EventLoop) throws
-        -> EventLoopFuture<
-            any Channel
-        >
-    {
+    private static func dial(
+        _ host: String, port: UInt16, through proxy: OutgoingProxy?, dnsPolicy: DNSChangePolicy?,
+        on loop: any EventLoop
+    ) throws -> EventLoopFuture<any Channel> {
         let bootstrap = ClientBootstrap(group: loop).connectTimeout(connectTimeout).channelOption(
             .tcpOption(.tcp_nodelay), value: 1)
-        guard let proxy else { return bootstrap.connect(host: host, port: Int(port)) }
+        guard let proxy else {
+            return bootstrap.channelInitializer { channel in
+                channel.eventLoop.makeCompletedFuture {
+                    if let dnsPolicy, let handler = DNSChangeHandler(host: host, policy: dnsPolicy) {
+                        try channel.pipeline.syncOperations.addHandler(handler)
+                    }
+                }
+            }.connect(host: host, port: Int(port))
+        }
         guard let target = NodeAddress(host: host, port: port) else {
             throw ClientFailure("no proxy can be asked for the address \(host)")
         }

@@ -3,6 +3,8 @@
 package struct RetrySchedule {
     /// Maximum backoff after a failure.
     static let backoffMax = Swift.Duration.seconds(60)
+    /// Maximum backoff while no node serves, which bounds the time that a client needs to notice a failover.
+    private static let outageBackoffMax = Swift.Duration.seconds(2)
 
     package private(set) var nextRunAt: ContinuousClock.Instant
     private var failureCount = 0
@@ -17,8 +19,11 @@ package struct RetrySchedule {
     }
 
     /// Backs off exponentially, starting at one second. `jitter` shortens the delay by up to half.
-    package mutating func recordFailure(at now: ContinuousClock.Instant, jitter: Double) {
-        nextRunAt = now + min(.seconds(1 << min(failureCount, 6)), Self.backoffMax) * (1 - jitter / 2)
-        failureCount += 1
+    ///
+    /// - Parameter isOutage: Keeps this delay short, and does not lengthen that of a later refusal.
+    package mutating func recordFailure(at now: ContinuousClock.Instant, isOutage: Bool = false, jitter: Double) {
+        let limit = isOutage ? Self.outageBackoffMax : Self.backoffMax
+        nextRunAt = now + min(.seconds(1 << min(failureCount, 6)), limit) * (1 - jitter / 2)
+        failureCount = isOutage ? max(failureCount, 1) : failureCount + 1
     }
 }

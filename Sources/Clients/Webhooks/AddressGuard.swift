@@ -48,19 +48,8 @@ package enum AddressGuard {
 
     /// Blocks the calling thread.
     private static func resolve(_ host: String) throws(Failure) -> [String] {
-        var hints = addrinfo()
-        hints.ai_socktype = CInt(SOCK_STREAM.rawValue)
-        var list: UnsafeMutablePointer<addrinfo>?
-        let status = getaddrinfo(host, nil, &hints, &list)
-        guard status == 0, let list else {
-            throw .unresolved(host: host, reason: String(cString: gai_strerror(status)))
-        }
-        defer { freeaddrinfo(list) }
-        return sequence(first: list) { $0.pointee.ai_next }.map { entry in
-            var text = [CChar](repeating: 0, count: Int(NI_MAXHOST))
-            getnameinfo(
-                entry.pointee.ai_addr, entry.pointee.ai_addrlen, &text, socklen_t(text.count), nil, 0, NI_NUMERICHOST)
-            return String(decoding: text.prefix { $0 != 0 }.map { UInt8(bitPattern: $0) }, as: UTF8.self)
+        do { return try HostResolver.addresses(of: host) } catch {
+            throw .unresolved(host: host, reason: error.description)
         }
     }
 

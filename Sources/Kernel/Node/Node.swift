@@ -22,7 +22,7 @@ package final class Node: ReplicatedLog {
     package let clock: ClusterClock
     package let eventLoop: any EventLoop
     /// See ``IdentityClaims/Reach/found``.
-    let foundIndex: UInt64
+    package let foundIndex: UInt64
     /// Whether this start has repaired a damaged log.
     package let wasLogRewritten: Bool
 
@@ -189,6 +189,7 @@ package final class Node: ReplicatedLog {
         var mutation = mutation
         mutation.basis = max(applier.appliedIndex, 1)
         mutation.level = board.featureLevel
+        mutation.steadyTime = mutation.timeToConfirm.flatMap { store.steadyClock.steadyTime(ifJumpedTo: $0) }
         guard mutation.command.level <= mutation.level else { return refuse(.needsUpgrade) }
         mutation.origin = settings.trail.flatMap { trail in
             let call = mutation.origin?.callRecord ?? AuditRecordBuilder.current?.record
@@ -240,6 +241,12 @@ package final class Node: ReplicatedLog {
     }
 
     package var isReadableNow: Bool { board.isReadableNow && store.isTrusted }
+
+    /// Whether a read has passed this node's barrier in the last five seconds, or would pass it at once (`spec/raft.md` C15).
+    package var passesBarrier: Bool { store.isTrusted && (board.isReadableNow || board.barrierProbe.hasPassed(at: BootClock.now)) }
+
+    /// Renews the evidence for ``passesBarrier``. On the event loop, once a second.
+    func probeBarrier() { driver.value.probeBarrier() }
 
     /// Asked often, it stays low: a look at the cluster is taken in the background when the last one is a while ago.
     package var stalenessMilliseconds: UInt64? {
@@ -342,8 +349,8 @@ package final class Node: ReplicatedLog {
 
     /// Proposals of this node's clients that have no outcome yet.
     package var openProposalCount: Int { book.count }
-    /// Reads that wait for their index, or for the state to reach it. On the event loop.
-    var waitingReadCount: Int { driver.value.reads.count }
+    /// Clients' reads that wait for their index, or for the state to reach it. On the event loop.
+    var waitingReadCount: Int { driver.value.reads.count - (board.barrierProbe.isPending ? 1 : 0) }
     /// How long this node's proposals took to be applied.
     package var commits: LatencyHistogram { book.commitLatency }
     /// How long the log's disk took to make a group of entries durable.

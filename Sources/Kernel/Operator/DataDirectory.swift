@@ -84,6 +84,7 @@ package struct DataDirectory: Sendable {
     package var knownNodesFile: String { path + "/nodes" }
     /// The operator's upgrade hold, as last known to this node.
     package var upgradeHoldFile: String { path + "/upgrade-hold" }
+    package var clockJumpFile: String { path + "/clock-jump" }
     /// Exists once the cluster has told this node that it is no longer a member.
     package var removedMarkerFile: String { path + "/removed" }
     /// Exists once this node has found that the leader's log contradicts an entry that it had committed.

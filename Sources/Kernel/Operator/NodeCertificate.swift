@@ -13,14 +13,16 @@ package struct NodeCertificate {
     /// The age in seconds at which the node renews the certificate: two thirds of its validity.
     package static let renewalSeconds = ClusterAuthority.apiValiditySeconds / 3 * 2
 
-    /// Issues a new server certificate from the cluster's CA.
+    /// Issues a new server certificate from the cluster's CA. After a jump of the clocks, it covers both times.
     package static func issue(names: [String], record: ClusterRecord, store: StateStore, now: Int64) throws
         -> Credential
     {
+        let steadyTime = store.steadyClock.steadyTime(ifJumpedTo: Timestamp(millisecondsSince1970: now * 1_000))
         // An address with a zone, like fe80::1%eth0, is a valid listen address but cannot appear in a certificate, so
         // it is skipped.
-        try ClusterAuthority(record, keyring: store.keyring).apiCredential(
-            names: names.compactMap { SubjectAlternativeName(host: $0) }, now: now)
+        return try ClusterAuthority(record, keyring: store.keyring).apiCredential(
+            names: names.compactMap { SubjectAlternativeName(host: $0) }, now: now,
+            otherTime: steadyTime.map { $0.millisecondsSince1970 / 1_000 })
     }
 
     /// Loads the operator's own certificate and tests it with an in-memory handshake.
@@ -64,6 +66,12 @@ package final class ServedCertificate: Sendable {
 
     var validity: (notBefore: Int64, notAfter: Int64)? { current.withLock { $0 }.map { ($0.notBefore, $0.notAfter) } }
 
+    /// False until a certificate is set.
+    package func isValid(at time: Timestamp) -> Bool {
+        let seconds = time.millisecondsSince1970 / 1_000
+        return validity.map { $0.notBefore <= seconds && seconds <= $0.notAfter } ?? false
+    }
+
     /// The DNS names and IP addresses that the certificate covers.
     package var hosts: [String] {
         (current.withLock { $0 }?.names ?? []).compactMap { name in
@@ -77,7 +85,7 @@ package final class ServedCertificate: Sendable {
     /// The advertised host, if the certificate does not cover it.
     var missingHost: String? { uncoveredHost.withLock { $0 } }
 
-    func isIssued(by caCertificate: Certificate) -> Bool {
+    package func isIssued(by caCertificate: Certificate) -> Bool {
         current.withLock { $0 }?.isIssued(by: caCertificate) ?? false
     }
 

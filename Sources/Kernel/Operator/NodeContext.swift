@@ -19,6 +19,7 @@ package final class NodeContext: Sendable {
     package let counters: RequestCounters
     package let logger: Logger
     package let findings: FindingRegistry
+    package let certificate: ServedCertificate
     package let auditActions: [any AuditAction]
     let statusFlags: [StatusFlag]
     let isCompacting = Atomic(false)
@@ -29,7 +30,7 @@ package final class NodeContext: Sendable {
     package init(
         member: ClusterMember, store: StateStore, directory: DataDirectory, trail: Trail?, counters: RequestCounters,
         statusFlags: [StatusFlag], auditActions: [any AuditAction],
-        findings: FindingRegistry, logger: Logger
+        findings: FindingRegistry, certificate: ServedCertificate, logger: Logger
     ) {
         self.member = member
         self.store = store
@@ -39,6 +40,7 @@ package final class NodeContext: Sendable {
         self.statusFlags = statusFlags
         self.auditActions = auditActions
         self.findings = findings
+        self.certificate = certificate
         self.logger = logger
     }
 

@@ -23,6 +23,10 @@ extension APIClient {
             await close()
             return (contents, fetchedVersions)
         } catch {
+            if let summary = await summary(of: error, among: fetchedVersions, width: LineWrapping.errorWidth) {
+                await close()
+                throw summary
+            }
             var suggestion: String?
             let failedReference = references.first { (try? fetchedVersions.version(of: $0)) == nil }
             if Self.codesOfMistypedNames.contains(error.code ?? ""), let failedReference,

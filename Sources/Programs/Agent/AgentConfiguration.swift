@@ -16,7 +16,7 @@ struct AgentConfiguration: Sendable {
     var settings: ClientSettings { client.settings }
 
     init(_ source: ClientSettingsSource, files: FileFlags, previousFiles: [ManagedFile] = []) throws(CommandFailure) {
-        client = try APIClient(source)
+        client = try APIClient(source, followsDNS: true)
         agentSettings = try AgentSettings(source, flags: files, previousFiles: previousFiles)
         for reference in agentSettings.files.flatMap(\.references) {
             try client.settings.requireEndpoint(of: reference.source.kind == .secret ? .secretsManager : .ssm)

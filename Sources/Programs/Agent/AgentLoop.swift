@@ -24,6 +24,8 @@ struct AgentLoop: Sendable {
     private var client: APIClient
     private var fileUpdater: FileUpdater
     private var renewalSchedule = RetrySchedule(nextRunAt: .now)
+    /// Spaces out the warnings about renewals, which are retried every few seconds during an outage.
+    private var outageWarningSchedule = RetrySchedule(nextRunAt: .now)
     /// When the files are next checked. The check also polls the secrets only if `refresh-seconds` is set.
     private var checkSchedule = RetrySchedule(nextRunAt: .now)
     /// When the failed files are next retried.
@@ -43,7 +45,12 @@ struct AgentLoop: Sendable {
         self.servedCredentials = servedCredentials
         self.systemd = systemd
         self.logger = logger
-        client = configuration.client.signing { servedCredentials.current }
+        client = configuration.client.signing {
+            servedCredentials.current
+        } onSessionReplaced: { credentials in
+            servedCredentials.replace(with: credentials)
+            logger.notice("have new credentials", metadata: credentials.logMetadata)
+        }
         self.fileUpdater = fileUpdater
         client.logger = logger
     }
@@ -58,6 +65,8 @@ struct AgentLoop: Sendable {
         checkSchedule.recordSuccess(at: .now, interval: refreshInterval, jitter: 0)
         let inbox = ChangeInbox()
         var watchTask: Task<Void, Never>?
+        let monitor = SessionMonitor(client: client, servedCredentials: servedCredentials, logger: logger)
+        let monitorTask = managedFiles.allSatisfy(\.references.isEmpty) ? Task { await monitor.run() } : nil
         while !Task.isCancelled {
             if renewalSchedule.nextRunAt <= .now { await renewCredentials() }
             // Secrets cannot be read without credentials, so the renewal must succeed first.
@@ -84,7 +93,9 @@ struct AgentLoop: Sendable {
             await inbox.wait(until: nextWakeUp)
         }
         watchTask?.cancel()
+        monitorTask?.cancel()
         await watchTask?.value
+        await monitorTask?.value
         return fileUpdater
     }
 
@@ -132,10 +143,15 @@ struct AgentLoop: Sendable {
                 at: .now,
                 interval: RetrySchedule.renewalPause(lifetime: credentials.expiry.map { $0 - WallClock.seconds }),
                 jitter: .random(in: 0...1))
+            outageWarningSchedule = RetrySchedule(nextRunAt: .now)
             if isNew { logger.notice("have new credentials", metadata: credentials.logMetadata) }
         } catch {
-            renewalSchedule.recordFailure(at: .now, jitter: .random(in: 0...1))
+            renewalSchedule.recordFailure(at: .now, isOutage: error.isOutage, jitter: .random(in: 0...1))
             if error.isCallerRejected { servedCredentials.withdraw(because: error) }
+            if error.isOutage {
+                guard outageWarningSchedule.nextRunAt <= .now else { return }
+                outageWarningSchedule.recordFailure(at: .now, jitter: 1)
+            }
             logFailure(
                 "cannot get new credentials; retrying", error,
                 ["old_ones_are_good": "\(servedCredentials.current != nil)"])

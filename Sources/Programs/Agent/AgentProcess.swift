@@ -54,7 +54,7 @@ struct AgentProcess {
                     return await runningLoop.run()
                 }
                 // SIGHUP restarts the loop, which fetches new credentials and rereads every secret.
-                for await event in process.events where event != .hour { break }
+                for await _ in process.events { break }
                 group.cancelAll()
                 return await group.next() ?? fileUpdater
             }

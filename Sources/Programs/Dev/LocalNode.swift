@@ -127,6 +127,7 @@ struct LocalNode: Sendable {
     mutating func start(_ joinInfo: JoinInfo? = nil, exitsWithParent: Bool, settings: [String]) throws {
         var arguments = ["serve", "--data-dir", directory.path] + settings
         for listener in Listener.allCases { arguments += ["--" + listener.rawValue, try address(listener)] }
+        if exitsWithParent { arguments.append("--follow-clock-jumps") }
         if let joinInfo { arguments += ["--join", joinInfo.peers] }
         // The node creates this file again once it serves.
         unlink(directory.apiAddressFile)

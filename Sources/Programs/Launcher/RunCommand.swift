@@ -29,7 +29,10 @@ package struct RunCommand: AsyncParsableCommand {
 
     @OptionGroup var secrets: SelectionOptions
 
-    @Flag(help: "Replace secrets in the program's standard output and standard error with ***. Plain settings stay.")
+    @Flag(
+        help:
+            "Replace secrets in the program's standard output and standard error with ***. Plain settings stay, and so does a secret that is cut short or in Base64."
+    )
     var mask = false
 
     @Flag(help: "Let the program inherit the variables with your credentials for the cluster, or the job's token.")
@@ -128,7 +131,7 @@ package struct RunCommand: AsyncParsableCommand {
         let pollInterval = Duration.seconds(
             try options.read("refresh-seconds", SettingParser.seconds(in: 1...86_400)) ?? 60)
         let source = try identity.settingsSource()
-        let client = try APIClient(source)
+        let client = try APIClient(source, followsDNS: true)
         let connection = ConnectionVariables(client.settings, source: source, handling: handling)
         if keepCredentials, secrets.connectionVariables == nil, handling == .drop, !connection.passesAWSVariables {
             logger.warning(

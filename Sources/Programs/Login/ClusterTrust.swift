@@ -62,8 +62,15 @@ enum ClusterTrust: Equatable {
                 "the CA of \(endpoint.url) does not match --ca-fingerprint; check the address, and \(currentLineAdvice)"
             )
         }
-        let trust = try await first(of: candidates.map { .downloaded($0.pem) } + known, verifying: endpoint).get()
-        if let ca = candidates.first(where: { trust == .downloaded($0.pem) }) {
+        // A CA outside its dates is preceded by a renewal with the same key. The fingerprint is that of the original.
+        func withRenewal(_ ca: Certificate) -> ClusterTrust {
+            let renewals = offered.filter {
+                $0.sha256 != ca.sha256 && $0.publicKeySHA256 == ca.publicKeySHA256 && $0.isIssued(by: ca)
+            }
+            return .downloaded(offered.filter { $0 === ca || $0 === renewals.first }.map(\.pem).joined())
+        }
+        let trust = try await first(of: candidates.map(withRenewal) + known, verifying: endpoint).get()
+        if let ca = candidates.last(where: { trust == withRenewal($0) }) {
             if fingerprint == nil { try confirm(ca, of: endpoint, mayAsk: mayAsk) }
         } else {
             FileHandles.printToStandardError(
@@ -73,8 +80,8 @@ enum ClusterTrust: Equatable {
         return trust
     }
 
-    /// Downloads all of the cluster's CAs over a verified connection. During a rotation they include the next one.
-    /// Returns this value if the cluster offers none that verifies it.
+    /// Downloads all of the cluster's CAs over a verified connection. During a rotation they include the next one,
+    /// and under a standby rule the other region's. Returns this value if the cluster offers none that verifies it.
     func refreshed(from endpoint: APIEndpoint) async -> ClusterTrust {
         guard let cas = try? await Self.downloadCAs(from: endpoint, context: tls.context()) else { return self }
         return (try? await Self.first(of: [.downloaded(cas.map(\.pem).joined())], verifying: endpoint).get()) ?? self
@@ -108,7 +115,7 @@ enum ClusterTrust: Equatable {
     {
         let connection = try await HTTPSConnection.open(
             endpoint, dialing: endpoint.address.host, context: context, responseTimeout: .seconds(20),
-            responseByteCountMax: 16_384)
+            responseByteCountMax: 65_536)
         defer { Task { await connection.close() } }
         let response = try await connection.get("/v1/sign-in/ca", headers: [("host", endpoint.hostHeader)])
         guard response.status < 500, !response.isThrottled else {

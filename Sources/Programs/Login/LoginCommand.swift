@@ -73,12 +73,24 @@ package struct LoginCommand: AsyncParsableCommand {
         let flow = AuthorizationCodeFlow(signInClient: target.client)
         let grant = remote ? try await flow.signInWithPastedCode() : try await flow.signInWithCallback()
         guard let session = grant.token.sessionARN,
-            let region = (try? ClientSettings.parseRegion(ARN(session)?.region ?? "")) ?? configuredRegion
+            var region = (try? ClientSettings.parseRegion(ARN(session)?.region ?? "")) ?? configuredRegion
         else { throw CommandFailure("the answer of \(target.client.endpoint.url) names no session") }
+        if let configuredRegion, configuredRegion != region, configuredRegion == profile["region"],
+            await target.client.accepts(grant.token, region: configuredRegion)
+        {
+            region = configuredRegion
+        }
         try await LoginCache(sessionARN: session, directory: profile.cacheDirectory).write(grant.token)
+        let usesOnlyPublicURL = grant.nodes == [] && target.endpoints[0] == (try? APIEndpoint.parse(target.publicURL))
         try await edit.write(
-            session: session, region: region, nodes: target.endpoints + grant.nodes,
+            session: session, region: region, nodes: target.endpoints + (grant.nodes ?? []),
+            listsNodes: !usesOnlyPublicURL,
             trust: await target.trustToSave(savedCAFile: edit.savedCAFile))
+        if usesOnlyPublicURL, profile[SharedConfig.nodesKey] != nil {
+            FileHandles.printToStandardError(
+                "Removed \(SharedConfig.nodesKey) from \(profile.displayName): the cluster has a standby, "
+                    + "and after a failover those nodes could serve outdated values.")
+        }
         await endPreviousSession(of: profile, at: target.client)
         if let setting = source.rawSetting("region"), setting.text != region {
             let isSaved = url != nil || profile["region"] ?? region == region
@@ -157,6 +169,10 @@ package struct LoginCommand: AsyncParsableCommand {
             throw CommandFailure(
                 "\(profile.displayName) names no cluster, and all AWS clients of this user would change with it; \(advice)"
             )
+        }
+        // A profile for AWS needs no credentials of its own, since they can come from variables or from the machine.
+        if url != nil, profile.name != fallback, profile.values?.isEmpty == false, !profile.hasEndpoint(in: source) {
+            throw CommandFailure("\(profile.displayName) names no cluster, so it may be for AWS; \(advice)")
         }
     }
 }

@@ -27,7 +27,8 @@ struct LoginTarget {
         guard nodes.contains(url) else {
             throw CommandFailure(
                 "\(profile.displayName) is for another cluster, \(nodes[0].url); "
-                    + "add --profile NAME to keep both, or remove the profile from '\(profile.configFile)'")
+                    + "use that address if it is the same one, add --profile NAME to keep both, or remove the profile from '\(profile.configFile)'"
+            )
         }
         let caFile = try source.caFile()
         let configured = ClusterTrust(caFile: caFile)

@@ -40,7 +40,10 @@ struct ProfileEdit {
     /// Re-reads the file before editing it, since the sign-in may have taken minutes.
     ///
     /// - Parameter nodes: The first one becomes the `endpoint_url` of a profile that has none.
-    func write(session: String, region: String, nodes: [APIEndpoint], trust: ClusterTrust) async throws {
+    /// - Parameter listsNodes: If false, the profile's list of nodes is removed.
+    func write(session: String, region: String, nodes: [APIEndpoint], listsNodes: Bool, trust: ClusterTrust)
+        async throws
+    {
         try await SharedFolder.withLock(directory) {
             let oldConfig = try SharedConfig.read(path)
             if let url = oldConfig.values(in: section)?["endpoint_url"], url != profile["endpoint_url"],
@@ -49,7 +52,9 @@ struct ProfileEdit {
                 throw CommandFailure(
                     "\(profile.displayName) was changed to \(endpoint.url) meanwhile; sign in with another --profile")
             }
-            let text = edited(oldConfig, session: session, region: region, nodes: nodes, caFile: try save(trust)).text
+            var config = edited(oldConfig, session: session, region: region, nodes: nodes, caFile: try save(trust))
+            if !listsNodes { config.remove(SharedConfig.nodesKey, in: section) }
+            let text = config.text
             guard text != oldConfig.text else { return }
             let file = try DurableFile(path: path)
             var status = stat()

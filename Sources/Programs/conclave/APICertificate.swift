@@ -6,17 +6,24 @@ internal import Node
 internal import Operator
 internal import Processes
 internal import State
+internal import Synchronization
 internal import TLS
 internal import Telemetry
 
 /// The certificate of the API's port. It is loaded from the operator's files, or else issued by the cluster's CA.
-struct APICertificate: Sendable {
+final class APICertificate: Sendable {
+    /// The ages, in seconds, at which an issued certificate stays in use. A small step back of the clock is harmless.
+    private static let freshAges = -60..<NodeCertificate.renewalSeconds
+
     let tls: TLSContextBox
     private let node: NodeContext
     private let settings: ServeSettings
     private let served: ServedCertificate
     private let firstRecord: ClusterRecord
-    private let firstIssuedAt: Int64
+    /// When the served certificate was issued, in seconds since 1970. The lock also serializes replacements.
+    private let issuedAt: Mutex<Int64>
+    /// The signing CA, parsed once, since it is checked every second.
+    private let authority = Mutex<(pem: String, certificate: Certificate)?>(nil)
 
     private var clock: ClusterClock { node.member.node.clock }
 
@@ -28,52 +35,78 @@ struct APICertificate: Sendable {
         self.settings = settings
         self.served = served
         firstRecord = record
-        firstIssuedAt = try await node.member.certificateTime()
-        tls = TLSContextBox(try Self.makeContext(node, record, settings, served, at: firstIssuedAt))
+        let seconds = try await node.member.certificateTime()
+        issuedAt = Mutex(seconds)
+        tls = TLSContextBox(try Self.makeContext(node, record, settings, served, at: seconds))
+        renewIfDue()
     }
 
     /// Replaces the certificate after the cluster's CA has changed.
-    func reissue(under record: ClusterRecord) throws {
+    func reissue() throws {
         guard let now = clock.trustedNow else {
             throw CommandFailure("no majority confirms this node's clock")
         }
-        try replace(under: record, at: now.millisecondsSince1970 / 1_000)
+        try replace(at: now.millisecondsSince1970 / 1_000)
     }
 
     /// Waits for the stop request. In the meantime, replaces the certificate on SIGHUP, and when an issued one is due.
     func renew(until processEvents: ProcessEvents) async {
         // Renew as soon as the clock is confirmed: after months without power, a certificate issued with an unconfirmed
         // clock has already expired.
-        clock.whenConfirmed { processEvents.runHourlyWork() }
-        let isFromFiles = settings.certificateFiles != nil
-        var issuedAt = firstIssuedAt
+        clock.whenConfirmed { Task { self.renewIfDue() } }
+        let checks = Housekeeping { if !processEvents.isStopping { self.renewIfDue() } }
+        defer { checks.close() }
         for await event in processEvents.events {
-            let now = WallClock.now
-            let seconds = now.millisecondsSince1970 / 1_000
-            switch event {
-            case .stop: return
-            case .reload: break
-            case .hour:
-                if isFromFiles || (issuedAt..<issuedAt + NodeCertificate.renewalSeconds).contains(seconds) { continue }
-            }
-            guard isFromFiles || clock.verdict(on: now) == .confirmed else {
-                node.logger.warning(
-                    "no certificate is issued until a majority confirms this node's clock; the old one stays in use")
-                continue
-            }
-            do {
-                try replace(under: try node.store.clusterRecord() ?? firstRecord, at: seconds)
-                issuedAt = seconds
-                node.logger.notice("new connections get the new certificate")
-            } catch {
-                node.logger.error(
-                    "the certificate cannot be replaced; the old one stays in use", metadata: ["error": "\(error)"])
-            }
+            guard event == .reload else { return }
+            reload()
         }
     }
 
-    private func replace(under record: ClusterRecord, at seconds: Int64) throws {
-        tls.replace(with: try Self.makeContext(node, record, settings, served, at: seconds))
+    private func renewIfDue() {
+        let now = WallClock.now
+        guard clock.verdict(on: now) == .confirmed else { return }
+        let seconds = now.millisecondsSince1970 / 1_000
+        let task = PeriodicTask("renew its certificate for clients", node.store, node.logger)
+        do {
+            let age = seconds - issuedAt.withLock { $0 }
+            if settings.certificateFiles == nil, !Self.freshAges.contains(age) {
+                try replace(at: seconds)
+            }
+            if let record = try node.store.clusterRecord(), try !signingCA(of: record).isValid(at: seconds) {
+                try node.directory.renewCAFile(of: record, keyring: node.store.keyring, now: seconds)
+            }
+            task.recordSuccess()
+        } catch {
+            task.recordFailure(error)
+        }
+    }
+
+    private func signingCA(of record: ClusterRecord) throws -> Certificate {
+        if let known = authority.withLock({ $0 }), known.pem == record.authorityPEM { return known.certificate }
+        let certificate = try Certificate(pem: record.authorityPEM)
+        authority.withLock { $0 = (record.authorityPEM, certificate) }
+        return certificate
+    }
+
+    private func reload() {
+        let now = WallClock.now
+        guard settings.certificateFiles != nil || clock.verdict(on: now) == .confirmed else {
+            return node.logger.warning(
+                "no certificate is issued until a majority confirms this node's clock; the old one stays in use")
+        }
+        do { try replace(at: now.millisecondsSince1970 / 1_000) } catch {
+            node.logger.error(
+                "the certificate cannot be replaced; the old one stays in use", metadata: ["error": "\(error)"])
+        }
+    }
+
+    private func replace(at seconds: Int64) throws {
+        try issuedAt.withLock { issuedAt in
+            let record = try node.store.clusterRecord() ?? firstRecord
+            tls.replace(with: try Self.makeContext(node, record, settings, served, at: seconds))
+            issuedAt = seconds
+        }
+        node.logger.notice("new connections get the new certificate")
     }
 
     private static func makeContext(

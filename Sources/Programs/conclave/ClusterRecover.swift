@@ -1,6 +1,7 @@
 internal import ArgumentParser
 internal import ClusterIdentity
 internal import CommandLine
+internal import Crypto
 internal import Keyring
 internal import Logging
 internal import Node
@@ -63,8 +64,16 @@ struct ClusterRecover: AsyncParsableCommand {
         let refounding = Refounding(data)
         let survey = try refounding.survey()
         let otherVoters = try data.store.nodes().filter { $0.id != identity.node && survey.membership.isVoter($0.id) }
+        // Running peers would refuse a certificate that is not valid now, and so seem lost.
+        var shownIdentity = identity
+        if let record = try data.store.clusterRecord(), case let now = WallClock.seconds,
+            try !Certificate(pem: identity.certificatePEM).isValid(at: now)
+        {
+            shownIdentity.certificatePEM = try ClusterAuthority(record, keyring: data.store.keyring)
+                .extendedCertificate(of: identity, now: now).pem
+        }
         let reachableNodes = try await PeerProbe.answering(
-            among: otherVoters, identity: identity, version: Release.version, logger: .quiet)
+            among: otherVoters, identity: shownIdentity, version: Release.version, logger: .quiet)
         let plan = RecoveryPlan(identity.node, survey, reachableNodes: reachableNodes)
         let acceptsLoss = confirmation.isConfirmed
         if let reason = plan.blockedReason, acceptsLoss { throw CommandFailure(reason) }

@@ -125,7 +125,9 @@ struct NodeJoin {
         guard (1...JoinProtocol.podTokenBytesMax).contains(token.count) else {
             throw CommandFailure("'\(file)' has no token of a pod")
         }
-        guard let caCertificates = try? Certificate.bundle(pem: try TextFile.readPEM(caFile)) else {
+        guard let pem = try? TextFile.readPEM(caFile),
+            let caCertificates = try? Certificate.bundle(pem: ClientCABundle.removingOtherRegions(from: pem))
+        else {
             throw CommandFailure(
                 "'\(caFile)' has no certificate in PEM; a member makes it with: conclave cluster authority")
         }

@@ -33,6 +33,8 @@ extension NodeProcess {
         let opsServer = try await startOpsServer(
             OpsResponder(health: { pages.health }, metrics: { pages.metrics }), budget)
         if let clusterRecord = try await waitForClusterRecord(node.store, with: identity) {
+            // The first call may build an index, which must not block an event loop. Calls report a failure themselves.
+            _ = try? await runBlocking { try node.store.permissions() }
             let services = makeServices(node, budget)
             var leaderTasks: [any LeaderTask] = []
             for capability in capabilities { leaderTasks += await capability.serve(services) }
@@ -112,7 +114,7 @@ extension NodeProcess {
         node.setAPIServer(server)
         clientTrust.setListener(
             ClientTrust.Listener(server: server, certificate: settings.certificateFiles == nil ? certificate : nil) {
-                try apiCertificate.reissue(under: $0)
+                try apiCertificate.reissue()
             })
         apiListener.isListening = true
         enableRestartAfterCrash()

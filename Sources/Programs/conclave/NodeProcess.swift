@@ -131,7 +131,7 @@ struct NodeProcess {
         var startingNode = StartingNode(
             id: identity.node, store: store, directory: directory, settings: settings.shared,
             eventLoop: nodeGroup.next(), processEvents: processEvents, startupRecords: startupRecords,
-            member: runningMemberConfiguration(data.settings, identity), logger: logger)
+            member: runningMemberConfiguration(data.settings, identity, store.keyring), logger: logger)
         let starts = try settings.capabilities.map { try $0.startEarly(&startingNode) }
 
         let member: ClusterMember
@@ -149,7 +149,7 @@ struct NodeProcess {
             member: member, store: store, directory: directory, trail: startingNode.member.node.trail,
             counters: RequestCounters(services: Conclave.services), statusFlags: Conclave.statusFlags,
             auditActions: Conclave.auditActions,
-            findings: findings, logger: logger)
+            findings: findings, certificate: certificate, logger: logger)
         for start in starts { node.add(await start(node)) }
         return node
     }
@@ -185,17 +185,20 @@ struct NodeProcess {
             peerAddress: settings.peerAdvertise, version: Release.version)
     }
 
-    private func runningMemberConfiguration(_ node: NodeSettings, _ identity: NodeIdentity)
+    private func runningMemberConfiguration(_ node: NodeSettings, _ identity: NodeIdentity, _ keyring: Keyring)
         -> ClusterMember.Configuration
     {
         var configuration = memberConfiguration(node, identity)
         configuration.keyringFile = directory.keyringFile
+        configuration.clockJumpFile = settings.acceptsClockJumps ? nil : directory.clockJumpFile
         configuration.logConflictFile = directory.logConflictFile
         configuration.divergenceMarkerFile = directory.divergenceMarkerFile
         if settings.allowsShortSchedules { configuration.verificationInterval = .seconds(5) }
         configuration.onDamage = { restart(after: $0, source: $1) }
         configuration.joinAddresses = settings.joinAddresses
-        configuration.updateClientTrust = { [clientTrust, directory] in try await clientTrust.apply($0, in: directory) }
+        configuration.updateClientTrust = { [clientTrust, directory] in
+            try await clientTrust.apply($0, in: directory, keyring: keyring)
+        }
         configuration.findingsQueryHandler = { [findings] in findings.encoded }
         return configuration
     }

@@ -153,9 +153,10 @@ final class NodeRepair: Sendable {
                 "it has a log conflict, and may hold the only copy of confirmed writes, so salvage its directory and replace the node"
         }
         if !isOnlyMember, let certificate = try? Certificate(pem: configuration.identity.certificatePEM),
-            certificate.notAfter < WallClock.seconds
+            !certificate.isValid(at: WallClock.seconds)
         {
-            return "its certificate has expired and cannot be extended without a state, so replace the node"
+            return
+                "its certificate has expired or is not valid yet, and cannot be extended without a state, so check the clock, and if that is right, replace the node"
         }
         return damageRecord.isRecurring && !isForcedByOperator ? Self.recurringDamageReason : nil
     }

@@ -4,30 +4,42 @@ internal import Node
 internal import Operator
 internal import Raft
 internal import State
+internal import Telemetry
 
 /// The node's health check and clock metrics.
 extension OpsPages {
-    /// A node can serve if it is the leader or follows a known leader, its API is listening, its clock is plausible, it
-    /// can apply entries, and its audit trail is not refusing calls. Without a quorum no node can serve.
+    /// A node is healthy on evidence that it serves (`spec/raft.md` C15). A known fault overrides that evidence, which
+    /// may be five seconds old.
     var health: OpsResponder.Health {
-        let nodeStatus = member.node.board.facts
-        let role = "\(nodeStatus.role)"
-        let hasLeader = nodeStatus.leader != nil && (nodeStatus.role == .leader || nodeStatus.role == .follower)
+        let facts = member.node.board.facts
+        let isVoter = [.leader, .follower, .preCandidate, .candidate].contains(facts.role)
         let isDiskHanging = member.isDiskHanging
         let isTrusted = node.store.isTrusted
         let canApply = isTrusted && !isDiskHanging && !member.node.applier.isInstalling
+        let passesBarrier = member.node.passesBarrier
+        let isListening = api.isListening
+        let isCertificateValid = certificate.isValid(at: WallClock.now)
+        // A read of the state blocks this listener if the disk has just begun to hang, so the usual case needs none.
+        let isKnownToServe = node.store.servingCache.isKnownToServe
+        let permission = canApply && !isKnownToServe ? try? node.store.permissions().serve : nil
+        let mayServe = isKnownToServe || permission?.isAllowed == true
         let canServe =
-            hasLeader && canApply && api.isListening && member.node.clock.isPlausible
-            && node.trail?.refusesCalls != true
+            passesBarrier && isCertificateValid && mayServe && canApply && isVoter && isListening
+            && member.node.clock.isPlausible && node.trail?.refusesCalls != true
         let verdict = member.node.clock.verdict
-        let clockField = verdict.isContradicted ? #","clock":"\#(verdict.rawValue)""# : ""
-        let auditField = node.trail.map { $0.isFailing && $0.recording.isOn } == true ? #","audit":"failing""# : ""
-        let diskField = isDiskHanging ? #","disk":"hangs""# : ""
-        let stateField = isTrusted ? "" : #","state":"untrusted""#
+        let faults: KeyValuePairs<String, String?> = [
+            "audit": node.trail.map { $0.isFailing && $0.recording.isOn } == true ? "failing" : nil,
+            "clock": verdict.isContradicted ? verdict.rawValue : nil,
+            "disk": isDiskHanging ? "hangs" : nil,
+            "state": isTrusted ? nil : "untrusted",
+            "reads": passesBarrier ? nil : "failing",
+            "certificate": isListening && !isCertificateValid ? "invalid" : nil,
+            "hold": permission?.hold?.description,
+        ]
+        let faultFields = faults.compactMap { name, value in value.map { #","\#(name)":"\#($0)""# } }.joined()
         let status = canServe ? "ok" : "unavailable"
-        let leader = nodeStatus.leader.map(\.description) ?? "null"
-        let line =
-            #"{"status":"\#(status)","role":"\#(role)","leader":\#(leader)\#(auditField)\#(clockField)\#(diskField)\#(stateField)}"#
+        let leader = facts.leader.map(\.description) ?? "null"
+        let line = #"{"status":"\#(status)","role":"\#(facts.role)","leader":\#(leader)\#(faultFields)}"#
         return OpsResponder.Health(canServe: canServe, line: line)
     }
 

@@ -38,6 +38,7 @@ struct OpsPages: Sendable {
         guard !member.isDiskHanging else { return page }
         addState(to: &page)
         addKeys(to: &page)
+        addAuthority(to: &page)
         for capability in capabilities { capability.addMetrics(to: &page) }
         return page
     }
@@ -88,6 +89,12 @@ struct OpsPages: Sendable {
     private func addKeys(to page: inout MetricsPage) {
         guard let phase = try? store.rekeying().phase else { return }
         page.add("conclave_keys_rotating", .gauge, "1 while the cluster gets new keys, and still has the old ones.", phase == .idle ? 0 : 1)
+    }
+
+    private func addAuthority(to page: inout MetricsPage) {
+        guard let notAfter = try? store.clusterRecord()?.authorityNotAfter() else { return }
+        let now = member.node.clock.now.millisecondsSince1970 / 1_000
+        page.add("conclave_authority_expiry_seconds", .gauge, "Seconds until the cluster's certificate authority expires.", notAfter - now)
     }
 
     /// What is a second old at most.

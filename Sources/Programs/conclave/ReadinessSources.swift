@@ -1,5 +1,6 @@
 internal import Audit
 internal import Backups
+internal import Notifications
 package import Operator
 internal import Providers
 internal import SignIn
@@ -17,6 +18,14 @@ extension AuditCapability: ReadinessSource {
 extension BackupsCapability: ReadinessSource {
     package func addFeatures(to features: inout RegionFeatures, on node: NodeContext) throws {
         features.hasBackupSchedule = try node.store.backups.record().schedule != nil
+    }
+}
+
+extension NotificationsCapability: ReadinessSource {
+    package func addFeatures(to features: inout RegionFeatures, on node: NodeContext) throws {
+        features.receivers = try ReceiverSettings.all(in: node.store).map {
+            RegionFeatures.Receiver(name: $0.settings.name, kind: $0.settings.kind.rawValue)
+        }
     }
 }
 

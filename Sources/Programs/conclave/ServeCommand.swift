@@ -14,11 +14,14 @@ struct ServeCommand: AsyncParsableCommand {
             """)
 
     @OptionGroup var flags: ServeFlags
+    /// Passed by `conclave dev`.
+    @Flag(help: .private) var followClockJumps = false
 
     func run() async throws {
         let source = try flags.source()
         var settings = try ServeSettings(source)
         settings.startupFiles = flags.startupFiles(of: source)
+        settings.acceptsClockJumps = followClockJumps
         try await NodeProcess(settings).run()
     }
 }

@@ -52,6 +52,11 @@ package final class RequestVerifier: Sendable {
             secret: AccessKey.randomSecret(), of: Principal(rootOf: "000000000000", accessKeyID: ""), isActive: false, generation: 0)
     }
 
+    /// Returns a verifier of the same service and keys for another region.
+    package func inRegion(_ region: String) -> RequestVerifier {
+        RequestVerifier(region: region, service: serviceName, acceptsPresigned: acceptsPresigned, keys: keys)
+    }
+
     /// Checks one request.
     ///
     /// - Parameters:

@@ -8,7 +8,7 @@ extension Policy {
         let principals: InvertibleList<PrincipalPattern>?
         let actions: InvertibleList<Pattern>
         let conditions: Set<String>
-        let resources: Set<String>
+        var resources: Set<String>
         let isResourceListInverted: Bool
     }
 
@@ -30,6 +30,35 @@ extension Policy {
             ) { _ in ["key"] }
         }
         return results[0] != results[1]
+    }
+
+    /// Whether an Allow applies only in `primary`, or a Deny only in `standby`. It compares statements one by one, so
+    /// it is also true if a wider statement makes up for the difference.
+    package func allowsLess(in standby: String, than primary: String) -> Bool {
+        Self.selectsMore(statements.filter(\.isAllow), in: primary, than: standby)
+            || deniesMore(in: standby, than: primary)
+    }
+
+    /// Whether a Deny of any action applies in `region`, and has no equivalent in `otherRegion`.
+    package func deniesMore(in region: String, than otherRegion: String) -> Bool {
+        Self.selectsMore(statements.filter { !$0.isAllow }, in: region, than: otherRegion)
+    }
+
+    private static func selectsMore(_ statements: [Statement], in region: String, than otherRegion: String) -> Bool {
+        let results = [(region, otherRegion), (otherRegion, region)].map { region, otherRegion in
+            regionalForms(of: statements, for: nil, of: services + ["iam", "sts"], in: region, not: otherRegion) { _ in
+                ["key"]
+            }
+        }
+        return results[0].subtracting(results[1]).contains { form in
+            guard form.isResourceListInverted else { return true }
+            // A NotResource list that is shorter in the other region selects at least as much there.
+            return !results[1].contains { other in
+                var extended = other
+                extended.resources.formUnion(form.resources)
+                return extended == form
+            }
+        }
     }
 
     /// Whether any statement denies `kms:Decrypt`.
@@ -58,19 +87,20 @@ extension Policy {
         return !results[0].isSubset(of: results[1])
     }
 
+    /// - Parameter actions: Nil for all.
     /// - Parameter keyNames: Returns region-independent names for the key ID, or partial key ID, in an ARN.
     private static func regionalForms(
-        of statements: [Statement], for actions: [Action], of services: [String], in region: String,
+        of statements: [Statement], for actions: [Action]?, of services: [String], in region: String,
         not otherRegion: String, keyNames: (String) -> [String]
     ) -> Set<RegionalStatement> {
         let steps = StepBudget(40 * StepBudget.decisionMax)
         var forms: Set<RegionalStatement> = []
         for statement in statements {
-            let isCompared = actions.contains { action in
+            let isCompared = actions?.contains { action in
                 statement.actions.selects { $0.matches(action.lowercasedName.span, { _ in nil }, steps) }
             }
             let conditions = statement.conditions.map { $0.summary(in: region, not: otherRegion, steps) }
-            guard isCompared, !conditions.contains(nil) else { continue }
+            guard isCompared != false, !conditions.contains(nil) else { continue }
             let resources = statement.resources.entries.flatMap {
                 summaries(of: $0, of: services, in: region, steps, keyNames: keyNames)
             }
@@ -94,7 +124,10 @@ extension Policy {
         func matches(_ field: String, _ text: String) -> Bool {
             Pattern(field.utf8, .wildcards).matches(text.utf8.span, { _ in nil }, steps)
         }
-        guard matches(arn.region, region), services.contains(where: { matches(arn.service, $0) }) else { return [] }
+        let isGlobal = arn.service == "iam" || arn.service == "sts"
+        guard isGlobal || matches(arn.region, region), services.contains(where: { matches(arn.service, $0) }) else {
+            return []
+        }
         let isKeyID = matches(arn.service, "kms") && lastField.text.hasPrefix("key/") && lastField.text != "key/*"
         let names = isKeyID ? keyNames(String(lastField.text.dropFirst("key/".count))) : [lastField.text]
         return names.map { "\(arn.service):\(arn.account):\($0)" }

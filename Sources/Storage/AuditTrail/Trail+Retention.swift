@@ -21,14 +21,22 @@ package struct Retention: Sendable {
 extension Trail {
     /// - Parameter isTimeTrusted: Whether a clock reading can be trusted. A file's age counts from its compression, so
     ///   compression waits for a trusted time.
-    package func compressClosedFiles(with compression: TrailCompression, isTimeTrusted: (Int64) -> Bool = { _ in true })
+    /// - Parameter ageStart: Maps a clock reading to the time from which a file's age counts.
+    package func compressClosedFiles(
+        with compression: TrailCompression, isTimeTrusted: (Int64) -> Bool = { _ in true },
+        ageStart: (Int64) -> Int64 = { $0 }
+    )
         throws
     {
         for file in try directory.files(through: head.count).dropLast()
         where directory.compressedByteCount(of: file) == nil {
             let now = clock()
             guard isTimeTrusted(now) else { break }
-            try directory.compressFile(file, with: compression, at: now)
+            // A wrong clock may have dated records ahead, and a copy refuses a file that is older than its records.
+            let latestRecord = try directory.content(of: file).withFrames {
+                $0.filter { $0.time > now && $0.hasValidChainHash(directory.key) }.map(\.time).max()
+            }
+            try directory.compressFile(file, with: compression, at: max(ageStart(now), latestRecord ?? now))
         }
     }
 
@@ -42,10 +50,11 @@ extension Trail {
     ///
     /// - Parameter firstNeededRecord: Records from this number on are always kept.
     /// - Parameter isTimeTrusted: Whether a clock reading can be trusted. If not, nothing is deleted.
+    /// - Parameter mayPruneByAge: Whether the age limit applies at a clock reading. The size limit always does.
     /// - Returns: The total size in bytes of the remaining compressed files.
     package func prune(
         to retention: Retention, keepingFrom firstNeededRecord: UInt64, on eventLoop: any EventLoop,
-        isTimeTrusted: (Int64) -> Bool = { _ in true }
+        isTimeTrusted: (Int64) -> Bool = { _ in true }, mayPruneByAge: (Int64) -> Bool = { _ in true }
     ) throws -> Int {
         var files = try directory.files(through: head.count).dropLast().map {
             (file: $0, byteCount: directory.compressedByteCount(of: $0))
@@ -59,7 +68,7 @@ extension Trail {
         let total = files.reduce(0) { $0 + ($1.byteCount ?? 0) }
         let now = clock()
         guard isTimeTrusted(now) else { return total }
-        let expiryTime = now - Int64(retention.days) * 86_400_000
+        let expiryTime = mayPruneByAge(now) ? now - Int64(retention.days) * 86_400_000 : .min
         var filesToDelete = [TrailFile]()
         var remainingByteCount = total
         for (file, byteCount) in files {

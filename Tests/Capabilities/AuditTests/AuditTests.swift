@@ -171,6 +171,7 @@ struct AuditTests {
             return check.first
         }
         #expect(try oldest(day: 401, needed: 11, isConfirmed: false) == 1)
+        #expect(try trail.prune(to: Retention(), keepingFrom: 11, on: loop, mayPruneByAge: { _ in false }) > 0)
         #expect(
             try [oldest(day: 400, needed: 11), oldest(day: 401, needed: 10), oldest(day: 401, needed: 11)] == [
                 1, 1, 11,

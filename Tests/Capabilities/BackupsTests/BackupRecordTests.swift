@@ -56,7 +56,7 @@ struct BackupRecordTests {
         #expect(try fixture.store.backups.record() == BackupRecord())
     }
 
-    @Test("a recovery continues the schedule on a new timeline")
+    @Test("a recovery continues the schedule on a new backup series")
     func recovered() throws {
         let fixture = try StoreFixture(schema: Schema([SealsState.description, BackupsState.description]))
         _ = try fixture.createCluster()

@@ -4,31 +4,31 @@ import Testing
 @testable import Backups
 
 struct BackupVerifierTests {
-    private var stored = StoredTimeline(from: 0, to: 50)
+    private var stored = StoredSeries(from: 0, to: 50)
 
     init() {
         stored.ship(21...30, at: 60)
         stored.ship(31...40, at: 70)
-        let keyring = KeyringName(index: 20, keys: StoredTimeline.keys, byteCount: 90)
+        let keyring = KeyringName(index: 20, keys: StoredSeries.keys, byteCount: 90)
         stored.files.append(ChangeFile(name: keyring.text(in: stored.schedule), byteCount: 90))
     }
 
-    private func findings(_ stored: StoredTimeline, keptCount: Int = 2) -> [String] {
+    private func findings(_ stored: StoredSeries, keptCount: Int = 2) -> [String] {
         BackupVerifier.findings(
-            of: stored.timeline, listing: stored.snapshots, keptCount: keptCount,
+            of: stored.series, listing: stored.snapshots, keptCount: keptCount,
             in: DirectoryStore(address: "/backups"),
-            at: StoredTimeline.time(100)
+            at: StoredSeries.time(100)
         ).map(\.code)
     }
 
     @Test func everyMissingOrCutFileIsNoticed() {
         let status = ShippingStatus.State(
-            schedule: stored.schedule, newestBase: stored.timeline.bases.last, chain: 10...40,
-            lastKeyring: StoredTimeline.keys)
-        func isNoticed(_ damage: (inout StoredTimeline) -> Void) -> Bool {
+            schedule: stored.schedule, newestBase: stored.series.bases.last, chain: 10...40,
+            lastKeyring: StoredSeries.keys)
+        func isNoticed(_ damage: (inout StoredSeries) -> Void) -> Bool {
             var damaged = stored
             damage(&damaged)
-            return status.hasLostFiles(in: damaged.timeline, listing: damaged.snapshots)
+            return status.hasLostFiles(in: damaged.series, listing: damaged.snapshots)
         }
         #expect(!isNoticed { _ in })
         #expect(isNoticed { $0.snapshots = [] })
@@ -46,7 +46,7 @@ struct BackupVerifierTests {
         #expect(findings(stored).isEmpty)
         if isCut { stored.files[2].byteCount = 0 } else { stored.files.remove(at: 2) }
         #expect(findings(stored) == ["backup-incomplete"])
-        #expect(BackupCatalog(of: stored).ranges.map(\.range.end) == [50, 80].map(StoredTimeline.time))
+        #expect(BackupCatalog(of: stored).ranges.map(\.range.end) == [50, 80].map(StoredSeries.time))
     }
 
     /// The keys are rotated twice between two snapshots. Each bit of `keptFiles` stands for one keyring.
@@ -76,8 +76,8 @@ struct BackupVerifierTests {
         stored.files[3].byteCount = 1
         #expect(ChangeFile.namesForReplay(of: stored.files).contains(stored.files[3].name))
         stored.ship(31...45, at: 75)
-        let timeline = Timeline(stored.schedule, names: ChangeFile.namesForReplay(of: stored.files))
-        #expect(timeline.chain(after: 10).map(\.lastIndex) == [20, 30, 45])
+        let series = BackupSeries(stored.schedule, names: ChangeFile.namesForReplay(of: stored.files))
+        #expect(series.chain(after: 10).map(\.lastIndex) == [20, 30, 45])
     }
 
     @Test func aRestoreAvoidsACutSnapshot() {

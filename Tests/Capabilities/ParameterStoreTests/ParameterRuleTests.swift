@@ -84,7 +84,10 @@ struct ParameterRuleTests {
             try ["parameters", "parameterVersions", "parameterPolicies", "parameterRemovals"].map(fixture.rowCount) == [
                 0, 0, 0, 3,
             ])
-        let later = fixture.now.adding(days: 2)
+        fixture.jumpClock(days: 2)
+        let later = fixture.now
+        #expect(try PolicyEnforcer.commands(in: fixture.store, at: later, prunesTombstones: true).isEmpty)
+        fixture.store.steadyClock.confirm(later)
         for (account, command) in try PolicyEnforcer.commands(in: fixture.store, at: later, prunesTombstones: true) {
             try fixture.apply(command, account: account, at: later)
         }

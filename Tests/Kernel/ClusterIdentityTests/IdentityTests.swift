@@ -106,6 +106,34 @@ struct AdmissionTests {
         #expect(ClusterAuthority.issueTime(of: new) == ClusterAuthority.issueTime(of: old))
     }
 
+    @Test("every kind of certificate verifies, also outside the authority's dates", arguments: [-400, -1, 3_649, 9_000])
+    func issuesAtAnyTime(days: Int64) throws {
+        let record = try #require(try cluster.store.clusterRecord())
+        let authority = try ClusterAuthority(record, keyring: cluster.keyring)
+        let old = try certificate
+        let now = old.notBefore + days * 86_400
+        #expect(CertificateRenewal.isDue(old, now: now) && CertificateRenewal.isUrgent(old, now: now))
+        let request = try CertificateRequest(verifying: try CertificateRequest.make(for: try PrivateKey.generateP256()))
+        let issued = [
+            try authority.extendedCertificate(of: cluster.first, now: now),
+            try authority.nodeCertificate(for: NodeID(1), request: request, now: now),
+            try Certificate(pem: try authority.apiCredential(names: [.ip("127.0.0.1")], now: now).certificatePEM),
+        ]
+        let forNodes = try Certificate.bundle(pem: record.trustedPEM)
+        let forClients = try Certificate.bundle(pem: try authority.renewingCertificate(in: record.trustedPEM, now: now))
+        let stranger = try Certificate(pem: try ClusterAuthority.make(keyring: cluster.keyring, now: 1_000).authorityPEM)
+        for leaf in issued {
+            #expect(!CertificateRenewal.isUrgent(leaf, now: now))
+            try leaf.verify(against: forNodes, for: .serverAuthentication, now: now, ignoresAuthorityDates: true)
+            try leaf.verify(against: forClients, for: .serverAuthentication, now: now)
+            for (trusted, time) in [(forNodes, leaf.notAfter + 1), (forNodes, leaf.notBefore - 1), ([stranger], now)] {
+                #expect(throws: CertificateError.self) {
+                    try leaf.verify(against: trusted, for: .serverAuthentication, now: time, ignoresAuthorityDates: true)
+                }
+            }
+        }
+    }
+
     @Test("a renewed certificate is for the same node and a new key; old and new are admitted")
     func renewal() async throws {
         let key = try PrivateKey.generateP256()

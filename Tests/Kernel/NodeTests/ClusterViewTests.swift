@@ -58,7 +58,7 @@ struct ClusterViewTests {
     func doubtfulRemovals() {
         let ids = [1, 2, 3].map(NodeID.init)
         let leader = status(1, .leader, term: 5, leader: 1)
-        var third = status(3, .follower, term: 5)
+        var third = status(3, .follower, term: 5, leader: 1)
         third.isDiskHanging = true
         let hanging = ClusterView(localStatus: leader, peerStatuses: [status(2, .follower, term: 5), third])
         #expect(hanging.failedNodes(blockingRemovalOf: NodeID(2), activeNodes: ids, voters: ids) == [NodeID(3)])

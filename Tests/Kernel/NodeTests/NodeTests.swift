@@ -114,13 +114,21 @@ struct NodeTests {
         for node in nodes { await cluster.stop(node) }
     }
 
+    @Test("each node probes its read barrier as soon as it has a leader")
+    func barrierProbe() async throws {
+        let cluster = try TestCluster()
+        let nodes = try await cluster.startAll()
+        try await TestCluster.until("all pass") { nodes.allSatisfy(\.passesBarrier) }
+        for node in nodes { await cluster.stop(node) }
+        #expect(!nodes.contains { $0.passesBarrier })
+    }
+
     @Test("a node knows how old its state may be: little while it is asked, more and more when it is cut off")
     func staleness() async throws {
         let cluster = try TestCluster()
         let nodes = try await cluster.startAll()
         let leader = try await cluster.leader(among: nodes)
         let follower = nodes.first { $0.id != leader.id }!
-        #expect(follower.stalenessMilliseconds == nil)
         try await TestCluster.until("it has looked") { follower.stalenessMilliseconds.map { $0 < 200 } ?? false }
         cluster.board.cut(follower.id, from: nodes.map(\.id))
         try await TestCluster.until("it grows") { follower.stalenessMilliseconds.map { $0 > 700 } ?? false }

@@ -31,6 +31,16 @@ struct RetryScheduleTests {
         #expect(start.duration(to: schedule.nextRunAt) == .seconds(1))
     }
 
+    @Test("an outage of any length is retried within two seconds, and refusals after it back off from there")
+    func outage() {
+        var schedule = RetrySchedule(nextRunAt: start)
+        let pauses = [true, true, true, true, false, false, true, false].map { isOutage in
+            schedule.recordFailure(at: start, isOutage: isOutage, jitter: 0)
+            return start.duration(to: schedule.nextRunAt)
+        }
+        #expect(pauses == [1, 2, 2, 2, 2, 4, 2, 8].map { .seconds($0) })
+    }
+
     @Test("jitter keeps agents from polling in lockstep")
     func jitter() {
         var schedule = RetrySchedule(nextRunAt: start)

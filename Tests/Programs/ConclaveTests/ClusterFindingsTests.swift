@@ -8,6 +8,10 @@ import Testing
 struct ClusterFindingsTests {
     /// Returns the findings of three healthy nodes after `change`, each as its severity and code.
     private func findings(_ change: (inout ClusterStatus) -> Void = { _ in }) -> [String] {
+        allFindings(change).map { "\($0.severity.rawValue) \($0.code)" }
+    }
+
+    private func allFindings(_ change: (inout ClusterStatus) -> Void) -> [Finding] {
         let level = FeatureLevel.newest.rawValue
         let nodes = (1...3 as ClosedRange<UInt64>).map { id in
             ClusterStatus.NodeRow(
@@ -19,7 +23,14 @@ struct ClusterFindingsTests {
             clusterID: "c", region: "us-east-1", node: 1, leader: 1, term: 1, nodes: nodes, health: .healthy,
             toleratedLosses: 1, level: level)
         change(&status)
-        return ClusterFindings(status, expectedIndex: 100).allFindings.map { "\($0.severity.rawValue) \($0.code)" }
+        return ClusterFindings(status, expectedIndex: 100).allFindings
+    }
+
+    @Test(arguments: [1, 2]) func `a removal is advised only while a majority can carry it out`(lostCount: Int) {
+        let found = allFindings { status in
+            for index in 1...lostCount { status.nodes[index].role = .unreachable }
+        }
+        #expect(found.contains { $0.advice.contains("cluster remove") } == (lostCount == 1))
     }
 
     @Test func `a healthy cluster has no findings`() { #expect(findings() == []) }
@@ -30,7 +41,12 @@ struct ClusterFindingsTests {
             status.leader = nil
             for index in status.nodes.indices { status.nodes[index].leader = nil }
         }
-        #expect(findings { loseLeader(&$0, health: .noQuorum) } == ["critical no-majority"])
+        let alone = findings {
+            loseLeader(&$0, health: .noQuorum)
+            for index in 1...2 { $0.nodes[index].role = .unreachable }
+        }
+        #expect(alone == ["critical no-majority", "warning node-unreachable", "warning node-unreachable"])
+        #expect(findings { loseLeader(&$0, health: .noQuorum) } == ["critical no-leader"])
         #expect(findings { loseLeader(&$0, health: .degraded) } == ["critical no-leader"])
         #expect(findings { $0.toleratedLosses = 0 } == ["advice no-spare-node"])
     }
@@ -66,6 +82,24 @@ struct ClusterFindingsTests {
         #expect(findings { $0.nodes[1].certificateDays = 2 } == ["critical node-certificate-expiring"])
         #expect(findings { $0.nodes[1].clock = ClockVerdict.wrong.rawValue } == ["critical clock-wrong"])
         #expect(findings { $0.nodes[1].clock = ClockVerdict.disputed.rawValue } == ["critical clocks-disputed"])
+    }
+
+    @Test func `a node that fails the read barrier has one finding, which names the cause if it is known`() {
+        #expect(findings { $0.nodes[1].passesBarrier = false } == ["warning node-lagging"])
+        let found = findings {
+            $0.nodes[1].passesBarrier = false
+            $0.nodes[1].cannotConnectTo = [1, 3]
+            $0.nodes[1].applied = 99
+        }
+        #expect(found == ["warning node-cannot-connect"])
+    }
+
+    @Test func `a cluster that has a leader and completes no read is critical`() {
+        let found = findings {
+            $0.health = .noQuorum
+            for index in $0.nodes.indices { $0.nodes[index].passesBarrier = false }
+        }
+        #expect(Set(found) == ["critical node-lagging"])
     }
 
     @Test func `a sealed node is not reported as unreachable`() {

@@ -8,17 +8,22 @@ struct CopyAdviceTests {
     /// The codes, by prefix, whose fix changes only the cluster that reports them. The backup findings need a schedule,
     /// which a copy has only if its operator has set one.
     private static let localPrefixes = [
-        "no-", "caller-", "connections-", "clock", "key-rotation-", "authority-rotation-unfinished", "upgrade-",
+        "no-", "caller-", "connections-", "clock-wrong", "clocks-", "key-rotation-", "authority-rotation-unfinished",
+        "upgrade-",
         "cluster-", "node-", "log-", "check-", "task-", "disk-", "api-", "state-", "file-", "snapshot-", "audit-",
         "provider-", "sign-in-", "role-", "deny-", "seal-", "secret-", "expiry-", "parameter-", "account-", "backup-",
-        "chart-", "notification", "proxy-",
+        "chart-", "notification", "proxy-", "authority-expiring",
     ]
     private static let resumeAdvice =
         "In a rehearsal, nothing. If the original is gone for good: conclave operator resume --data-dir DIRECTORY"
 
     private func advice(for code: String, as role: ClusterTimeline.Role) -> String? {
-        [Finding(existingCode: code, severity: .warning, text: "", advice: "usual")].withSafeAdvice(for: role).first?
-            .advice
+        var facts = ClusterPermissions.Facts()
+        facts.role = role
+        return [Finding(existingCode: code, severity: .warning, text: "", advice: "usual")].withSafeAdvice(
+            for: ClusterPermissions(facts)
+        ).first?
+        .advice
     }
 
     @Test func `every fix is local or replaced in an inactive cluster`() {

@@ -39,7 +39,10 @@ struct StatusTests {
         #expect(text(two, .healthy, toleratedLosses: 1).hasSuffix("\nOne more node may be lost.\n"))
         #expect(text(two, .healthy, toleratedLosses: 2).hasSuffix("\n2 more nodes may be lost.\n"))
         #expect(
-            text(two, .noQuorum, toleratedLosses: nil).hasSuffix("when more than half of the voting nodes answer.\n"))
+            text(two, .noQuorum, toleratedLosses: nil).hasSuffix("reach each other and have a leader.\n"))
+        #expect(
+            text([two[0], row(2, .unreachable, leader: nil)], .noQuorum, toleratedLosses: nil).hasSuffix(
+                "when more than half of the voting nodes answer.\n"))
         // A node of the previous release does not report `toleratedLosses`.
         #expect(!text(two, .healthy, toleratedLosses: nil).contains("lost"))
     }

@@ -196,6 +196,7 @@ extension FuzzTarget {
             try? CopyDigest.decode(bytes), try? [SecretCopy<SecretBytes>](decoding: bytes),
             try? ParameterBatch(decoding: bytes), try? ParameterReceipt.decode(bytes),
             try? StandbyRecord(decoding: bytes), try? TakeoverCheck(decoding: bytes), try? SwitchOver(decoding: bytes),
+            try? TakeoverQuestion(decoding: bytes),
             try? IncomingSwitchOver(decoding: bytes), try? ReplacedParameter(decoding: bytes),
             try? ByteReader.decode(bytes) { reader throws(DecodingFailure) in try reader.standbyRules() },
             decodeStandbyCommand(bytes),

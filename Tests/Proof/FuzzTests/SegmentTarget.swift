@@ -34,7 +34,7 @@ extension FuzzTarget {
             let reopened = try? LogSegment(opening: file, named: "name", with: segmentKeyring)
             precondition(reopened?.encode() == decoded.encode(), "a segment must read back as it was written")
         }
-        return decoded != nil || catalog.timelines.contains { $0.lastChainStart != nil }
+        return decoded != nil || catalog.allSeries.contains { $0.lastChainStart != nil }
             || (try? LogSegment(opening: input, named: "name", with: segmentKeyring)) != nil
     }
 }

@@ -35,6 +35,28 @@ struct RegionComparisonTests {
         #expect(policy.distinguishes("us-east-1", from: "eu-west-1") == isRegional)
     }
 
+    @Test(
+        "a policy allows less in the standby only if its region counts against the caller",
+        arguments: [
+            (#""Resource":"arn:aws:secretsmanager:REGION:*:secret:*""#, true),
+            (#""NotResource":"arn:aws:ssm:REGION:*:parameter/*""#, false),
+            (
+                #""Resource":"arn:aws:iam::*:role/a","Condition":{"StringEquals":{"aws:RequestedRegion":"REGION"}}"#,
+                true
+            ),
+            (#""Resource":"*","Condition":{"StringNotEquals":{"aws:RequestedRegion":"REGION"}}"#, false),
+        ], ["Allow", "Deny"])
+    func allowsLess(selection: (members: String, selectsRegion: Bool), effect: String) throws {
+        for region in ["us-east-1", "eu-west-1", "ap-south-1"] {
+            let members = selection.members.replacing("REGION", with: region)
+            let policy = try Policy(
+                #"{"Version":"2012-10-17","Statement":{"Effect":"\#(effect)","Action":"*",\#(members)}}"#,
+                for: .identity)
+            let refusingRegion = selection.selectsRegion == (effect == "Allow") ? "us-east-1" : "eu-west-1"
+            #expect(policy.allowsLess(in: "eu-west-1", than: "us-east-1") == (region == refusingRegion), "\(region)")
+        }
+    }
+
     @Test("the canonical form ignores layout and order, but not values")
     func canonicalForm() {
         let form = PolicyText.canonicalForm(of: #"{"A":["x"],"B":["y","z"],"C":true}"#)

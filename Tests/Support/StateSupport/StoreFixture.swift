@@ -59,7 +59,9 @@ final class StoreFixture {
     @discardableResult
     func apply(_ command: Command, account: AccountID = StoreFixture.account, at time: Timestamp? = nil) throws -> Outcome {
         now = now.adding(milliseconds: 1_000)
-        return try apply(Mutation(account: account, at: time ?? now, keyTerm: store.keyring.currentTerm, level: level, command: command))
+        var mutation = Mutation(account: account, at: time ?? now, keyTerm: store.keyring.currentTerm, level: level, command: command)
+        mutation.steadyTime = store.steadyClock.steadyTime(ifJumpedTo: mutation.at)
+        return try apply(mutation)
     }
 
     @discardableResult
@@ -67,6 +69,12 @@ final class StoreFixture {
         index += 1
         log.append(mutation)
         return try store.environment.write { txn in try store.apply(mutation, at: index, in: &txn) }
+    }
+
+    /// Moves ``now`` as a bad time server would.
+    func jumpClock(days: Int) {
+        store.steadyClock.start(from: SteadyClock.Report(time: now.millisecondsSince1970))
+        now = now.adding(days: days)
     }
 
     // MARK: Short forms

@@ -198,6 +198,14 @@ groups:
           summary: The {{ $labels.certificate }} certificate of {{ $labels.instance }} ends in {{ $value | humanizeDuration }}.
           runbook: docs/troubleshooting.md#conclavecertificateexpires
 
+      - alert: ConclaveAuthorityExpires
+        expr: min by (cluster) (conclave_authority_expiry_seconds) < 365 * 86400
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: The certificate authority of {{ $labels.cluster }} ends in {{ $value | humanizeDuration }}.
+          runbook: docs/troubleshooting.md#conclaveauthorityexpires
+
       # A node that has been away may not have heard of the last one yet.
       - alert: ConclaveSnapshotOld
         expr: min by (cluster) (conclave_snapshot_age_seconds) > max by (cluster) (conclave_snapshot_interval_seconds) + 3600

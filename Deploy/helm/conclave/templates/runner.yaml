@@ -60,6 +60,9 @@ spec:
             {{- end }}
           env:
             - {name: AWS_ENDPOINT_URL, value: "https://{{ .Release.Name }}.{{ .Release.Namespace }}.svc:8443"}
+            # No node is ready after a standby has taken over, but the secrets that this region still owns must rotate.
+            - name: CONCLAVE_ENDPOINTS
+              value: "https://{{ .Release.Name }}.{{ .Release.Namespace }}.svc:8443,https://{{ .Release.Name }}-nodes.{{ .Release.Namespace }}.svc:8443"
             - {name: AWS_REGION, value: {{ quote .Values.region }}}
             - {name: AWS_CA_BUNDLE, value: /run/conclave/key/ca.pem}
             - {name: AWS_SHARED_CREDENTIALS_FILE, value: /run/conclave/key/credentials}

@@ -11,7 +11,8 @@ spec:
   ports:
     - {name: api, port: 8443, targetPort: api, appProtocol: https}
 ---
-# Has all nodes, ready or not: for the other nodes, for Prometheus, and for clients that accept old data while there is no majority.
+# Has all nodes, ready or not: for other nodes and regions, for Prometheus, and for the calls that work while no node is
+# ready, because there is no majority or another cluster has taken over.
 apiVersion: v1
 kind: Service
 metadata: {{- include "conclave.metadata" (list . "-nodes") | nindent 2 }}

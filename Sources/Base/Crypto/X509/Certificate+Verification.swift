@@ -33,9 +33,11 @@ extension Certificate {
     /// - Parameters:
     ///   - intermediates: Certificates that may stand between; not trusted by themselves.
     ///   - now: Seconds since 1970.
+    ///   - ignoresAuthorityDates: For a cluster's own authority, which nodes trust by its key (crypto.md section 7.3).
     /// - Throws: ``CertificateError`` with `rejected` and OpenSSL's number for the reason.
     package func verify(
-        against authorities: [Certificate], intermediates: [Certificate] = [], for purpose: CertificatePurpose, name: PeerName? = nil, now: Int64
+        against authorities: [Certificate], intermediates: [Certificate] = [], for purpose: CertificatePurpose, name: PeerName? = nil, now: Int64,
+        ignoresAuthorityDates: Bool = false
     ) throws(CertificateError) {
         ErrorQueue.clear()
         guard let store = X509_STORE_new(), let context = X509_STORE_CTX_new(), let untrusted = shim_certificates_new() else {
@@ -59,6 +61,9 @@ extension Certificate {
         X509_VERIFY_PARAM_set_purpose(parameters, purpose.check)
         X509_VERIFY_PARAM_set_depth(parameters, Self.chainDepthMax)
         X509_VERIFY_PARAM_set_time(parameters, Int(now))
+        if ignoresAuthorityDates {
+            X509_STORE_CTX_set_verify_cb(context) { $0 == 1 || Certificate.clearAuthorityDateError(in: $1) ? 1 : 0 }
+        }
         if case .host(let host)? = name {
             X509_VERIFY_PARAM_set_hostflags(parameters, UInt32(X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS | X509_CHECK_FLAG_NEVER_CHECK_SUBJECT))
             // An address is compared with the IP names, everything else with the DNS names.
@@ -71,6 +76,16 @@ extension Certificate {
         ErrorQueue.clear()
         guard isVerified else { throw .rejected(result == X509_V_OK ? X509_V_ERR_UNSPECIFIED : result) }
         if case .uri(let uri)? = name, !isNamed(uri: uri) { throw .rejected(X509_V_ERR_HOSTNAME_MISMATCH) }
+    }
+
+    /// Clears the error of an `X509_STORE_CTX` if it concerns only an authority's dates, and returns whether it did.
+    package static func clearAuthorityDateError(in context: OpaquePointer?) -> Bool {
+        let error = X509_STORE_CTX_get_error(context)
+        guard X509_STORE_CTX_get_error_depth(context) > 0,
+            error == X509_V_ERR_CERT_HAS_EXPIRED || error == X509_V_ERR_CERT_NOT_YET_VALID
+        else { return false }
+        X509_STORE_CTX_set_error(context, X509_V_OK)
+        return true
     }
 
     /// Whether the authority's key has signed this certificate. Says nothing of time, purpose or names.

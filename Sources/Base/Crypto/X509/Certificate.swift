@@ -76,6 +76,9 @@ package final class Certificate: @unchecked Sendable {
     /// Seconds since 1970 at which the certificate stops to hold.
     package var notAfter: Int64 { seconds(X509_get0_notAfter(pointer)) }
 
+    /// - Parameter now: Seconds since 1970.
+    package func isValid(at now: Int64) -> Bool { notBefore <= now && now < notAfter }
+
     private func seconds(_ time: UnsafePointer<ASN1_TIME>?) -> Int64 {
         var parts = tm()
         // A parsed certificate has two well-formed times; the past is the safe answer for one that has not.
@@ -85,6 +88,16 @@ package final class Certificate: @unchecked Sendable {
 
     /// Whether the certificate may sign others (basicConstraints CA:TRUE).
     package var isAuthority: Bool { X509_check_ca(pointer) == 1 }
+
+    /// The subject's common name, if it has one.
+    package var commonName: String? {
+        let subject = X509_get_subject_name(pointer)
+        let index = X509_NAME_get_index_by_NID(subject, NID_commonName, -1)
+        guard index >= 0, let value = X509_NAME_ENTRY_get_data(X509_NAME_get_entry(subject, index)) else { return nil }
+        return String(
+            decoding: UnsafeRawBufferPointer(
+                start: ASN1_STRING_get0_data(value), count: Int(ASN1_STRING_length(value))), as: UTF8.self)
+    }
 
     /// The issuer, like `/O=Example/CN=Example CA`. Safe to print: it is short, and bytes outside printable ASCII are escaped.
     package var issuerName: String {

@@ -52,12 +52,28 @@ package struct CertificateAuthority: Sendable {
     ///
     /// - Throws: ``CertificateError`` with `invalidField` for a name of no or more than 64 bytes or a validity that is not positive.
     package static func make(commonName: String, validityDays: Int, now: Int64) throws(CertificateError) -> CertificateAuthority {
-        let key = try PrivateKey.generateP256()
+        try selfSigned(
+            try PrivateKey.generateP256(), commonName: commonName, from: now - clockSkewSeconds,
+            to: now + Int64(validityDays) * secondsPerDay)
+    }
+
+    /// Returns this authority, signed again if necessary, so that it is valid from `start` to `end` too. The name and
+    /// the key stay, so either certificate verifies what the other has issued.
+    package func extended(from start: Int64, to end: Int64) throws(CertificateError) -> CertificateAuthority {
+        let notBefore = min(certificate.notBefore, start - Self.clockSkewSeconds)
+        guard notBefore < certificate.notBefore || end > certificate.notAfter else { return self }
+        return try Self.selfSigned(
+            key, commonName: certificate.commonName ?? "", from: notBefore, to: max(certificate.notAfter, end))
+    }
+
+    private static func selfSigned(_ key: PrivateKey, commonName: String, from start: Int64, to end: Int64)
+        throws(CertificateError) -> CertificateAuthority
+    {
         let builder = try CertificateBuilder()
         try builder.setSerialNumber()
         try builder.setSubject(commonName: commonName)
         try builder.setIssuer(nameOf: builder.pointer)
-        try builder.setValidity(from: now - clockSkewSeconds, to: now + Int64(validityDays) * secondsPerDay)
+        try builder.setValidity(from: start, to: end)
         try builder.setPublicKey(key.pointer)
         try builder.add(NID_basic_constraints, "critical,CA:TRUE,pathlen:0", issuer: builder.pointer)
         try builder.add(NID_key_usage, "critical,keyCertSign,cRLSign", issuer: builder.pointer)

@@ -108,12 +108,17 @@ extension Transition {
     }
 }
 
-/// Ends all open requests after a restore or the loss of a quorum, since the lost part of the log may have ended them.
+/// Ends all open requests after a restore, a revert or the loss of a quorum, since the lost entries may have ended them.
 struct RefoundingObserver: StateObserver {
     func handle(_ event: StateEvent, in transition: inout Transition, _ txn: inout WriteTransaction) throws {
-        guard case .refounded(let isRestored) = event else { return }
+        let cause: String
+        switch event {
+        case .refounded(let isRestored): cause = isRestored ? "a restore" : "a recovery"
+        case .reverted: cause = "a revert"
+        default: return
+        }
         for request in try transition.store.rows(AccessRequestRecord.key(isOpen: true, nil), in: txn) {
-            try transition.close(request, as: .ended, by: isRestored ? "a restore" : "a recovery", in: &txn)
+            try transition.close(request, as: .ended, by: cause, in: &txn)
         }
     }
 

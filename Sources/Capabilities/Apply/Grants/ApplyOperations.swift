@@ -16,7 +16,8 @@ extension Service {
     static let apply = Service(
         name: "conclave", format: .json(targetPrefix: "Conclave."),
         operations: [PlanAccessGrants.self, ApplyAccessGrant.self], writeMode: .serialized, answersWritesEarly: true,
-        recordedParameters: RecordedParameters(""), secretMembers: [], requiredComponents: [])
+        recordedParameters: RecordedParameters(""), secretMembers: [], requiredComponents: []
+    ).servingFailover()
 }
 
 /// Answers a ``GrantQuery``. It shows what ListAccessGrants shows, and needs the same permission.

@@ -11,6 +11,7 @@ internal import State
 /// lambda-cloudtrail-ssm-api.md section 6).
 enum LookupEvents: Operation {
     static let name = "LookupEvents"
+    static let worksOnOutdatedData = true
     static let cost = CostClass.scan
 
     static let eventsMax = 50

@@ -8,11 +8,13 @@ internal import Synchronization
 internal import Telemetry
 
 extension TrailCopier {
+    private typealias PruningPass = (time: Int64, prunesByAge: Bool)
+
     /// Housekeeping loop: opens the copies on disk, compresses and prunes their files, and checks copies of unreachable
     /// nodes against their anchors.
     func runHousekeeping() async {
         var hasOpenedCopies = false
-        var prunedAt: Int64?
+        var lastPass: PruningPass?
         var comparedHeads: [UInt64: [ChainHead]] = [:]
         repeat {
             do {
@@ -24,8 +26,8 @@ extension TrailCopier {
                 }
                 try await checkAnchors(skipping: &comparedHeads)
                 if !copies.nonEmptyChains(on: localNodeID).isEmpty {
-                    prunedAt = try await copyWriteLimiter.run { [self, prunedAt] in
-                        try compressAndPrune(after: prunedAt)
+                    lastPass = try await copyWriteLimiter.run { [self, lastPass] in
+                        try compressAndPrune(after: lastPass)
                     }
                 }
                 state.withLock { $0.housekeepingProblem = nil }
@@ -58,27 +60,31 @@ extension TrailCopier {
 
     /// Compresses finished files and deletes those beyond the retention limits.
     ///
-    /// - Parameter lastPrunedAt: The time of the previous pruning pass.
-    /// - Returns: The time of the latest pruning pass, which is `lastPrunedAt` if this call skipped it.
-    private func compressAndPrune(after lastPrunedAt: Int64?) throws -> Int64? {
+    /// - Parameter lastPass: The previous pruning pass.
+    /// - Returns: The latest pruning pass, which is `lastPass` if this call skipped it.
+    private func compressAndPrune(after lastPass: PruningPass?) throws -> PruningPass? {
         try copies.findRestoredBranches()
         // A file's age counts from when it was compressed, so neither compress nor delete unless the cluster confirms
         // this node's clock.
         let now = WallClock.now
-        guard clusterMember.node.clock.verdict(on: now) == .confirmed else { return lastPrunedAt }
+        guard clusterMember.node.clock.verdict(on: now) == .confirmed else { return lastPass }
         let time = now.millisecondsSince1970
+        let ageStart = store.steadyClock.latestTime(now).millisecondsSince1970
+        let prunesByAge = try store.permissions(at: now).pruneByAge.isAllowed
         let peerIDs = peers
         // Pruning must still run if compression fails for lack of space.
-        let compressionResult = Result { try copies.compressClosedFiles(at: time) { !peerIDs.contains($0) } }
-        if case .success(false) = compressionResult, let lastPrunedAt, abs(time - lastPrunedAt) < 3_600_000 {
-            return lastPrunedAt
+        let compressionResult = Result { try copies.compressClosedFiles(at: ageStart) { !peerIDs.contains($0) } }
+        if case .success(false) = compressionResult, let lastPass, abs(time - lastPass.time) < 3_600_000,
+            lastPass.prunesByAge == prunesByAge
+        {
+            return lastPass
         }
         // By default, allow one trail's size limit for each member's copy, and one more for all removed nodes together.
         let hasRemovedNodeCopy = copies.nonEmptyChains(on: localNodeID).contains { !peerIDs.contains($0.chain.node) }
         let limit =
             retention.copyByteCount ?? retention.byteCount * max(1, peerIDs.count + (hasRemovedNodeCopy ? 1 : 0))
         let remainingByteCount = try copies.prune(
-            toByteCount: limit, expiryTime: time - Int64(retention.days) * 86_400_000
+            toByteCount: limit, expiryTime: prunesByAge ? time - Int64(retention.days) * 86_400_000 : .min
         ) { chain, records, reason in
             guard let trail, trail.isInUse else { return }
             let details: KeyValuePairs<String, String?> = [
@@ -89,6 +95,6 @@ extension TrailCopier {
         }
         state.withLock { $0.copyByteCount = remainingByteCount }
         _ = try compressionResult.get()
-        return time
+        return (time, prunesByAge)
     }
 }

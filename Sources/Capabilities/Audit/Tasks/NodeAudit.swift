@@ -160,7 +160,7 @@ final class NodeAudit: Sendable {
     }
 
     private func runHousekeeping(retention: Retention) async {
-        var previousInputs: (count: UInt64, needed: UInt64, hour: Int64?)? = nil
+        var previousInputs: (count: UInt64, needed: UInt64, hour: Int64?, prunesByAge: Bool)? = nil
         // Retries without backoff, since the trail uses its reserved space until a pass succeeds.
         let task = PeriodicTask("make room for its audit trail", store, logger, retryDelayMax: .seconds(1))
         await task.run(every: .seconds(1)) {
@@ -172,7 +172,7 @@ final class NodeAudit: Sendable {
             // Skip the pass unless one of these has changed. `needed` is the first record that must be kept.
             let inputs = (
                 count: trail.head.count, needed: isOn ? forwarders.map(\.nextRecord).reduce(anchoredRecord, min) : 0,
-                hour: hour
+                hour: hour, prunesByAge: mayPruneByAge(at: WallClock.milliseconds)
             )
             if let previousInputs, previousInputs == inputs { return }
             do {
@@ -197,16 +197,24 @@ final class NodeAudit: Sendable {
         let compressionResult = Result {
             if compresses {
                 try trail.compressClosedFiles(
-                    with: try store.level() >= .v0_8 ? .zstd : .zlib, isTimeTrusted: isConfirmed)
+                    with: try store.level() >= .v0_8 ? .zstd : .zlib, isTimeTrusted: isConfirmed,
+                    ageStart: {
+                        store.steadyClock.latestTime(Timestamp(millisecondsSince1970: $0)).millisecondsSince1970
+                    })
                 try trail.preallocateSpares()
             }
         }
         let remainingByteCount = try trail.prune(
             to: retention, keepingFrom: firstNeededRecord, on: MultiThreadedEventLoopGroup.singleton.any(),
-            isTimeTrusted: isConfirmed)
+            isTimeTrusted: isConfirmed, mayPruneByAge: mayPruneByAge)
         let uncompressedByteCount = try trail.uncompressedByteCount()
         byteCounts.withLock { $0 = (remainingByteCount, uncompressedByteCount) }
         try compressionResult.get()
+    }
+
+    /// False if the state cannot be read, so that pruning by size still runs.
+    private func mayPruneByAge(at time: Int64) -> Bool {
+        (try? store.permissions(at: Timestamp(millisecondsSince1970: time)).pruneByAge.isAllowed) ?? false
     }
 
     private var anchoredCountInState: UInt64 { (try? store.auditAnchor(of: clusterMember.node.id).head.count) ?? 0 }

@@ -5,7 +5,7 @@ internal import State
 struct BackupCatalog: Sendable {
     /// A time span that `snapshot list` shows.
     struct RestorableRange: Codable, Equatable, Sendable {
-        /// The name prefix of the range's files.
+        /// The name of the range's ``BackupSeries``. The member keeps its released name.
         let timeline: String
         let from: String
         let to: String
@@ -17,14 +17,14 @@ struct BackupCatalog: Sendable {
     }
 
     let reader: any BackupReader
-    /// Newest first: by the log within a timeline, and otherwise by name.
+    /// Newest first: by the log within a series, and otherwise by name.
     let snapshots: [String]
     /// The snapshots that have the size with which they were saved, as far as that is known.
     let intactSnapshots: Set<String>
     /// What `snapshot list` shows, by the dates in the names.
     let listedSnapshots: [ListSnapshots.Snapshot]
     /// One for each schedule that has a snapshot or changes, by their start.
-    private(set) var timelines: [Timeline]
+    private(set) var allSeries: [BackupSeries]
 
     /// - Parameter cluster: A cluster ID, or nil to include all clusters.
     init(_ reader: any BackupReader, cluster: String?) async throws {
@@ -42,11 +42,11 @@ struct BackupCatalog: Sendable {
         let schedules = Set(listing.compactMap { SnapshotName(of: $0.name) })
         var files: [ChangeFile] = []
         do {
-            for prefix in schedules.flatMap({ [BaseName.kind, TimelineLabel.kind].map($0.changeFilePrefix) }) {
+            for prefix in schedules.flatMap({ ([BaseName.kind] + BackupSeries.labelKinds).map($0.changeFilePrefix) }) {
                 files += try await reader.listChangeFiles(prefix, after: "")
             }
         } catch  where schedules.count == 1 {
-            // With no timeline to choose, a snapshot does not need the folder of changes.
+            // With no series to choose, a snapshot does not need the folder of changes.
         }
         self.init(reader, listing: listing, files: files)
     }
@@ -61,14 +61,14 @@ struct BackupCatalog: Sendable {
         var listed = ListSnapshots.snapshots(in: listing)
         var snapshots = listed.map(\.file)
         let filesBySchedule = Dictionary(grouping: files) { SnapshotName(of: $0.name) }
-        let timelines = Set(snapshots.map(SnapshotName.init)).union(filesBySchedule.keys).compactMap(\.self)
+        let allSeries = Set(snapshots.map(SnapshotName.init)).union(filesBySchedule.keys).compactMap(\.self)
             .sorted { ($0.start, $0.prefix) < ($1.start, $1.prefix) }
-            .map { Timeline($0, files: filesBySchedule[$0] ?? []) }
+            .map { BackupSeries($0, files: filesBySchedule[$0] ?? []) }
             .filter { $0.lastIndex != nil || snapshots.contains(where: $0.schedule.isInSchedule) }
-        for timeline in timelines { timeline.sortByLog(&snapshots) }
+        for series in allSeries { series.sortByLog(&snapshots) }
         self.snapshots = snapshots
-        self.timelines = timelines
-        intactSnapshots = Set(snapshots).subtracting(timelines.flatMap { $0.damagedSnapshots(in: listing) })
+        self.allSeries = allSeries
+        intactSnapshots = Set(snapshots).subtracting(allSeries.flatMap { $0.damagedSnapshots(in: listing) })
         for place in listed.indices where !intactSnapshots.contains(listed[place].file) { listed[place].damaged = true }
         listedSnapshots = listed
     }
@@ -76,27 +76,27 @@ struct BackupCatalog: Sendable {
     /// Oldest first.
     var restorableRanges: [RestorableRange] {
         ranges.map { schedule, range in
-            let timeline = timeline(of: schedule)
-            let label = timeline.label == .original ? nil : timeline.label
+            let series = series(of: schedule)
+            let label = series.label == .original ? nil : series.label
             return RestorableRange(
-                timeline: timeline.name, from: range.start.rfc3339, to: range.end.rfc3339, role: label?.role.labelText,
+                timeline: series.name, from: range.start.rfc3339, to: range.end.rfc3339, role: label?.role.labelText,
                 id: label?.id.description, parent: label?.parent?.timeline.description, forkIndex: label?.parent?.index)
         }
     }
 
-    var ranges: [(schedule: SnapshotName, range: Timeline.Range)] {
-        timelines.flatMap { timeline in timeline.ranges(snapshots: intactSnapshots).map { (timeline.schedule, $0) } }
+    var ranges: [(schedule: SnapshotName, range: BackupSeries.Range)] {
+        allSeries.flatMap { series in series.ranges(snapshots: intactSnapshots).map { (series.schedule, $0) } }
     }
 
-    /// Sets ``Timeline/preferredIndex``.
+    /// Sets ``BackupSeries/preferredIndex``.
     mutating func preferPeriod(of index: UInt64?, in schedule: SnapshotName) {
-        if let place = timelines.firstIndex(where: { $0.schedule == schedule }) {
-            timelines[place].preferredIndex = index
+        if let place = allSeries.firstIndex(where: { $0.schedule == schedule }) {
+            allSeries[place].preferredIndex = index
         }
     }
 
-    func timeline(of schedule: SnapshotName) -> Timeline {
-        timelines.first { $0.schedule == schedule } ?? Timeline(schedule, names: [])
+    func series(of schedule: SnapshotName) -> BackupSeries {
+        allSeries.first { $0.schedule == schedule } ?? BackupSeries(schedule, names: [])
     }
 
     /// Returns the name of the snapshot from which `point` is reached soonest.
@@ -105,7 +105,7 @@ struct BackupCatalog: Sendable {
     /// lies just before the range that starts with the snapshot.
     ///
     /// - Parameter requiredSnapshot: The snapshot that the operator has named, if any.
-    /// - Parameter chosenSchedule: The timeline to use, if the caller has chosen one.
+    /// - Parameter chosenSchedule: The series to use, if the caller has chosen one.
     func snapshot(
         for point: RestorePoint, named requiredSnapshot: String? = nil, in chosenSchedule: SnapshotName? = nil
     ) throws(CommandFailure) -> String {
@@ -116,7 +116,7 @@ struct BackupCatalog: Sendable {
         if chosenSchedule == nil, Set(snapshots.map { SnapshotName(of: $0)?.cluster }).count > 1 { throw ambiguity() }
         guard case .time(let time) = point else {
             if let requiredSnapshot { return requiredSnapshot }
-            guard let schedule = chosenSchedule ?? latestTimeline?.schedule else { throw ambiguity() }
+            guard let schedule = chosenSchedule ?? latestSeries?.schedule else { throw ambiguity() }
             // From a snapshot before a damaged one, the changes lead to the same state.
             let names = snapshots.filter(schedule.isInSchedule)
             return names.first(where: intactSnapshots.contains) ?? names.first ?? newest
@@ -124,7 +124,7 @@ struct BackupCatalog: Sendable {
         let ranges = ranges.filter { chosenSchedule == nil || $0.schedule == chosenSchedule }
         let matches = ranges.filter {
             $0.range.start <= time && time <= $0.range.end
-                && $0.range.period == timeline(of: $0.schedule).period(at: time)
+                && $0.range.period == series(of: $0.schedule).period(at: time)
         }
         let savedThen = snapshots.filter {
             SnapshotName.savedAt($0) == time && chosenSchedule?.isInSchedule($0) != false
@@ -136,7 +136,7 @@ struct BackupCatalog: Sendable {
         }
         guard let (schedule, range) = matches.last else { throw outOfRange(time, ranges) }
         guard matches.allSatisfy({ $0.schedule == schedule }),
-            chosenSchedule != nil || !needsChoice(timeline(of: schedule), at: time)
+            chosenSchedule != nil || !needsChoice(series(of: schedule), at: time)
         else { throw ambiguity() }
         let candidates = range.bases.filter { range.period.firstTime(from: $0) <= time }.map {
             schedule.fileName(at: $0.savedAt)
@@ -158,7 +158,7 @@ struct BackupCatalog: Sendable {
 
     /// Checks that the changes of `schedule` lead on from `time`, as an undo needs.
     ///
-    /// An earlier timeline cannot serve an undo: the backup does not record which of its changes the cluster kept.
+    /// An earlier series cannot serve an undo: the backup does not record which of its changes the cluster kept.
     func requireHistory(since time: Timestamp, in schedule: SnapshotName) throws(CommandFailure) {
         let ranges = ranges
         let ownRanges = ranges.filter { $0.schedule == schedule }
@@ -167,12 +167,12 @@ struct BackupCatalog: Sendable {
             let earlier = ranges.last(where: { $0.schedule.start < schedule.start && $0.range.start <= time })
         else { throw outOfRange(time, ownRanges) }
         throw CommandFailure(
-            "\(time.rfc3339) is before the timeline that a restore, a recovery or a new schedule started, "
-                + "and an undo cannot cross timelines; give --since \(start.rfc3339), or restore single items with "
+            "\(time.rfc3339) is before the backup series that a restore, a recovery or a new schedule started, "
+                + "and an undo cannot cross backup series; give --since \(start.rfc3339), or restore single items with "
                 + "'conclave operator snapshot restore-secret NAME --at \(min(time, earlier.range.end).rfc3339)'")
     }
 
-    private func outOfRange(_ time: Timestamp, _ ranges: [(schedule: SnapshotName, range: Timeline.Range)])
+    private func outOfRange(_ time: Timestamp, _ ranges: [(schedule: SnapshotName, range: BackupSeries.Range)])
         -> CommandFailure
     {
         guard let end = ranges.map(\.range.end).max() else {
@@ -189,7 +189,7 @@ struct BackupCatalog: Sendable {
             before.schedule.cluster == after.schedule.cluster
         {
             remedy =
-                "it lies between two timelines, since a restore, a recovery or a new schedule starts a new one; "
+                "it lies between two backup series, since a restore, a recovery or a new schedule starts a new one; "
                 + "for the last state before it, give --at \(before.range.end.rfc3339)"
         }
         return CommandFailure(

@@ -30,13 +30,13 @@ extension BackupReplay {
     func warnOfClocks(at point: RestorePoint, schema: Schema) async {
         guard case .time(let time) = point else { return }
         // Either side of a jump may be the wrong one, for an unknown time.
-        let jumps = timeline.jumps.filter {
+        let jumps = series.jumps.filter {
             (min($0.from, $0.to).adding(days: -1)...max($0.from, $0.to).adding(days: 1)).contains(time)
         }
         var causes = jumps.suffix(4).map { "the leader's clock jumped from \($0.from.rfc3339) to \($0.to.rfc3339)" }
         let skew = await skewMilliseconds(before: time, schema: schema)
         if skew > CommitTimes.skewTolerance { causes.append("the nodes' clocks differed by \((skew + 500) / 1_000) s") }
-        if let end = timeline.lastTime(), end > WallClock.now.adding(milliseconds: CommitTimes.skewTolerance) {
+        if let end = series.lastTime(), end > WallClock.now.adding(milliseconds: CommitTimes.skewTolerance) {
             causes.append("the backup ends at \(end.rfc3339), which is ahead of this machine's clock")
         }
         guard !causes.isEmpty else { return }

@@ -29,7 +29,7 @@ struct BackupReplay: Sendable {
     /// The seal that was used; nil if the cluster's keys were.
     let sealKey: SealKey?
     /// Segments that are listed later can be put here.
-    var timeline: Timeline
+    var series: BackupSeries
     private let reader: any BackupReader
     let base: BaseName?
     private let savedAt: Timestamp
@@ -44,17 +44,17 @@ struct BackupReplay: Sendable {
     /// - Parameter unseal: Returns a key for the given keyrings, which have the snapshot's keys and come newest first.
     /// - Throws: `KeyringError.wrongSeal` if nothing opens the snapshot.
     init(
-        snapshot name: String, of timeline: Timeline, in reader: any BackupReader, clusterKeys: Keyring? = nil,
+        snapshot name: String, of series: BackupSeries, in reader: any BackupReader, clusterKeys: Keyring? = nil,
         unseal: ([SealedKeyring]) async throws -> SealKey?
     ) async throws {
         let snapshot = try await reader.fetch(name)
         let ownKeyrings = try await SharedDirectory.runSerially { try Backup.keyrings(path: snapshot.path) }
-        let base = timeline.base(of: name)
+        let base = series.base(of: name)
         var shippedKeyrings: [SealedKeyring] = []
         var snapshotKeyrings = ownKeyrings
         var unreadableKeyrings: [String] = []
-        for keyring in timeline.keyrings {
-            let fileName = keyring.text(in: timeline.schedule)
+        for keyring in series.keyrings {
+            let fileName = keyring.text(in: series.schedule)
             // An unusable keyring is reported when a segment needs its keys.
             guard let file = try await Self.readKeyring(fileName, in: reader),
                 file.clusterID == ownKeyrings.first?.clusterID
@@ -74,9 +74,9 @@ struct BackupReplay: Sendable {
         let position = try await SharedDirectory.runSerially { [backup] in try backup.header().position }
         self.snapshot = snapshot
         self.sealKey = sealKey
-        self.timeline = timeline
+        self.series = series
         self.reader = reader
-        savedAt = SnapshotName.savedAt(name) ?? timeline.schedule.start
+        savedAt = SnapshotName.savedAt(name) ?? series.schedule.start
         self.unreadableKeyrings = unreadableKeyrings
         self.base = base
         if let base, base.index != position.appliedIndex {
@@ -122,14 +122,14 @@ struct BackupReplay: Sendable {
         if case .time(let time) = point {
             try await authenticateBase()
             guard base?.time != time else { return time }
-            let period = timeline.period(at: time)
-            let earlierSegments = timeline.chain(after: startIndex).prefix { $0.firstIndex <= period.startIndex }
+            let period = series.period(at: time)
+            let earlierSegments = series.chain(after: startIndex).prefix { $0.firstIndex <= period.startIndex }
             try await apply(earlierSegments, to: store, until: .index(period.startIndex), observer, reserve, progress)
             try await apply(
                 segments(after: try store.committedIndex(), upTo: time), to: store,
                 until: .time(time, lastIndex: period.lastIndex), observer, reserve, progress)
             let reachedIndex = try store.committedIndex()
-            let nextSegments = timeline.chain(after: reachedIndex).prefix(2)
+            let nextSegments = series.chain(after: reachedIndex).prefix(2)
             if let index = await lastWrite(dated: time, after: reachedIndex, in: nextSegments, schema: store.schema),
                 index <= period.lastIndex
             {
@@ -143,22 +143,22 @@ struct BackupReplay: Sendable {
         let lastIndex = chain.last?.lastIndex ?? startIndex
         try await apply(chain[...], to: store, until: .index(lastIndex), observer, reserve, progress)
         try requireNoGap(after: lastIndex)
-        let end = timeline.lastTime(upTo: lastIndex) ?? savedAt
+        let end = series.lastTime(upTo: lastIndex) ?? savedAt
         return base == nil ? max(end, savedAt) : end
     }
 
     /// Returns the segments that are needed for a time. Later ones are not read, so their damage does not matter.
     func segments(after index: UInt64, upTo time: Timestamp) -> ArraySlice<SegmentName> {
-        let period = timeline.period(at: time)
-        let chain = timeline.chain(after: max(index, period.startIndex))
+        let period = series.period(at: time)
+        let chain = series.chain(after: max(index, period.startIndex))
         return chain.firstIndex { $0.time >= time || $0.lastIndex >= period.lastIndex }.map { chain[...$0] }
             ?? chain[...]
     }
 
     /// Appends a damaged segment that would continue the chain, so that the replay fails there and names it.
     private func chainIncludingDamage(after index: UInt64) -> [SegmentName] {
-        let chain = timeline.chain(after: index)
-        return chain + timeline.damagedSegments.filter { $0.lastIndex > chain.last?.lastIndex ?? index }.prefix(1)
+        let chain = series.chain(after: index)
+        return chain + series.damagedSegments.filter { $0.lastIndex > chain.last?.lastIndex ?? index }.prefix(1)
     }
 
     /// Like ``advance(_:to:observer:keepingFree:progress:)``, up to a log entry.
@@ -174,30 +174,29 @@ struct BackupReplay: Sendable {
         try requireNoGap(after: lastIndex)
         throw Interruption(
             cause: "the changes after log entry \(lastIndex) are not in '\(reader.address)'",
-            restorableUntil: timeline.lastTime(upTo: lastIndex))
+            restorableUntil: series.lastTime(upTo: lastIndex))
     }
 
     private func requireNoGap(after lastIndex: UInt64) throws(Interruption) {
-        if let later = timeline.bases.last, later.index > lastIndex, timeline.segments.last?.lastIndex ?? 0 <= lastIndex
-        {
-            let name = timeline.schedule.fileName(at: later.savedAt)
+        if let later = series.bases.last, later.index > lastIndex, series.segments.last?.lastIndex ?? 0 <= lastIndex {
+            let name = series.schedule.fileName(at: later.savedAt)
             throw Interruption(
                 cause:
                     "log entries \(lastIndex + 1) to \(later.index) are missing, before '\(reader.address(of: name))'",
-                restorableUntil: timeline.lastTime(upTo: lastIndex))
+                restorableUntil: series.lastTime(upTo: lastIndex))
         }
         guard
-            let next = timeline.segments.filter({ $0.lastIndex > lastIndex }).min(by: { $0.firstIndex < $1.firstIndex })
+            let next = series.segments.filter({ $0.lastIndex > lastIndex }).min(by: { $0.firstIndex < $1.firstIndex })
         else { return }
         throw Interruption(
             cause:
                 "log entries \(lastIndex + 1) to \(next.firstIndex - 1) are missing, before '\(address(of: next))'",
-            restorableUntil: timeline.lastTime(upTo: lastIndex))
+            restorableUntil: series.lastTime(upTo: lastIndex))
     }
 
     /// The base's name decides which moments the snapshot precedes, so it must come from the cluster.
     private func authenticateBase() async throws {
-        guard let name = base?.text(in: timeline.schedule) else { return }
+        guard let name = base?.text(in: series.schedule) else { return }
         let stateHash = try await download(name).get().stateHash
         guard try await SharedDirectory.runSerially({ [backup] in try backup.header() }).position.stateHash == stateHash
         else { throw CommandFailure("'\(snapshot.address)' has the content of another snapshot") }
@@ -226,12 +225,12 @@ struct BackupReplay: Sendable {
                 let name = remaining[remaining.startIndex + failure.segmentNumber]
                 throw Interruption(
                     cause: "'\(address(of: name))' \(failure.reason)" + keyringNote,
-                    restorableUntil: timeline.lastTime(upTo: max(name.firstIndex - 1, base?.index ?? 0)))
+                    restorableUntil: series.lastTime(upTo: max(name.firstIndex - 1, base?.index ?? 0)))
             }
             let appliedIndex = try store.committedIndex()
             if let downloadFailure {
                 throw Interruption(
-                    cause: downloadFailure.description, restorableUntil: timeline.lastTime(upTo: appliedIndex))
+                    cause: downloadFailure.description, restorableUntil: series.lastTime(upTo: appliedIndex))
             }
             progress(Int(clamping: appliedIndex - startIndex), total)
             remaining = laterNames
@@ -266,7 +265,7 @@ struct BackupReplay: Sendable {
 
     /// Gives a segment without commit times the time in its name, as an upper bound.
     func download(_ name: SegmentName) async throws -> Result<LogSegment, CommandFailure> {
-        try await download(name.text(in: timeline.schedule)).map { stored in
+        try await download(name.text(in: series.schedule)).map { stored in
             var segment = stored
             let bound = CommitTimes.Mark(lastIndex: name.lastIndex, time: name.time, isExact: false)
             segment.commitTimes = stored.commitTimes ?? CommitTimes(marks: [bound])
@@ -297,7 +296,7 @@ struct BackupReplay: Sendable {
     }
 
     private func address(of segment: SegmentName) -> String {
-        reader.address(ofChangeFile: segment.text(in: timeline.schedule))
+        reader.address(ofChangeFile: segment.text(in: series.schedule))
     }
 
     // MARK: Founding a cluster

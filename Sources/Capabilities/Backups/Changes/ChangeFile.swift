@@ -26,9 +26,9 @@ struct ChangeFile: Sendable {
     static func namesForReplay(of files: [ChangeFile]) -> [String] {
         var names = files.filter { !$0.isDamaged }.map(\.name)
         for schedule in Set(files.filter(\.isDamaged).compactMap { SnapshotName(of: $0.name) }) {
-            let timeline = Timeline(schedule, files: files)
-            for segment in timeline.damagedSegments
-            where timeline.chain(after: segment.firstIndex - 1).last?.lastIndex ?? 0 < segment.lastIndex {
+            let series = BackupSeries(schedule, files: files)
+            for segment in series.damagedSegments
+            where series.chain(after: segment.firstIndex - 1).last?.lastIndex ?? 0 < segment.lastIndex {
                 names.append(segment.text(in: schedule))
             }
         }

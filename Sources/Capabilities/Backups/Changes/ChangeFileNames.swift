@@ -5,7 +5,7 @@ internal import Keyring
 internal import Node
 internal import State
 
-// The folder of changes has five kinds of file. Each name begins with the prefix of its schedule's snapshots, and
+// The folder of changes has seven kinds of file. Each name begins with the prefix of its schedule's snapshots, and
 // says enough to plan a restore from a listing alone. The first number has 20 digits, so names sort by log index.
 
 /// A ``LogSegment``: `PREFIX-log-LAST-FIRST-TIME`.
@@ -136,6 +136,41 @@ extension TimelineLabel {
         if fields.count >= 5, let parentID = TimelineID(String(fields[3])), let fork = UInt64(fields[4]) {
             parent = TimelinePosition(timeline: parentID, index: fork)
         }
+    }
+}
+
+/// Says that a series had a ``ForeignWriter`` beside it. It is an empty file: `PREFIX-writer-INDEX-STATE`.
+enum WriterLabel: String, Sendable {
+    /// The series' cluster has noticed the other one. Either may be the original.
+    case contested
+    /// The operator has confirmed that the series' cluster is the original.
+    case confirmed
+    /// Both clusters have stored entries in this series, from the label's index on.
+    case mixed
+
+    static let kind = "writer"
+
+    func text(in schedule: SnapshotName, at index: UInt64) -> String {
+        schedule.changeFilePrefix(Self.kind, index: index) + "-\(rawValue)"
+    }
+}
+
+/// A cluster below level `v0_12` cannot record a revert, and keeps a note in its new series until it can:
+/// `PREFIX-revert-SHARED_INDEX-FROM-UNTIL-SERIES`. The file is a ``LogSegment`` without entries.
+extension RevertRecord.NewerBackup {
+    static let noteKind = "revert"
+
+    init?(fields: [Substring]) {
+        guard fields.count > 3, let index = UInt64(fields[0]), let from = Int64(fields[1]), let until = Int64(fields[2])
+        else { return nil }
+        self.init(
+            series: fields[3...].joined(separator: "-"), sharedIndex: index,
+            from: Timestamp(millisecondsSince1970: from), until: Timestamp(millisecondsSince1970: until))
+    }
+
+    func noteName(in schedule: SnapshotName) -> String {
+        schedule.changeFilePrefix(Self.noteKind, index: sharedIndex)
+            + "-\(from.millisecondsSince1970)-\(until.millisecondsSince1970)-\(series)"
     }
 }
 

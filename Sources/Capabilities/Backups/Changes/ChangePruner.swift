@@ -16,7 +16,8 @@ struct ChangePruner: LeaderTask {
         await PeriodicTask("delete old changes from the backup", state, logger).run(every: Self.pollInterval) {
             let backups = try snapshots.store.backups.record()
             guard backups.schedule != nil, let savedAt = backups.saveProgress.lastSuccessAt, savedAt != prunedAt,
-                try snapshots.store.level() >= .v0_10
+                try snapshots.store.level() >= .v0_10,
+                try snapshots.namingScheme(backups).map(snapshots.mayPrune) == true
             else { return }
             prunedAt = savedAt
             do { try await prune(backups) } catch {
@@ -36,7 +37,7 @@ struct ChangePruner: LeaderTask {
         let isShipping = try snapshots.store.backups.isShipping(backups)
         // A crash may leave a temporary file, which is deleted once a later file is obsolete.
         let temporaryFiles = names.filter { DurableFile.targetName(ofTemporary: $0) != nil }
-        var obsoleteNames = Timeline(schedule, names: names).obsoleteFiles(
+        var obsoleteNames = BackupSeries(schedule, names: names).obsoleteFiles(
             snapshots: snapshotNames, isShipping: isShipping)
         if let lastObsolete = obsoleteNames.max() {
             obsoleteNames += temporaryFiles.filter { $0 < lastObsolete }

@@ -13,8 +13,6 @@ struct LogShipper: LeaderTask {
     private static let pollInterval = Duration.milliseconds(250)
     /// The delay doubles with each failure in a row.
     private static let retryDelays = Duration.seconds(3)...Duration.seconds(12)
-    /// How long the shipper tries to read an old file before it does without it.
-    private static let readTimeout = Duration.seconds(15)
     /// The time between two segments, which bounds the number of requests to the store.
     private static let segmentInterval = Duration.seconds(3)
     /// The time between two segments if only reads have caused the entries.
@@ -24,13 +22,7 @@ struct LogShipper: LeaderTask {
     /// The log's thread reads this much at a time, between the writes of clients.
     private static let readByteCount = 256 << 10
 
-    private enum Comparison {
-        case equal, different
-        /// The segments may not be this cluster's, so they count only up to a new snapshot.
-        case unknown
-    }
-
-    /// How far a timeline is stored.
+    /// How far a series is stored.
     private struct Cursor {
         let schedule: SnapshotName
         /// The last entry that the store had when it was listed.
@@ -50,6 +42,7 @@ struct LogShipper: LeaderTask {
     }
 
     let snapshots: SharedSnapshots
+    let seriesGuard: SeriesGuard
     let logger: Logger
 
     private var member: ClusterMember { snapshots.member }
@@ -61,7 +54,7 @@ struct LogShipper: LeaderTask {
         defer { status.reset() }
         var cursor: Cursor?
         var retryDelay = Self.retryDelays.lowerBound
-        // A new timeline starts from here, which is before its first snapshot.
+        // A new series starts from here, which is before its first snapshot.
         var startIndex = member.node.applier.visibleIndex
         while !Task.isCancelled {
             let visibleIndex = member.node.applier.visibleIndex
@@ -75,13 +68,14 @@ struct LogShipper: LeaderTask {
                 continue
             }
             do {
-                let needsListing = cursor?.schedule != schedule || status.current.isStoreChanged
+                if let left = cursor, try left.schedule != schedule || !snapshots.mayWrite(to: schedule) {
+                    (cursor, startIndex) = (nil, left.lastIndex)
+                }
+                let needsListing = cursor == nil || status.current.isStoreChanged
                 if needsListing {
                     status.update(schedule) { ($0.chain, $0.newestBase, $0.isStoreChanged) = (nil, nil, false) }
                     cursor = nil
-                    cursor = try await openTimeline(
-                        schedule, startingAt: startIndex, mayRetry: retryDelay < Self.retryDelays.upperBound,
-                        with: state)
+                    cursor = try await openSeries(schedule, startingAt: startIndex, with: state)
                 }
                 if var current = cursor {
                     defer { cursor = current }
@@ -104,75 +98,40 @@ struct LogShipper: LeaderTask {
         }
     }
 
-    /// Finds where the stored timeline ends.
+    /// Finds where the stored series ends.
     ///
-    /// - Parameter mayRetry: Whether to throw if the last segment is unreadable for a reason that may pass.
     /// - Returns: Nil if it has entries that this cluster lacks, after starting a new one.
-    private func openTimeline(
-        _ schedule: SnapshotName, startingAt startIndex: UInt64, mayRetry: Bool, with state: StateHandle
-    )
+    private func openSeries(_ schedule: SnapshotName, startingAt startIndex: UInt64, with state: StateHandle)
         async throws -> Cursor?
     {
         let snapshotStore = try snapshots.requireSnapshotStore()
         try await snapshotStore.checkReachable()
         snapshots.forgetStoredLabel()
-        let timeline = try await Timeline(schedule, in: snapshotStore) { $0.dropLast().last?.index ?? 0 }
-        // After the listing, so that this node has all that an earlier leader has shipped.
-        try await state.catchUpUnlessStalled()
-        let comparison = try await compareWithLog(timeline, in: snapshotStore, mayRetry: mayRetry)
-        guard comparison != .different else {
-            logger.warning("the store has changes that this cluster lacks; they stay, and a new timeline starts")
-            _ = try await state.proposeAndWait(.backups(.startTimeline))
-            return nil
-        }
-        let lastIndex = timeline.segments.last?.lastIndex ?? timeline.bases.last?.index ?? startIndex
-        let chainStart = comparison == .equal ? timeline.lastChainStart ?? lastIndex : lastIndex
-        if let base = timeline.bases.last, base.index >= chainStart,
-            try await isUsable(base, of: timeline, in: snapshotStore)
+        let series = try await BackupSeries(schedule, in: snapshotStore) { $0.dropLast().last?.index ?? 0 }
+        guard try await seriesGuard.admitWrites(to: schedule, listed: series, with: state) else { return nil }
+        // Segments that cannot be compared with the log count only up to a new snapshot.
+        let isOwn = series.segments.last.map { seriesGuard.isOwn(segment: $0.text(in: schedule)) } ?? true
+        let lastIndex = series.segments.last?.lastIndex ?? series.bases.last?.index ?? startIndex
+        let chainStart = isOwn ? series.lastChainStart ?? lastIndex : lastIndex
+        if let base = series.bases.last, base.index >= chainStart,
+            try await isUsable(base, of: series, in: snapshotStore)
         {
             status.update(schedule) { $0.recordBase(base) }
         }
         return Cursor(
             schedule: schedule, openedAtIndex: lastIndex, lastIndex: lastIndex,
             chainStart: chainStart,
-            time: timeline.segments.last?.time ?? schedule.start, lastKeyring: timeline.keyrings.last?.keys,
-            storedTerms: timeline.keyrings.map(\.keys.terms) + timeline.bases.map(\.keys.terms))
+            time: series.segments.last?.time ?? schedule.start, lastKeyring: series.keyrings.last?.keys,
+            storedTerms: series.keyrings.map(\.keys.terms) + series.bases.map(\.keys.terms))
     }
 
     /// Whether the base's snapshot is in the store, whole and readable.
-    private func isUsable(_ base: BaseName, of timeline: Timeline, in snapshotStore: any SnapshotStore) async throws
+    private func isUsable(_ base: BaseName, of series: BackupSeries, in snapshotStore: any SnapshotStore) async throws
         -> Bool
     {
-        let name = timeline.schedule.fileName(at: base.savedAt)
-        guard timeline.damagedSnapshots(in: try await snapshotStore.list(name)).isEmpty else { return false }
+        let name = series.schedule.fileName(at: base.savedAt)
+        guard series.damagedSnapshots(in: try await snapshotStore.list(name)).isEmpty else { return false }
         return (try? await snapshotStore.retryingAfterThrottling { try await snapshotStore.contains(name) }) == true
-    }
-
-    /// Compares the timeline's last segment with the log. They differ if the nodes were started from older copies of
-    /// their disks.
-    private func compareWithLog(_ timeline: Timeline, in reader: any BackupReader, mayRetry: Bool) async throws
-        -> Comparison
-    {
-        guard timeline.lastIndex ?? 0 <= (try store.committedIndex()) else { return .different }
-        guard let name = timeline.segments.last?.text(in: timeline.schedule) else { return .equal }
-        let timeout = StoreAccessFailure(
-            description: "reading '\(reader.address(ofChangeFile: name))' timed out", isRetryable: true)
-        var file: [UInt8]?
-        do {
-            file = try await withDeadline(.now + Self.readTimeout, orThrow: timeout) {
-                try await reader.readChangeFile(name)
-            }
-        } catch {
-            if mayRetry, (error as? StoreAccessFailure)?.isRetryable == true { throw error }
-        }
-        guard let file,
-            let stored = (try? LogSegment(opening: file, ofChangeFile: name, with: store.keyring))?.entries.last,
-            let own = await member.node.committedEntries(stored.index...stored.index, byteCountMax: 1).first
-        else { return .unknown }
-        func mutationBytes(_ entry: Applier.Entry) -> [UInt8] {
-            if case .sealed(let bytes) = entry.content { bytes } else { [] }
-        }
-        return stored.term == own.term && mutationBytes(stored) == mutationBytes(own) ? .equal : .different
     }
 
     /// Ships all that is committed, if a segment is due.
@@ -195,7 +154,8 @@ struct LogShipper: LeaderTask {
         let time = member.node.clock.trustedNow
         try await state.catchUpUnlessStalled()
         let position = try store.committedPosition()
-        try await snapshots.storeLabel(in: cursor.schedule)
+        guard try await seriesGuard.mayShip(to: cursor.schedule, with: state) else { return }
+        try await snapshots.storeLabels(in: cursor.schedule)
         try await shipKeyringIfChanged(&cursor, at: position.index)
         while cursor.lastIndex < position.index {
             let entries = await readSegment(after: cursor, through: position.index)
@@ -287,6 +247,7 @@ struct LogShipper: LeaderTask {
         let stem = name.text(in: cursor.schedule)
         let content = try await runBlocking { [store, segment] in segment.sealed(as: stem, with: store.keyring) }
         name.byteCount = segment.commitTimes == nil ? nil : content.count
+        snapshots.willStore(name.text(in: cursor.schedule))
         try await snapshots.requireSnapshotStore().putChangeFile(name.text(in: cursor.schedule), content)
         cursor.lastIndex = name.lastIndex
         cursor.time = name.time

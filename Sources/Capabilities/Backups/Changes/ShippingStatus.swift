@@ -26,13 +26,13 @@ final class ShippingStatus: Sendable {
         var isStoreChanged = false
 
         /// Whether a listing that is newer than this state lacks a file that a restore of the present needs.
-        func hasLostFiles(in timeline: Timeline, listing: [(name: String, byteCount: Int)]) -> Bool {
+        func hasLostFiles(in series: BackupSeries, listing: [(name: String, byteCount: Int)]) -> Bool {
             guard let chain, let base = newestBase, base.index >= chain.lowerBound else { return false }
-            let snapshot = listing.filter { $0.name == timeline.schedule.fileName(at: base.savedAt) }
-            return snapshot.isEmpty || !timeline.damagedSnapshots(in: snapshot).isEmpty
-                || !timeline.bases.contains(base)
-                || timeline.chain(after: base.index).last?.lastIndex ?? base.index < chain.upperBound
-                || lastKeyring != nil && !timeline.keyrings.contains { $0.keys == lastKeyring }
+            let snapshot = listing.filter { $0.name == series.schedule.fileName(at: base.savedAt) }
+            return snapshot.isEmpty || !series.damagedSnapshots(in: snapshot).isEmpty
+                || !series.bases.contains(base)
+                || series.chain(after: base.index).last?.lastIndex ?? base.index < chain.upperBound
+                || lastKeyring != nil && !series.keyrings.contains { $0.keys == lastKeyring }
         }
 
         mutating func recordBase(_ base: BaseName) {
@@ -74,7 +74,7 @@ final class ShippingStatus: Sendable {
 }
 
 extension BackupQueries {
-    /// Whether the leader ships changes. That needs a level at which a recovery starts a new timeline.
+    /// Whether the leader ships changes. That needs a level at which a recovery starts a new series.
     func isShipping(_ backups: BackupRecord) throws -> Bool {
         try backups.schedule?.isContinuous == true && store.level() >= .v0_10
     }

@@ -1,11 +1,14 @@
 internal import AuditRecords
+internal import CommandLine
 internal import Crypto
 internal import Keyring
 internal import Node
 internal import Operator
 internal import ParameterStore
 internal import Seals
+internal import Secrets
 internal import State
+internal import Synchronization
 internal import Telemetry
 
 /// Handles the requests that `conclave operator snapshot` sends to a running node. Thread-safe.
@@ -22,7 +25,7 @@ struct BackupHandler: Sendable {
             let record = try snapshots.store.backups.record()
             var status = BackupStatus(record, lag: try await clusterMember.refreshView().backupLag)
             status.scheduleBeforeRestore = try snapshots.store.backups.scheduleBeforeRestore()
-            if try snapshots.store.timeline().role == .copy { status.isCopy = true }
+            if try snapshots.store.permissions().ship.hold == .copy { status.isCopy = true }
             if record.schedule != nil {
                 do { try await snapshots.check(record) } catch { status.nodeProblem = "\(error)" }
             }
@@ -33,6 +36,7 @@ struct BackupHandler: Sendable {
                 intervalSeconds: seconds, keptCount: count,
                 isContinuous: try isContinuous ?? snapshots.store.backups.record().schedule?.isContinuous ?? true)
             try await propose(.setSchedule(seconds > 0 ? schedule : nil), at: WallClock.now)
+            snapshots.vanishedSnapshot.withLock { $0 = nil }
             return Answer()
         case .drill:
             try await clusterMember.catchUp()
@@ -71,12 +75,24 @@ struct BackupHandler: Sendable {
                     $0.add(.resource, id.arn(in: snapshots.store.scope))
                 }
             }
+            try requireNotTakenOver(mutation)
             let outcome = try await clusterMember.stateHandle.submit(mutation)
             AuditRecordBuilder.current?.add {
                 if case .failed = outcome { $0 = $0.with(.failed) } else { $0.add(outcome, of: mutation.command) }
             }
             return Answer(body: SecretBytes(copying: outcome.encode().span.bytes))
         }
+    }
+
+    /// A name that is created here after a standby's takeover would conflict with the standby's.
+    private func requireNotTakenOver(_ mutation: Mutation) throws {
+        var items = (mutation.command.parameterChange?.ids ?? []).map { ItemSelector(.parameter, $0.resource) }
+        if case .createSecret(let creation)? = mutation.command.value as? SecretCommand {
+            items.append(
+                ItemSelector(.secret, SecretKey(account: mutation.account, name: creation.secret.name).resource))
+        }
+        guard let standby = try snapshots.store.standby(thatTookOver: items) else { return }
+        throw CommandFailure("region \(standby) has taken over this name; restore it there")
     }
 
     private func propose(_ command: BackupCommand, at time: Timestamp) async throws {

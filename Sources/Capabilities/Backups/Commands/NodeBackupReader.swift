@@ -38,7 +38,7 @@ struct NodeBackupReader: BackupReader {
     ///
     /// - Parameter mustReachPresent: Whether the changes after `point` are needed too.
     func findSnapshot(for point: RestorePoint, mustReachPresent: Bool = false) async throws -> (
-        catalog: BackupCatalog, name: String, timeline: Timeline
+        catalog: BackupCatalog, name: String, series: BackupSeries
     ) {
         if case .time(let time) = point, time > WallClock.now {
             throw CommandFailure("\(time.rfc3339) is in the future; check its time zone")
@@ -49,7 +49,7 @@ struct NodeBackupReader: BackupReader {
             if time < schedule.start || ownRanges.last.map({ time <= $0.end }) == true {
                 let isOwn = ownRanges.contains { $0.start <= time }
                 let name = try catalog.snapshot(for: point, in: isOwn ? schedule : nil)
-                return (catalog, name, catalog.timeline(of: SnapshotName(of: name) ?? schedule))
+                return (catalog, name, catalog.series(of: SnapshotName(of: name) ?? schedule))
             }
         }
         try await waitUntilShipped(needsEveryChange: mustReachPresent)
@@ -61,13 +61,13 @@ struct NodeBackupReader: BackupReader {
             let time = mustReachPresent ? catalog.roundedUpToRange(givenTime) : givenTime
             reachablePoint = .time(min(time, end))
             if mustReachPresent {
-                // Only the message for a time before this timeline needs the other timelines.
+                // Only the message for a time before this series needs the other series.
                 let isEarlier = catalog.ranges.allSatisfy { time < $0.range.start }
                 try (isEarlier ? await BackupCatalog(self, cluster: schedule.cluster) : catalog)
                     .requireHistory(since: min(time, end), in: schedule)
             }
         }
-        return (catalog, try catalog.snapshot(for: reachablePoint, in: schedule), catalog.timeline(of: schedule))
+        return (catalog, try catalog.snapshot(for: reachablePoint, in: schedule), catalog.series(of: schedule))
     }
 
     /// - Parameter needsEveryChange: Whether to wait for changes that a newer snapshot has overtaken.
@@ -75,11 +75,11 @@ struct NodeBackupReader: BackupReader {
         let deadline = ContinuousClock.now + Self.shippingTimeout
         var hasAnnounced = false
         while true {
-            let timeline = try await Timeline(schedule, in: self) { _ in committedIndex }
-            if let base = timeline.bases.last {
-                if timeline.segments.last?.lastIndex ?? 0 >= committedIndex { return }
+            let series = try await BackupSeries(schedule, in: self) { _ in committedIndex }
+            if let base = series.bases.last {
+                if series.segments.last?.lastIndex ?? 0 >= committedIndex { return }
                 // After the deadline, the missing changes are a gap, which the replay reports.
-                let isSnapshotEnough = !needsEveryChange || timeline.bases.count == 1 || .now >= deadline
+                let isSnapshotEnough = !needsEveryChange || series.bases.count == 1 || .now >= deadline
                 if base.index >= committedIndex, isSnapshotEnough { return }
             }
             guard .now < deadline else { break }

@@ -97,7 +97,7 @@ extension SnapshotCommands {
                 return (try cluster.scratchStore(from: backup), "'\(snapshot.address)'")
             }
             let point = point ?? .latest
-            let start: (catalog: BackupCatalog, name: String, timeline: Timeline)
+            let start: (catalog: BackupCatalog, name: String, series: BackupSeries)
             if let source {
                 start = try await source.findSnapshot(
                     for: point, of: cluster.keyring.clusterID, into: directory, keepingFree: reserve)

@@ -76,14 +76,14 @@ struct RestoreSource {
         _ arguments: SnapshotArguments, at point: RestorePoint, _ seal: SealOptions, sealKeyFile: String,
         beside target: String, _ schema: Schema
     ) async throws {
-        let (catalog, name, timeline) = try await arguments.source.findSnapshot(
+        let (catalog, name, series) = try await arguments.source.findSnapshot(
             for: point, into: Self.downloadDirectory(beside: target))
         var point = point
         // The time in a snapshot's name lies just before the state that the snapshot holds.
-        if case .time(let time) = point, time == SnapshotName.savedAt(name), let base = timeline.base(of: name) {
+        if case .time(let time) = point, time == SnapshotName.savedAt(name), let base = series.base(of: name) {
             point = .time(max(time, base.time))
         }
-        if timeline.segments.isEmpty, timeline.bases.isEmpty {
+        if series.segments.isEmpty, series.bases.isEmpty {
             FileHandles.printToStandardError(
                 "Warning: '\(catalog.reader.address)' has no shipped changes, so only a snapshot is restored. "
                     + "A copy of a backup needs the folder 'changes' too.")
@@ -94,7 +94,7 @@ struct RestoreSource {
         do {
             let progress = ProgressLine("Downloading the snapshot")
             defer { progress.end() }
-            replay = try await BackupReplay(snapshot: name, of: timeline, in: catalog.reader) {
+            replay = try await BackupReplay(snapshot: name, of: series, in: catalog.reader) {
                 // The seal may need a prompt.
                 progress.end()
                 sealedKeyrings = $0
@@ -115,7 +115,7 @@ struct RestoreSource {
         if !arguments.file.hasSuffix(name) { choice = (catalog, name) }
         if case .time(let time) = point {
             laterChanges = ChangesAfterRestorePoint(
-                catalog: catalog, timeline: timeline, restoredSnapshot: name, restoredTime: time, sealKey: givenKey)
+                catalog: catalog, series: series, restoredSnapshot: name, restoredTime: time, sealKey: givenKey)
         }
     }
 

@@ -59,11 +59,11 @@ struct RunningCluster {
     }
 
     /// Loads a scheduled snapshot into a scratch store, and applies the changes up to `point`.
-    func replay(_ start: (catalog: BackupCatalog, name: String, timeline: Timeline), to point: RestorePoint)
+    func replay(_ start: (catalog: BackupCatalog, name: String, series: BackupSeries), to point: RestorePoint)
         async throws
         -> (replay: BackupReplay, store: StateStore)
     {
-        let replay = try await openSnapshot(start.name, of: start.timeline, in: start.catalog.reader)
+        let replay = try await openSnapshot(start.name, of: start.series, in: start.catalog.reader)
         let store = try scratchStore(from: replay.backup)
         let progress = ProgressLine("Replaying changes")
         defer { progress.end() }
@@ -76,14 +76,14 @@ struct RunningCluster {
     }
 
     /// Opens the snapshot with the given seal, with one of this node's seals, or else with the cluster's current keys.
-    private func openSnapshot(_ name: String, of timeline: Timeline, in reader: any BackupReader) async throws
+    private func openSnapshot(_ name: String, of series: BackupSeries, in reader: any BackupReader) async throws
         -> BackupReplay
     {
         let progress = ProgressLine("Downloading the snapshot")
         defer { progress.end() }
         var sealedKeyrings: [SealedKeyring] = []
         do {
-            return try await BackupReplay(snapshot: name, of: timeline, in: reader, clusterKeys: keyring) {
+            return try await BackupReplay(snapshot: name, of: series, in: reader, clusterKeys: keyring) {
                 // The seal may need a prompt.
                 progress.end()
                 sealedKeyrings = $0

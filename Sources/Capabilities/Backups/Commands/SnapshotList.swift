@@ -124,7 +124,7 @@ extension SnapshotCommands {
                 [range.from, range.to, (range.timeline + (range.role.map { " (\($0))" } ?? "")).asOneLine]
             }
             return TextTable.text(["SAVED", "BYTES", "FILE"], rows)
-                + (ranges.isEmpty ? "" : "\n" + TextTable.text(["RESTORABLE FROM", "TO", "TIMELINE"], ranges))
+                + (ranges.isEmpty ? "" : "\n" + TextTable.text(["RESTORABLE FROM", "TO", "SERIES"], ranges))
         }
     }
 }

@@ -7,7 +7,6 @@ internal import Keyring
 internal import Logging
 internal import Node
 internal import Operator
-internal import Rotation
 internal import Seals
 internal import Secrets
 internal import State
@@ -128,30 +127,35 @@ extension SnapshotCommands {
             guard isText else { return FileHandles.print(JSONText.line(restored)) }
             let startCommand = directory.startCommand(
                 sealKeyFile: sealPath, api: node.apiAddress, peers: node.peerAddress)
-            let openHint =
-                seal.shares.hasShareSource
-                ? "Then open it with: conclave operator open --shares --data-dir '\(directory.path)'\n" : ""
-            let notices =
-                openHint + RotationCapability.pauseNotice(dataDirectory: "'\(directory.path)'") + "\n"
-                + Self.pausedRegionsNotice(on: regions)
-                + (restored.scheduleCommand.map {
-                    // Scripts take the command from the second line.
-                    "After a real loss, resume it before clients write, which also resumes backups. Otherwise:\n"
-                        + "Nothing is backed up until you run: \($0) --data-dir '\(directory.path)'\n"
-                } ?? "")
             FileHandles.print(
                 (restored.undone?.text ?? "")
-                    + "This is node \(restored.node), and the only one. Start it with: \(startCommand)\n" + notices)
+                    + nextSteps(after: restored, in: directory, startCommand: startCommand, pausedRegions: regions))
         }
 
-        /// Explains that replication is paused: the original cluster may still be running and replicating to the other
-        /// regions.
-        private static func pausedRegionsNotice(on regions: [String]) -> String {
-            guard !regions.isEmpty else { return "" }
-            return """
-                Replicas in other regions (\(regions.joined(separator: ", "))) get nothing from this cluster until it is resumed.
-
-                """
+        /// Scripts take the commands from the ends of the lines.
+        private func nextSteps(
+            after restored: RestoreResult, in directory: DataDirectory, startCommand: String, pausedRegions: [String]
+        ) -> String {
+            let target = "--data-dir '\(directory.path)'"
+            let regions = pausedRegions.joined(separator: ", ")
+            let lines: [String?] = [
+                "This is node \(restored.node), and the only one. Rotations are paused, as are functions, scheduled "
+                    + "deletions and notifications.",
+                regions.isEmpty
+                    ? nil : "Replicas in other regions (\(regions)) get nothing from this cluster until it is resumed.",
+                "",
+                "1. Start it with: \(startCommand)",
+                seal.shares.hasShareSource ? "   Then open it with: conclave operator open --shares \(target)" : nil,
+                "2. If the original is gone for good, resume this cluster"
+                    + (restored.scheduleCommand == nil ? "" : " and its backups")
+                    + " before clients write: conclave operator resume \(target)",
+                "",
+                "In a rehearsal, skip step 2. Like 'conclave rotation resume \(target)', it changes the original's passwords.",
+                restored.scheduleCommand.map {
+                    "Step 2 sets the backup schedule again. Only if you skip it:\nNothing is backed up until you run: \($0) \(target)"
+                },
+            ]
+            return lines.compactMap { $0.map { $0 + "\n" } }.joined()
         }
 
         /// - Returns: The result to print, and the new node's state.
@@ -181,7 +185,7 @@ extension SnapshotCommands {
             try NodeIdentity(first: id, key: key, of: cluster, keyring: keyring, now: WallClock.seconds)
                 .write(to: directory.identityFile, keyring: keyring)
             try TextFile.write(region + "\n", to: directory.regionFile)
-            try TextFile.write(cluster.trustedPEM, to: directory.caFile)
+            try directory.writeCAFile(of: cluster, keyring: keyring)
             try CertificateNames.write(node.certificateNames, to: directory)
             let restored = RestoreResult(
                 clusterId: keyring.clusterID, region: region, node: id.raw, secrets: UInt64(try store.secrets.count()),

@@ -22,16 +22,16 @@ extension SnapshotSource {
         else { return nil }
         let snapshotIndex = try backup.header().position.appliedIndex
         let store = try locate(scratchDirectory: ".").store
-        let timeline = try await Timeline(schedule, in: store) { _ in snapshotIndex + 1 }
-        for segment in timeline.segments {
+        let series = try await BackupSeries(schedule, in: store) { _ in snapshotIndex + 1 }
+        for segment in series.segments {
             let fileName = segment.text(in: schedule)
             let content = try? LogSegment(
                 opening: try await store.readChangeFile(fileName), ofChangeFile: fileName, with: backup.keyring)
             let isBookkeeping = content?.entries.allSatisfy {
                 $0.index <= snapshotIndex || $0.isBookkeeping(with: backup.keyring, schema: schema)
             }
-            if isBookkeeping != true { return timeline.segments.last?.time }
+            if isBookkeeping != true { return series.segments.last?.time }
         }
-        return timeline.damagedSegments.last?.time
+        return series.damagedSegments.last?.time
     }
 }

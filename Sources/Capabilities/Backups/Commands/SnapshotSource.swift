@@ -39,7 +39,7 @@ struct SnapshotSource {
     func findSnapshot(
         for point: RestorePoint, of cluster: String? = nil, into directory: String,
         keepingFree reserveByteCount: Int = 0
-    ) async throws -> (catalog: BackupCatalog, name: String, timeline: Timeline) {
+    ) async throws -> (catalog: BackupCatalog, name: String, series: BackupSeries) {
         var (store, name) = try locate(scratchDirectory: directory, keepingFree: reserveByteCount)
         if let fileName = name, SnapshotName.time(in: fileName) == nil {
             guard S3Address.hasScheme(by: text) else {
@@ -54,7 +54,7 @@ struct SnapshotSource {
         defer { progress.end() }
         var catalog = try await BackupCatalog(store, cluster: cluster)
         if let name, let schedule = SnapshotName(of: name) {
-            catalog.preferPeriod(of: catalog.timeline(of: schedule).base(of: name)?.index, in: schedule)
+            catalog.preferPeriod(of: catalog.series(of: schedule).base(of: name)?.index, in: schedule)
         }
         let snapshot = try catalog.snapshot(for: point, named: name)
         guard catalog.snapshots.contains(snapshot), let schedule = SnapshotName(of: snapshot) else {
@@ -64,7 +64,11 @@ struct SnapshotSource {
             progress.end()
             FileHandles.printToStandardError(warning)
         }
-        return (catalog, snapshot, catalog.timeline(of: schedule))
+        if point == .latest, name == nil, let warning = catalog.otherHistoryWarning(beside: schedule) {
+            progress.end()
+            FileHandles.printToStandardError(warning)
+        }
+        return (catalog, snapshot, catalog.series(of: schedule))
     }
 
     /// Returns the store that has the snapshot, and the snapshot's name unless the text names only the store.
@@ -112,9 +116,14 @@ struct SnapshotSource {
             throw CommandFailure(
                 "'\(text)' has no scheduled snapshot\(cluster == nil ? "" : " of this cluster"); check the address")
         }
-        if catalog.timelines.isEmpty, catalog.snapshots == [first] { return try await store.fetch(first) }
-        guard let name = catalog.latestTimeline.flatMap(catalog.newestSnapshot) else {
+        if catalog.allSeries.isEmpty, catalog.snapshots == [first] { return try await store.fetch(first) }
+        guard let name = catalog.latestSeries.flatMap(catalog.newestSnapshot) else {
             throw catalog.ambiguity(of: "snapshots")
+        }
+        if let schedule = SnapshotName(of: name), catalog.allSeries.contains(where: { $0.writerLabel != nil }),
+            let warning = catalog.otherHistoryWarning(beside: schedule)
+        {
+            FileHandles.printToStandardError(warning)
         }
         let address = store.address(of: name)
         if !catalog.intactSnapshots.contains(name) {

@@ -88,8 +88,9 @@ private enum BackupCommandTag: UInt8, ByteCodable {
     case failed = 3
     case registerSeal = 4
     case setSnapshotsOnlySchedule = 5
-    case startTimeline = 6
+    case startSeries = 6
     case flush = 7
+    case recordForeignWriter = 8
 }
 
 extension BackupCommand {
@@ -100,8 +101,9 @@ extension BackupCommand {
             var schedule: BackupSchedule = try reader.read()
             schedule.isContinuous = false
             self = .setSchedule(schedule)
-        case .startTimeline: self = .startTimeline
+        case .startSeries: self = .startSeries
         case .flush: self = .flush
+        case .recordForeignWriter: self = .recordForeignWriter(seriesStart: try reader.read())
         case .succeeded: self = .succeeded(try reader.enumCase())
         case .failed: self = .failed(try reader.enumCase(), try reader.text(max: StateLimits.backupFailureBytesMax))
         case .registerSeal:
@@ -116,8 +118,11 @@ extension BackupCommand {
         case .setSchedule(let schedule?) where !schedule.isContinuous:
             bytes.write(BackupCommandTag.setSnapshotsOnlySchedule)
             bytes.write(schedule)
-        case .startTimeline: bytes.write(BackupCommandTag.startTimeline)
+        case .startSeries: bytes.write(BackupCommandTag.startSeries)
         case .flush: bytes.write(BackupCommandTag.flush)
+        case .recordForeignWriter(let start):
+            bytes.write(BackupCommandTag.recordForeignWriter)
+            bytes.write(start)
         case .setSchedule(let schedule):
             bytes.write(BackupCommandTag.setSchedule)
             bytes.write(schedule)

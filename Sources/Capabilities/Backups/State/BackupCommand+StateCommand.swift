@@ -16,8 +16,9 @@ extension BackupCommand: StateCommand {
     package var level: FeatureLevel {
         switch self {
         case .setSchedule(let schedule): schedule?.isContinuous == false ? .v0_10 : .v0_5
-        case .startTimeline: .v0_10
+        case .startSeries: .v0_10
         case .flush: .v0_11
+        case .recordForeignWriter: .v0_12
         case .succeeded, .failed, .registerSeal: .v0_5
         }
     }
@@ -36,8 +37,8 @@ extension BackupCommand: StateCommand {
 
     package func recordSystemEvents(of outcome: Outcome, in transition: inout Transition) {
         switch self {
-        case .setSchedule, .flush: break
-        case .startTimeline: transition.recordSystemEvent(BackupsAuditAction.backupTimelineStarted)
+        case .setSchedule, .flush, .recordForeignWriter: break
+        case .startSeries: transition.recordSystemEvent(BackupsAuditAction.backupSeriesStarted)
         case .succeeded(let work): transition.recordSystemEvent(work.action)
         case .failed(let work, let reason): transition.recordSystemEvent(work.action, error: reason)
         case .registerSeal(let node, _):

@@ -31,6 +31,14 @@ package struct BackupQueries: Sendable {
             ? nodeSeals : nodeSeals + [keyring.rootSeal(under: clusterSeals)]
     }
 
+    func foreignWriter() throws -> ForeignWriter? { try store.get(ForeignWriter.key) }
+
+    /// Whether the current series is from before a revert, so that the original may still be writing to it.
+    func predatesRevert(_ backups: BackupRecord) throws -> Bool {
+        guard let detectedAt = try store.revert()?.detectedAt, let start = backups.scheduledAt else { return false }
+        return start < detectedAt
+    }
+
     /// Returns the schedule that a restore has dropped, until the operator sets or disables one.
     func scheduleBeforeRestore() throws -> BackupSchedule? { try store.get(BackupRecord.keyBeforeRestore)?.schedule }
 
@@ -85,7 +93,15 @@ extension Transition {
         }
         record.seals = record.seals(of: try store.activeNodes(in: txn))
         try put(record, at: BackupRecord.key, in: &txn)
+        try updateForeignWriter(by: command, in: &txn)
         return .done
+    }
+
+    mutating func updateForeignWriter(by command: BackupCommand, in txn: inout WriteTransaction) throws {
+        let stored = try store.get(ForeignWriter.key, in: txn)
+        let updated = stored.applying(command, at: mutation.at)
+        guard updated != stored else { return }
+        if let updated { try put(updated, in: &txn) } else { try delete(ForeignWriter.key, in: &txn) }
     }
 
     /// Removes a node's wrapped root key from the ``BackupRecord`` once the ``SealRecord`` has that node's seals.

@@ -35,9 +35,11 @@ package enum BackupCommand: Equatable, Sendable {
     /// them.
     case registerSeal(NodeID, RootSeal)
     /// Continues the schedule under new file names, because the store has changes that this cluster lacks.
-    case startTimeline
+    case startSeries
     /// Changes nothing. Makes the leader ship the entries that only reads have caused, which it otherwise holds back.
     case flush
+    /// Stores the ``ForeignWriter``.
+    case recordForeignWriter(seriesStart: Timestamp)
 
     static func failed(_ job: BackupJob, on node: NodeID, _ error: any Error) -> Self {
         .failed(
@@ -86,16 +88,16 @@ package struct BackupRecord: Equatable, Sendable {
     package mutating func apply(by command: BackupCommand, at time: Timestamp) {
         switch command {
         case .setSchedule(let schedule):
-            if self.schedule == nil, schedule != nil { startTimeline(at: time) }
+            if self.schedule == nil, schedule != nil { startSeries(at: time) }
             self.schedule = schedule
             // Clear failures to retry immediately: an operator who sets the schedule again has fixed the cause and is
             // waiting.
             saveProgress.failure = nil
             drillProgress.failure = nil
-        case .startTimeline:
+        case .startSeries:
             // File names have the start in seconds.
-            startTimeline(at: max(time, scheduledAt?.adding(milliseconds: 1_000) ?? time))
-        case .flush: break
+            startSeries(at: max(time, scheduledAt?.adding(milliseconds: 1_000) ?? time))
+        case .flush, .recordForeignWriter: break
         case .succeeded(let work): self[work] = Progress(lastSuccessAt: time)
         case .failed(let work, let reason): self[work].failure = .init(at: time, reason: reason)
         case .registerSeal(let node, let seal):
@@ -105,7 +107,7 @@ package struct BackupRecord: Equatable, Sendable {
     }
 
     /// Files are named after their schedule's start, so those of earlier schedules are kept but no longer counted.
-    private mutating func startTimeline(at time: Timestamp) {
+    private mutating func startSeries(at time: Timestamp) {
         scheduledAt = time
         saveProgress = Progress()
         drillProgress = Progress()

@@ -49,37 +49,37 @@ final class BackupVerifier: Sendable {
                 lastFindings.withLock { $0 = [] }
                 return interval
             }
-            let timeline = try await verify(backups, schedule, in: store)
-            return max(interval, min(Self.intervalPerSegment * timeline.segments.count, Self.intervalMax))
+            let series = try await verify(backups, schedule, in: store)
+            return max(interval, min(Self.intervalPerSegment * series.segments.count, Self.intervalMax))
         }
     }
 
     private func verify(_ backups: BackupRecord, _ schedule: SnapshotName, in store: any SnapshotStore) async throws
-        -> Timeline
+        -> BackupSeries
     {
         // The status is read first, so that all files that it counts are in the listing.
         let status = snapshots.shippingStatus.current
-        let timeline = try await Timeline(schedule, in: store)
+        let series = try await BackupSeries(schedule, in: store)
         let listing = try await store.list(schedule.prefix).filter { schedule.isInSchedule($0.name) }
         if status.schedule == schedule, status.newestBase == snapshots.shippingStatus.current.newestBase,
-            status.hasLostFiles(in: timeline, listing: listing)
+            status.hasLostFiles(in: series, listing: listing)
         {
             logger.warning("a file of the backup is missing or cut; the backup is being repaired")
             snapshots.shippingStatus.storeDidChange()
         }
         let findings = Self.findings(
-            of: timeline, listing: listing, keptCount: Int(backups.schedule?.keptCount ?? 0), in: store,
+            of: series, listing: listing, keptCount: Int(backups.schedule?.keptCount ?? 0), in: store,
             at: WallClock.now)
         lastFindings.withLock { $0 = findings }
         snapshots.forgetStoredLabel()
-        try await snapshots.storeLabel(in: schedule)
+        try await snapshots.storeLabels(in: schedule)
         if let name = snapshots.newestSnapshotName(backups),
-            timeline.base(of: name)?.snapshotByteCount == nil || status.schedule == nil,
+            series.base(of: name)?.snapshotByteCount == nil || status.schedule == nil,
             await isLost(name, listedByteCount: listing.first { $0.name == name }?.byteCount, in: store)
         {
             snapshots.lostSnapshot.withLock { $0 = name }
         }
-        return timeline
+        return series
     }
 
     /// Checks a snapshot whose size no base states. A leader that has not saved it reads it once.
@@ -100,27 +100,27 @@ final class BackupVerifier: Sendable {
     }
 
     static func findings(
-        of timeline: Timeline, listing: [(name: String, byteCount: Int)], keptCount: Int, in reader: any BackupReader,
+        of series: BackupSeries, listing: [(name: String, byteCount: Int)], keptCount: Int, in reader: any BackupReader,
         at now: Timestamp
     ) -> [Finding] {
-        let damagedSnapshots = timeline.damagedSnapshots(in: listing)
+        let damagedSnapshots = series.damagedSnapshots(in: listing)
         let damagedFiles =
-            damagedSnapshots.map(reader.address(of:)) + timeline.damagedFiles.map(reader.address(ofChangeFile:))
+            damagedSnapshots.map(reader.address(of:)) + series.damagedFiles.map(reader.address(ofChangeFile:))
         var losses = damagedFiles.map { "'\($0)' has the wrong size" }
         // Pruning never leaves fewer snapshots than the schedule keeps.
         if listing.count < keptCount {
-            let savedNames = Set(timeline.bases.map { timeline.schedule.fileName(at: $0.savedAt) })
+            let savedNames = Set(series.bases.map { series.schedule.fileName(at: $0.savedAt) })
             losses += savedNames.subtracting(listing.map(\.name)).sorted().map {
                 "'\(reader.address(of: $0))' is missing"
             }
         }
-        let chains = timeline.chains(snapshots: Set(listing.map(\.name)).subtracting(damagedSnapshots))
-        losses += chains.flatMap(timeline.basesWithLostKeyring).map {
+        let chains = series.chains(snapshots: Set(listing.map(\.name)).subtracting(damagedSnapshots))
+        losses += chains.flatMap(series.basesWithLostKeyring).map {
             "a keyring for the changes after \($0.time.rfc3339) is missing"
         }
         // A chain that has the last segment is not broken: the next snapshot has only overtaken the shipper.
-        for chain in chains where chain.lastIndex < timeline.segments.last?.lastIndex ?? 0 {
-            let end = timeline.lastTime(upTo: chain.lastIndex) ?? chain.bases[0].time
+        for chain in chains where chain.lastIndex < series.segments.last?.lastIndex ?? 0 {
+            let end = series.lastTime(upTo: chain.lastIndex) ?? chain.bases[0].time
             losses.append("changes after \(end.rfc3339) are missing")
         }
         var findings: [Finding] = []

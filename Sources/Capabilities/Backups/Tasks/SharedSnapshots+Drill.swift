@@ -34,10 +34,10 @@ extension SharedSnapshots {
         }
         let snapshotStore = try requireSnapshotStore()
         let expected = try store.backups.isShipping(backups) && store.isTrusted ? member.node.committedChecksum : nil
-        var timeline = Timeline(schedule, names: [])
+        var series = BackupSeries(schedule, names: [])
         if let expected {
             try await waitUntilShipped(expected.index)
-            timeline = try await Timeline(schedule, in: snapshotStore) { bases in
+            series = try await BackupSeries(schedule, in: snapshotStore) { bases in
                 bases.last { schedule.fileName(at: $0.savedAt) == name }?.index ?? 0
             }
         }
@@ -46,11 +46,7 @@ extension SharedSnapshots {
             // Open it with a seal, as a real restore does. A node that joined later, or has only shares, falls back to
             // the cluster's keys.
             let replay = try await BackupReplay(
-                snapshot: name, of: timeline, in: snapshotStore, clusterKeys: store.keyring
-            ) {
-                await SealKeyProvider(keyFile: settings.sealKeyFile, clusterID: store.keyring.clusterID).key(
-                    among: store.keyring.seals, opening: $0)
-            }
+                snapshot: name, of: series, in: snapshotStore, clusterKeys: store.keyring, unseal: sealKey)
             let (counts, scratch) = try await drillSnapshot(of: replay)
             var result = TestRestoreResult(file: address, secrets: counts.secretCount, values: counts.valueCount)
             if let expected { result.entries = try await drillChanges(of: replay, in: scratch, expecting: expected) }
@@ -60,6 +56,12 @@ extension SharedSnapshots {
         } catch let error as SnapshotError {
             throw CommandFailure("'\(address)' cannot be restored: \(error)")
         }
+    }
+
+    /// Returns the key of one of this node's unattended seals that opens one of the keyrings.
+    func sealKey(opening keyrings: [SealedKeyring]) async -> SealKey? {
+        await SealKeyProvider(keyFile: settings.sealKeyFile, clusterID: store.keyring.clusterID).key(
+            among: store.keyring.seals, opening: keyrings)
     }
 
     /// Returns after a timeout too, since the replay names what is missing.

@@ -14,6 +14,9 @@ final class SharedSnapshots: Sendable {
         "Set snapshot-directory or snapshot-url to the same place on every node, and restart each node "
         + "(with the Helm chart, only set backups.s3.url or backups.existingClaim). Then: "
 
+    /// Far more than the leader stores between two checks of the ``SeriesGuard``.
+    private static let ownFilesMax = 256
+
     let member: ClusterMember
     let store: StateStore
     let shippingStatus = ShippingStatus()
@@ -21,12 +24,18 @@ final class SharedSnapshots: Sendable {
     private let logger: Logger
     /// Why cleanup failed during this node's last save, and the time of that snapshot.
     private let pruningFailure = Mutex<(at: Timestamp, reason: String)?>(nil)
-    /// The label that this node knows to be in the store.
-    private let storedLabel = Mutex<(schedule: SnapshotName, label: TimelineLabel)?>(nil)
+    /// The labels that this node knows to be in the store.
+    private let storedLabel = Mutex<(schedule: SnapshotName, label: TimelineLabel, writer: WriterLabel?)?>(nil)
+    private let ownFiles = Mutex<[String]>([])
+    /// The series in which the ``SeriesGuard`` of this leadership has found no foreign file.
+    let checkedSeries = Mutex<SnapshotName?>(nil)
     /// The last snapshot that this node has saved or verified.
     let verifiedSnapshot = Mutex<(name: String, byteCount: Int)?>(nil)
     /// While this snapshot is the newest, another is due ahead of the schedule.
     let lostSnapshot = Mutex<String?>(nil)
+    /// The newest recorded snapshot, if this node's first check found none of its series. Nil once they are back, or
+    /// the operator has set the schedule here.
+    let vanishedSnapshot = Mutex<String?>(nil)
 
     init(member: ClusterMember, store: StateStore, settings: BackupSettings, logger: Logger) {
         self.member = member
@@ -43,6 +52,21 @@ final class SharedSnapshots: Sendable {
     /// The name of the snapshot that the cluster saved last; nil before the first.
     func newestSnapshotName(_ backups: BackupRecord) -> String? {
         backups.saveProgress.lastSuccessAt.flatMap { namingScheme(backups)?.fileName(at: $0) }
+    }
+
+    /// The last segments and snapshots that this node has stored, or tried to, oldest first.
+    var recentOwnFiles: [String] { ownFiles.withLock { $0 } }
+
+    func willStore(_ name: String) { ownFiles.withLock { $0 = $0.suffix(Self.ownFilesMax - 1) + [name] } }
+
+    func mayWrite(to schedule: SnapshotName) throws -> Bool {
+        let backups = try store.backups.record()
+        return try checkedSeries.withLock { $0 == schedule } && namingScheme(backups) == schedule
+            && !store.backups.predatesRevert(backups)
+    }
+
+    func mayPrune(_ schedule: SnapshotName) throws -> Bool {
+        try mayWrite(to: schedule) && store.permissions().pruneBackups.isAllowed
     }
 
     func requireSnapshotStore() throws -> any SnapshotStore {
@@ -78,13 +102,29 @@ final class SharedSnapshots: Sendable {
     }
 
     /// Saves this node's current state, reads the snapshot back, and deletes snapshots beyond the retention count.
-    func save(_ backups: BackupRecord, at time: Timestamp) async throws -> SnapshotReport {
+    ///
+    /// - Parameter checkSeries: Runs the ``SeriesGuard``.
+    /// - Returns: Nil if that has started another series.
+    func save(_ backups: BackupRecord, at time: Timestamp, checkSeries: (SnapshotName) async throws -> Bool)
+        async throws -> SnapshotReport?
+    {
         try await requireReachableStore(backups)
         guard let schedule = backups.schedule, let names = namingScheme(backups) else {
             throw CommandFailure("the schedule of snapshots has ended")
         }
         let snapshotStore = try requireSnapshotStore()
+        var checkFailure: String?
+        do { guard try await checkSeries(names) else { return nil } } catch {
+            if try !mayWrite(to: names) {
+                // A store that cannot be listed still gets its snapshots, unless they need a label.
+                guard try TimelineLabel(store.timeline()) == .original,
+                    await !canList(names, in: snapshotStore, withChanges: schedule.isContinuous)
+                else { throw error }
+                checkFailure = "\(error); the leader cannot check for reverted machines either"
+            }
+        }
         let name = names.fileName(at: time)
+        willStore(name)
         // Discard only older uploads: a node that has lost the leadership must not abort the next leader's upload.
         let discardFailure = await cleanUp {
             try await snapshotStore.discardUnfinished(names.prefix) { names.isInSchedule($0) && $0 < name }
@@ -99,7 +139,7 @@ final class SharedSnapshots: Sendable {
         }
         try Task.checkCancellation()
         forgetStoredLabel()
-        try await storeLabel(in: names)
+        try await storeLabels(in: names)
         let statesSizes = try store.level() >= .v0_11
         let keys = try keyringVersion()
         let beganAt = Mutex(time)
@@ -129,24 +169,43 @@ final class SharedSnapshots: Sendable {
         let pruneFailure = await cleanUp {
             try await deleteOldSnapshots(names, in: snapshotStore, by: schedule, upTo: name)
         }
-        pruningFailure.withLock { $0 = (pruneFailure ?? discardFailure).map { (time, $0) } }
+        pruningFailure.withLock {
+            $0 = (checkFailure ?? pruneFailure ?? discardFailure).map { (time, $0) }
+        }
         return SnapshotReport(summary, file: snapshotStore.address(of: name))
     }
 
-    /// Stores the cluster's ``TimelineLabel`` unless the store has it. Call it before storing any of the cluster's data.
-    func storeLabel(in schedule: SnapshotName) async throws {
+    private func canList(_ series: SnapshotName, in reader: any BackupReader, withChanges: Bool) async -> Bool {
+        do {
+            _ = try await reader.list(series.prefix)
+            if withChanges { _ = try await BackupSeries(labelsOf: series, in: reader) }
+            return true
+        } catch { return false }
+    }
+
+    /// Stores the cluster's labels unless the store has them. Call it before storing any of the cluster's data.
+    ///
+    /// - Parameter isContested: Stands for a ``ForeignWriter`` that the level cannot record.
+    func storeLabels(in schedule: SnapshotName, isContested: Bool = false) async throws {
         // The index is read first, so that an outdated label never sorts after the one that replaces it.
         let index = try store.committedIndex()
         let label = TimelineLabel(try store.timeline())
-        guard label != .original, storedLabel.withLock({ $0?.schedule != schedule || $0?.label != label }) else {
-            return
-        }
+        let writer: WriterLabel? =
+            try store.backups.foreignWriter().map { $0.isDismissed ? .confirmed : .contested }
+            ?? (isContested ? .contested : nil)
+        // A series that the cluster is leaving keeps its labels.
+        guard label != .original || writer != nil, try mayWrite(to: schedule),
+            storedLabel.withLock({ $0.map { $0 != (schedule, label, writer) } ?? true })
+        else { return }
         let snapshotStore = try requireSnapshotStore()
-        let files = try await snapshotStore.listChangeFiles(schedule.changeFilePrefix(TimelineLabel.kind), after: "")
-        if Timeline(schedule, files: files).label != label {
+        let stored = try await BackupSeries(labelsOf: schedule, in: snapshotStore)
+        if label != .original, stored.label != label {
             try await snapshotStore.putChangeFile(label.text(in: schedule, at: index), [])
         }
-        storedLabel.withLock { $0 = (schedule, label) }
+        if let writer, stored.writerLabel != writer {
+            try await snapshotStore.putChangeFile(writer.text(in: schedule, at: index), [])
+        }
+        storedLabel.withLock { $0 = (schedule, label, writer) }
     }
 
     func forgetStoredLabel() { storedLabel.withLock { $0 = nil } }
@@ -177,6 +236,7 @@ final class SharedSnapshots: Sendable {
     private func deleteOldSnapshots(
         _ scheme: SnapshotName, in snapshotStore: any SnapshotStore, by schedule: BackupSchedule, upTo newest: String
     ) async throws {
+        guard try mayPrune(scheme) else { return }
         var failures: [CommandFailure] = []
         let deadline = ContinuousClock.now + .seconds(10)
         for name in try await obsoleteSnapshots(scheme, in: snapshotStore, by: schedule, upTo: newest) {
@@ -204,20 +264,20 @@ final class SharedSnapshots: Sendable {
         let datedAhead = names.filter { scheme.isInSchedule($0) && $0 > newest }
         let hasEarlyOnes =
             scheme.obsoleteFiles(of: names, keeping: count, upTo: newest, intervalSeconds: seconds) != oldest
-        guard hasEarlyOnes || !datedAhead.isEmpty, let timeline = try? await Timeline(scheme, in: reader) else {
+        guard hasEarlyOnes || !datedAhead.isEmpty, let series = try? await BackupSeries(scheme, in: reader) else {
             return oldest
         }
         // Only a snapshot that the changes reach from an earlier one is redundant.
-        let intactNames = Set(names).subtracting(timeline.damagedSnapshots(in: listing))
-        let reachable = timeline.chains(snapshots: intactNames).flatMap { $0.bases.dropFirst() }
+        let intactNames = Set(names).subtracting(series.damagedSnapshots(in: listing))
+        let reachable = series.chains(snapshots: intactNames).flatMap { $0.bases.dropFirst() }
         let reachableNames = Set(reachable.map { scheme.fileName(at: $0.savedAt) })
         let obsolete = scheme.obsoleteFiles(
             of: names, keeping: count, upTo: newest, intervalSeconds: seconds, isRedundant: reachableNames.contains)
         // A snapshot that a wrong clock has named goes once enough others follow it in the log.
-        let keptIndexes = intactNames.subtracting(obsolete).compactMap { timeline.base(of: $0)?.index }
+        let keptIndexes = intactNames.subtracting(obsolete).compactMap { series.base(of: $0)?.index }
         return obsolete
             + datedAhead.filter { name in
-                timeline.base(of: name).map { base in keptIndexes.count { $0 > base.index } >= count } ?? false
+                series.base(of: name).map { base in keptIndexes.count { $0 > base.index } >= count } ?? false
             }
     }
 
@@ -245,7 +305,9 @@ final class SharedSnapshots: Sendable {
             Finding(
                 BackupsFindingCode.backupNotPruned, text: "Old snapshots or unfinished uploads pile up: \(reason).",
                 advice:
-                    "Fix the cause. The leader retries with each snapshot, every \(DurationText.text(Int64(schedule.intervalSeconds)))."
+                    "Let the nodes list and delete files in the store; in S3, allow s3:ListBucket, s3:DeleteObject, "
+                    + "s3:ListBucketMultipartUploads and s3:AbortMultipartUpload. "
+                    + "The leader retries with each snapshot, every \(DurationText.text(Int64(schedule.intervalSeconds)))."
             )
         ]
     }

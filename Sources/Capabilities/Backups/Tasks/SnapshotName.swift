@@ -26,6 +26,9 @@ struct SnapshotName: Hashable, Sendable {
         prefix = String(name.dropLast(parts[3].count))
     }
 
+    /// The name of the ``BackupSeries``, as commands show it.
+    var seriesName: String { String(prefix.dropLast()) }
+
     /// The first digits of the cluster's ID.
     var cluster: String { String(prefix.split(separator: "-")[1]) }
 

@@ -14,6 +14,7 @@ struct SnapshotTask: LeaderTask {
 
     let node: NodeID
     let snapshots: SharedSnapshots
+    let seriesGuard: SeriesGuard
     let clock: ClusterClock
     let logger: Logger
 
@@ -24,10 +25,13 @@ struct SnapshotTask: LeaderTask {
         var nextDrillRepeatAt = ContinuousClock.now
         // No job starts until this is committed. Otherwise the last one would still look due, and repeated saves would
         // push out all older snapshots.
-        var pendingResult: (command: BackupCommand, at: Timestamp)?
+        var pendingResult: (command: BackupCommand, at: Timestamp, seriesStart: Timestamp?)?
         await PeriodicTask("schedule snapshots", state, logger).run {
             if let result = pendingResult {
-                _ = try await state.propose(.backups(result.command), at: result.at)
+                // The result of an earlier series would name a snapshot that the current one lacks.
+                if try snapshots.store.backups.record().scheduledAt == result.seriesStart {
+                    _ = try await state.propose(.backups(result.command), at: result.at)
+                }
                 pendingResult = nil
                 await state.waitUntilVisibleOrStalled()
                 return .zero
@@ -44,7 +48,8 @@ struct SnapshotTask: LeaderTask {
                     mayRepeatDrill: .now >= nextDrillRepeatAt)
             else { return Self.pollInterval }
             let startedAt = ContinuousClock.now
-            pendingResult = (try await perform(work, backups, at: now), now)
+            guard let command = try await perform(work, backups, at: now, with: state) else { return .zero }
+            pendingResult = (command, now, backups.scheduledAt)
             if work == .drill, backups.drillProgress.failure != nil { nextDrillRepeatAt = .now + .seconds(3_600) }
             // If the store is slower than the writes, gaps recur. Snapshots then take at most a quarter of the time.
             if work == .save { nextEarlySnapshotAt = .now + (.now - startedAt) * 3 }
@@ -60,13 +65,18 @@ struct SnapshotTask: LeaderTask {
         return snapshots.shippingStatus.needsSnapshot(backups, keys: keys, level: level)
     }
 
-    /// - Returns: The command that records the result.
+    /// - Returns: The command that records the result; nil if the cluster has started another series instead.
     /// - Throws: `CancellationError` if this node is no longer the leader.
-    private func perform(_ work: BackupJob, _ backups: BackupRecord, at now: Timestamp) async throws -> BackupCommand {
+    private func perform(_ work: BackupJob, _ backups: BackupRecord, at now: Timestamp, with state: StateHandle)
+        async throws -> BackupCommand?
+    {
         do {
             switch work {
             case .save:
-                let report = try await snapshots.save(backups, at: now)
+                let report = try await snapshots.save(backups, at: now) {
+                    try await seriesGuard.admitWrites(to: $0, with: state)
+                }
+                guard let report else { return nil }
                 logger.notice(
                     "saved a snapshot and read it back",
                     metadata: ["file": "\(report.file)", "secrets": "\(report.secrets)", "bytes": "\(report.bytes)"])

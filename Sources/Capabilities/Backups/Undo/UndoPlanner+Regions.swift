@@ -34,7 +34,7 @@ extension UndoPlanner {
             if let revision = try ItemRevision.load(item, in: store, txn) { return revision.replication?.primaryRegion }
             // A deleted item takes no part in a takeover. The rules and the accounts' home show where it would be.
             let home = try store.sharedAccounts.home(in: txn)
-            let isHome = home?.region == store.scope.region && home?.isSuperseded == false
+            let isHome = home?.region == store.scope.region && home?.isTakenOver == false
             let senders = try regions(.incoming, covering: item, in: txn)
             let receivers = try regions(.outgoing, covering: item, in: txn)
             switch history.roleAtDeletion(of: item) {

@@ -10,18 +10,18 @@ struct ChangesAfterRestorePoint {
     private struct LoadedState {
         let store: StateStore
         let time: Timestamp
-        /// Why the timeline's remaining changes are missing from it.
+        /// Why the series' remaining changes are missing from it.
         let failure: (any Error)?
     }
 
     let catalog: BackupCatalog
-    let timeline: Timeline
+    let series: BackupSeries
     /// The snapshot that the restore started from.
     let restoredSnapshot: String
     let restoredTime: Timestamp
     let sealKey: SealKey
 
-    /// Compares the restored state with the timeline's newest one. A failure is part of the result, since it must not
+    /// Compares the restored state with the series' newest one. A failure is part of the result, since it must not
     /// fail the restore.
     ///
     /// - Parameter restoredIndex: The original cluster's last log entry in `restored`.
@@ -39,7 +39,7 @@ struct ChangesAfterRestorePoint {
             if try later.store.committedIndex() > restoredIndex {
                 try changes.add(StateComparison(kept: restored, discarded: later.store))
             }
-            changes.incompleteReason = later.failure.map(describe) ?? otherTimelineNotice(after: later.time)
+            changes.incompleteReason = later.failure.map(describe) ?? otherSeriesNotice(after: later.time)
             return changes
         } catch {
             var changes = UndoneChanges(listedUntil: restoredTime.rfc3339, itemsMax: itemsMax)
@@ -53,7 +53,7 @@ struct ChangesAfterRestorePoint {
     private func loadNewestState(in directory: String, schema: Schema, progress: ProgressLine) async throws
         -> LoadedState
     {
-        guard let newest = catalog.snapshots.first(where: timeline.schedule.isInSchedule), newest != restoredSnapshot
+        guard let newest = catalog.snapshots.first(where: series.schedule.isInSchedule), newest != restoredSnapshot
         else { return try await load(from: restoredSnapshot, in: directory, schema, progress) }
         do { return try await load(from: newest, in: directory, schema, progress) } catch {
             let state = try await load(from: restoredSnapshot, in: directory, schema, progress)
@@ -68,7 +68,7 @@ struct ChangesAfterRestorePoint {
         -> LoadedState
     {
         // The restore's own replay cannot be reused, since it has dropped the later keys.
-        let replay = try await BackupReplay(snapshot: snapshot, of: timeline, in: catalog.reader) { _ in sealKey }
+        let replay = try await BackupReplay(snapshot: snapshot, of: series, in: catalog.reader) { _ in sealKey }
         let reserve = NodeData.reserveFreeByteCountDefault
         let store = try StateStore.scratch(replay.backup, in: directory, keepingFree: reserve, schema: schema).store
         var failure: (any Error)?
@@ -80,18 +80,18 @@ struct ChangesAfterRestorePoint {
             failure = error
         }
         let index = try store.committedIndex()
-        let time = timeline.lastTime(upTo: index) ?? SnapshotName.savedAt(snapshot) ?? restoredTime
+        let time = series.lastTime(upTo: index) ?? SnapshotName.savedAt(snapshot) ?? restoredTime
         return LoadedState(store: store, time: time, failure: failure)
     }
 
-    /// A recovery or an earlier restore continues the cluster in another timeline, which is not compared.
-    private func otherTimelineNotice(after time: Timestamp) -> String? {
+    /// A recovery or an earlier restore continues the cluster in another series, which is not compared.
+    private func otherSeriesNotice(after time: Timestamp) -> String? {
         let ends =
-            catalog.timelines.map { ($0.schedule, $0.segments.last?.time) }
+            catalog.allSeries.map { ($0.schedule, $0.segments.last?.time) }
             + catalog.snapshots.map { (SnapshotName(of: $0), SnapshotName.savedAt($0)) }
         for case (let schedule?, let end?) in ends
-        where schedule != timeline.schedule && schedule.cluster == timeline.schedule.cluster && end > time {
-            return "the backup continues in another timeline, '\(schedule.prefix.dropLast())'"
+        where schedule != series.schedule && schedule.cluster == series.schedule.cluster && end > time {
+            return "the backup continues in another backup series, '\(schedule.prefix.dropLast())'"
         }
         return nil
     }

@@ -24,6 +24,7 @@ final class ClusterDescriber: Component {
 /// Only authorizing the caller needs a quorum, and a ``StaleRead`` skips even that.
 enum DescribeCluster: Operation {
     static let name = "DescribeCluster"
+    static let worksOnOutdatedData = true
     static let cost = CostClass.status
     static let isReadOnly = true
 

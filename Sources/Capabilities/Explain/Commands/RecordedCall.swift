@@ -77,6 +77,7 @@ struct RecordedCall {
         let session = event["userIdentity"]?["sessionContext"] ?? .null
         let values: [String: String?] = [
             "aws:SourceIp": record.address,
+            "aws:RequestedRegion": details["failoverRegion"]?.text,
             "aws:UserAgent": event["userAgent"]?.text,
             "aws:SourceIdentity": session["sourceIdentity"]?.text,
             "aws:FederatedProvider": session["webIdFederationData"]?["federatedProvider"]?.text,

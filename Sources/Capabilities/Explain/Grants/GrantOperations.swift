@@ -20,7 +20,8 @@ extension Service {
         recordedParameters: RecordedParameters(
             "Team Person Right Pattern DurationSeconds RequireMfa Approvers MaxDurationSeconds RotateAfter "
                 + "ApproverTeams ApproverPeople ShowNames ReplacesGrantId KeepExpiry"),
-        secretMembers: [], requiredComponents: [])
+        secretMembers: [], requiredComponents: []
+    ).servingFailover()
 }
 
 /// The members that identify a grant.

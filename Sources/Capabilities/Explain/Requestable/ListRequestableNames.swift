@@ -13,7 +13,8 @@ extension Service {
         name: "conclave", format: .json(targetPrefix: "Conclave."), operations: [ListRequestableNames.self],
         writeMode: .afterBarrier, recordedParameters: RecordedParameters("MaxResults Prefix RequestId"),
         secretMembers: [],
-        requiredComponents: [])
+        requiredComponents: []
+    ).servingFailover()
 }
 
 /// Lists what a person can request under a prefix, or the names that a request matches. It returns nothing about a

@@ -30,7 +30,7 @@ struct UnrotatedValueMonitor: Sendable {
             let isUnchanged = index != nil && index == comparedIndex
             let state = isUnchanged ? .partlyChanged : try store.exposure.exposedValue(row.arn, row.accessed)?.state
             guard let state else {
-                row.replacedAt = now
+                row.replacedAt = store.steadyClock.latestTime(now)
                 return try store.level() >= .v0_11 ? .put(row) : .remove(arn: row.arn)
             }
             guard row.isPartial != (state == .partlyChanged) else {
@@ -40,7 +40,9 @@ struct UnrotatedValueMonitor: Sendable {
             row.isPartial.toggle()
             return .put(row)
         }
-        guard now < replacedAt.adding(days: Self.replacedValueDays) else { return .remove(arn: row.arn) }
+        if now >= replacedAt.adding(days: Self.replacedValueDays), try store.permissions(at: now).pruneByAge.isAllowed {
+            return .remove(arn: row.arn)
+        }
         guard let change = try store.exposure.lastChange(of: row) else { return nil }
         guard change.index != comparedIndex, let history = try store.exposure.valueHistory(of: row.arn),
             let returned = row.returned(in: history, mayBeUndone: change.mayUndoReplacement)

@@ -39,15 +39,19 @@ enum Rotatability: Sendable {
     }
 
     private static func hold(of report: RotationReport, _ services: Services) throws -> String? {
-        if report.isClusterPaused { return "rotations are paused since a restore" }
-        if report.rotation.login?.holdsRotation == true { return "its login is not known to work" }
-        guard let gate = services.state.components(of: (any RotationGate).self).first else { return nil }
-        let hold = try gate.currentHold()
-        return try services.state.store.environment.read { txn in
-            if try gate.isSwitchingOver(report.record.key, in: txn) { return "a switch-over is moving it" }
-            return try hold?.awaitedRegion(for: report.record.key, in: txn).map {
-                "it waits for the standby region \($0)"
-            }
+        let store = services.state.store
+        let gate = services.state.components(of: (any RotationGate).self).first
+        let gateHold = try gate?.currentHold()
+        return try store.environment.read { txn in
+            let standby = try gateHold?.awaitedRegion(for: report.record.key, in: txn)
+            let hold = try store.workPermissions(in: txn).rotateSecret(
+                isDormant: report.rotation.isDormant, awaitsStandby: standby != nil
+            ).hold
+            if hold == .copy || hold == .resumeUnfinished { return "rotations are paused since a restore" }
+            if report.rotation.login?.holdsRotation == true { return "its login is not known to work" }
+            if try gate?.isSwitchingOver(report.record.key, in: txn) == true { return "a switch-over is moving it" }
+            if hold == .standbyUnconfirmed, let standby { return "it waits for the standby region \(standby)" }
+            return hold?.description
         }
     }
 

@@ -42,7 +42,8 @@ extension Service {
             PolicyDocument PolicyName PolicySourceArn ResourcePolicy RoleName SetAsDefault Status TagKeys Tags ThumbprintList Url UserName Value
             VersionId
             """, policies: ["AssumeRolePolicyDocument", "PolicyDocument", "ResourcePolicy"]),
-        secretMembers: [], requiredComponents: [])
+        secretMembers: [], requiredComponents: []
+    ).servingFailover()
 
     private static func policyOperations<Target: PolicyHolderTarget>(of target: Target.Type) -> [any Operation.Type] {
         [

@@ -17,6 +17,7 @@ package struct QueriedCaller: RequestOrigin {
     package private(set) var grants: PersonGrants?
     package let now: Timestamp
     package let region: String
+    package var failover: FailoverContext?
     package let sourceAddress: String? = nil
     package let userAgent: String? = nil
     package let referer: String? = nil
@@ -86,6 +87,7 @@ package struct QueriedCaller: RequestOrigin {
         principal = call.principal
         now = call.now
         region = call.region
+        failover = call.failover
         self.account = account
         displayName = call.principal.arn
         policySources = []

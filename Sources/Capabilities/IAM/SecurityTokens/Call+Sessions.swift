@@ -39,10 +39,15 @@ extension Call {
         guard let resource = ResourceName(arn: arn) else { return false }
         let requestAttributes = RequestAttributes(
             call: self, permissions: permissions, resource: nil, inputConditions: condition)
-        let decision = requestAttributes.decide(
-            AccessRequest(caller: permissions.caller, action: Action(action), resource: resource),
-            resourcePolicy: trustPolicy
-        ) { key in key == .known(.resourceAccount) ? .text(resource.account) : requestAttributes.value(key) }
-        return decision.isAllowed
+        let request = AccessRequest(caller: permissions.caller, action: Action(action), resource: resource)
+        func decide(in region: String?) -> Decision {
+            requestAttributes.decide(request, resourcePolicy: trustPolicy) { key in
+                key == .known(.resourceAccount)
+                    ? .text(resource.account) : requestAttributes.inRegion(region).value(key)
+            }
+        }
+        guard let failover else { return decide(in: nil).isAllowed }
+        guard let owner = AccountID(resource.account), (try? failover.shares(owner)) == true else { return false }
+        return failover.restrict(decide(in: nil)) { decide(in: $0.requestedRegion) }.isAllowed
     }
 }

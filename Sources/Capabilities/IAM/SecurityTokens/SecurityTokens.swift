@@ -14,7 +14,8 @@ extension Service {
         recordedParameters: RecordedParameters(
             "AccessKeyId DurationSeconds Key MinimumSessionTokenSize Name Policy PolicyArns RoleArn RoleSessionName SourceIdentity Tags TransitiveTagKeys Value arn",
             policies: ["Policy"]),
-        secretMembers: [], requiredComponents: [IdentityProviders.self], quotesWholeValues: true)
+        secretMembers: [], requiredComponents: [IdentityProviders.self], quotesWholeValues: true
+    ).servingFailover()
 }
 
 extension Principal {

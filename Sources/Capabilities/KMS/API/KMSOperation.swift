@@ -23,6 +23,9 @@ protocol KMSOperation: Operation where Output == ClosureOutput {
 }
 
 extension KMSOperation {
+    /// Keys are not replicated, so no other cluster may have them.
+    static var worksOnOutdatedData: Bool { true }
+
     static var cost: CostClass { .light }
     static var name: String { "\(Self.self)" }
 
@@ -92,6 +95,8 @@ private final class TargetResource<Target: KMSTarget>: CapabilityResource {
         self.makeTarget = makeTarget
         self.resolved = resolved
     }
+
+    func items(_ call: Call) -> [ItemSelector] { [] }
 
     /// An account root has only the permissions on a key that the key policy gives it.
     func canRestrictRoot(_ call: Call) -> Bool { true }

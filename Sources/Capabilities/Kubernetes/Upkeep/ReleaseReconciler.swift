@@ -40,7 +40,7 @@ struct ReleaseReconciler: LeaderTask {
             await failures.attempt(step.name) { try await apply(step, lastDigest: record.digest(ofStep: step.name)) }
         }
         // Publish last, so that pods waiting for the certificate find the cluster ready for them.
-        guard let caCertificate = try node.store.clusterRecord()?.trustedPEM, record.publishing(caCertificate) != nil
+        guard let caCertificate = try ClientCABundle(node.store)?.pem, record.publishing(caCertificate) != nil
         else {
             return
         }

@@ -94,7 +94,7 @@ enum NotifyRequest: AdminRequest {
         let handle = try node.services().stateHandle
         try await handle.catchUpUnlessStalled()
         let receivers = try node.store.rows(Receiver.all)
-        let isPaused = try node.store.areRotationsPaused()
+        let isPaused = try !node.store.permissions().notify.isAllowed
         func receiver(named name: String) throws -> Receiver {
             guard let receiver = receivers.first(where: { $0.name == name }) else {
                 throw CommandFailure("there is no receiver '\(name)'; 'conclave notify list' shows all")

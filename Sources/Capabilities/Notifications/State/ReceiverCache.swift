@@ -30,9 +30,7 @@ final class ReceiverCache: Sendable {
 
     /// Copies the receivers from the state. Rewrites the file if it is outdated or damaged. Blocks the calling thread.
     func refresh(from store: StateStore) throws {
-        // A superseded cluster must report itself, since clients may still read old values from it.
-        let isSilent = try store.areRotationsPaused() && store.timeline().role != .superseded
-        let current = isSilent ? [] : try store.rows(Receiver.all)
+        let current = try store.permissions().notify.isAllowed ? store.rows(Receiver.all) : []
         guard !store.environment.hasSeenDamage else { return }
         receivers.withLock { $0 = current }
         if current.isEmpty {
@@ -54,7 +52,7 @@ final class ReceiverCache: Sendable {
     private func readDamagedState() throws -> [Receiver] {
         let reader = try FileReader.salvaging(directory.stateDirectory)
         guard reader.hasChecksums else { throw StateDamage(cause: "its checksums are missing or outdated") }
-        guard try !reader.areRotationsPaused() else { return [] }
+        guard try reader.mayNotify(keyring: keyring) else { return [] }
         let table = Receiver.table.name
         var receivers: [Receiver] = []
         try reader.forEachRow(of: table) { key, sealed in

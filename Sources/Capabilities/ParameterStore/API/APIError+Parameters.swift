@@ -128,7 +128,7 @@ extension ParameterFailure: APIRefusal {
         // This message is Conclave's own, because AWS has no replicas of parameters.
         case .isReplica(let region):
             .invalid(
-                "Operation not permitted on a replica parameter. Call must be made in its primary region, \(region).")
+                "\(APIError.replicaWritePrefix) parameter. Call must be made in its primary region, \(region).")
         }
     }
 }

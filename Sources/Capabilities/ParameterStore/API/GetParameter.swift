@@ -71,8 +71,8 @@ private enum GetParameterTarget: Sendable {
         case .parameter(let requested):
             let id = try requested.id(reader.call)
             let arn = id.arn(in: reader.call.services.scope)
-            let (record, version, primaryRegion) = try reader.query { txn in
-                guard let record = try reader.authorizedRecord(id, arn, for: action, in: txn),
+            let (record, version, primaryRegion) = try reader.query(id, arn, for: action) { record, txn in
+                guard let record,
                     let version = try reader.call.store.parameters.version(
                         try requested.version(in: record), of: record, in: txn)
                 else { throw APIError.parameterNotFound }
@@ -93,12 +93,14 @@ enum GetParameter: ReadOperation {
 
     struct Input: InputStructure {
         fileprivate let target: Result<GetParameterTarget, APIError>
+        let name: String
         let decrypts: Bool
         /// Conclave's own member, which asks for `CanBatch` in the response.
         let checksBatch: Bool
 
         init(reading members: inout Members) {
             let name = members.required("Name", ParameterShapes.name)
+            self.name = name
             target = Result { () throws(APIError) in try GetParameterTarget(name) }
             checksBatch = members.flag("CheckBatch")
             decrypts = members.flag("WithDecryption")
@@ -113,6 +115,7 @@ enum GetParameter: ReadOperation {
         throw APIError(.parameterNotFound, "Conclave has none of AWS's public parameters. Ask AWS for them.")
     }
 
+    static func itemID(of input: Input) -> String? { input.name.trimmingSpaces }
     static func resourceKey(of input: Input, _ call: Call) -> ResourceKey? { try? input.target.get().key(call) }
 
     static func read(_ input: Input, _ call: Call, _ permissions: CallerPermissions) throws(APIError) -> ByteBuffer {
@@ -170,7 +173,7 @@ enum GetParameters: Operation {
 
     static func resource(of input: Input, _ call: Call) -> Resource {
         guard !input.areNamesOptional else { return .any }
-        let resources = input.names.compactMap { try? $0.wanted?.resource(call) }
+        let resources = input.names.compactMap { try? $0.wanted?.resource(call.addressing($0.text.trimmingSpaces)) }
         let ids = resources.flatMap { $0.as(ParameterResource.self)?.ids ?? [] }
         return ids.isEmpty ? resources.first ?? .any : .capability(ParameterResource(ids))
     }
@@ -189,8 +192,8 @@ enum GetParameters: Operation {
     }
 
     private static func readOptional(_ input: Input, by reader: ParameterReader) -> Output {
-        let results = input.names.map { _, target -> GetParameterTarget.TargetOutput? in
-            guard let target, target.canBatch(by: reader) else { return nil }
+        let results = input.names.map { text, target -> GetParameterTarget.TargetOutput? in
+            guard let target, let reader = try? reader.addressing(text), target.canBatch(by: reader) else { return nil }
             return try? target.read(for: .getParameter, decrypts: input.decrypts, by: reader)
         }
         let omittedCount = results.count { $0 == nil }
@@ -204,7 +207,8 @@ enum GetParameters: Operation {
             do throws(APIError) {
                 guard let target else { throw .parameterNotFound }
                 output.results.append(
-                    try target.read(for: .getParameters, decrypts: input.decrypts, by: reader, sentAs: text))
+                    try target.read(
+                        for: .getParameters, decrypts: input.decrypts, by: reader.addressing(text), sentAs: text))
             } catch {
                 // For a parameter, a validation error at this point can only mean an ARN of another region. For a
                 // secret reference it has other causes.

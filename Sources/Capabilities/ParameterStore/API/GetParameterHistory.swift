@@ -26,14 +26,16 @@ enum GetParameterHistory: ReadOperation {
     static func resource(of input: Input, _ call: Call) throws(APIError) -> Resource {
         .parameter(try RequestedParameter(input.name, .nameOrARN).id(call))
     }
+    static func itemID(of input: Input) -> String? { input.name.trimmingSpaces }
     static func resourceKey(of input: Input, _ call: Call) -> ResourceKey? { call.parameterIDs.first?.resource }
 
     static func read(_ input: Input, _ call: Call, _ permissions: CallerPermissions) throws(APIError) -> ByteBuffer {
         let reader = ParameterReader(call, permissions)
         let id = try RequestedParameter(input.name, .nameOrARN).id(call)
         let arn = id.arn(in: call.services.scope)
-        let (record, versions, scope, primaryRegion) = try reader.query { txn in
-            guard let record = try reader.authorizedRecord(id, arn, for: .getParameterHistory, in: txn) else {
+        let (record, versions, scope, primaryRegion) = try reader.query(id, arn, for: .getParameterHistory) {
+            record, txn in
+            guard let record else {
                 throw APIError.parameterNotFound
             }
             // The scope includes the parameter's internal number, so that a token is not valid for a later parameter

@@ -50,6 +50,9 @@ final class ParameterExplainer: ResourceExplainer, DescribePermissionSource {
         }
         let path = "/" + arn.dropFirst(arnPrefix.count)
         if action == .getParametersByPath {
+            resource.item = ParameterPath(path).map {
+                ItemSelector(.parameter, ResourceKey(account: account, name: $0.prefix), match: .prefix)
+            }
             resource.caveat =
                 "The answer leaves out each parameter on which a policy denies this action, ssm:GetParameter or ssm:GetParameters."
                 + " With decryption, the call also needs kms:Decrypt on the key of each parameter that it returns."
@@ -59,6 +62,7 @@ final class ParameterExplainer: ResourceExplainer, DescribePermissionSource {
                 resource.primaryRegion = try store.secrets.accessAttributes(of: address)?.standbyPrimaryRegion
             }
         } else if let name = try? ParameterName(path), path.utf8.count <= ParameterName.byteCountMax {
+            resource.item = ItemSelector(.parameter, ParameterID(account: account, name: name).resource)
             guard let record = try store.parameters.parameter(ParameterID(account: account, name: name)) else {
                 resource.caveat =
                     "The account \(account) has no parameter '\(name.displayName)' now. One of that name may have tags that change the answer."

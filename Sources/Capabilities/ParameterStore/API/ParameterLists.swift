@@ -40,6 +40,8 @@ enum GetParametersByPath: ReadOperation {
         guard let path = ParameterPath(input.path) else { throw .malformedPath }
         let reader = ParameterReader(call, permissions)
         try reader.authorizeListing(of: input.path, isRecursive: input.isRecursive)
+        let folder = ResourceKey(account: call.account, name: path.prefix)
+        try call.requireNotTakenOver([ItemSelector(.parameter, folder, match: input.isRecursive ? .prefix : .name)])
         // AWS accepts filters on tags here, and ignores them.
         let filters = try ParameterFilters(
             input.filters.filter { ParameterFilters.Key(named: $0.key) != .tag }, keys: [.type, .keyID, .label])
@@ -55,12 +57,18 @@ enum GetParametersByPath: ReadOperation {
                     let number = filters.version(in: record),
                     let version = try call.store.parameters.version(number, of: record, in: txn),
                     filters.matchesAll(version, of: record),
+                    try call.reaches(ItemSelector(.parameter, record.id.resource)),
                     try !reader.isExcluded(
                         record.id, reader.attributes(of: record, in: txn), from: input.path,
                         isRecursive: input.isRecursive)
                 else { return nil }
                 return (record, version, try reader.primaryRegion(of: record, decrypts: input.decrypts, in: txn))
             }
+        }
+        try call.requireNotTakenOver(matches.map { ItemSelector(.parameter, $0.record.id.resource) })
+        // An empty answer for a path outside the rule would say that the other region has nothing there.
+        if matches.isEmpty, input.token == nil {
+            try call.requireReachable(ItemSelector(.parameter, folder, match: .prefix))
         }
         var outputs: [ParameterOutput] = []
         for (record, version, primaryRegion) in matches {
@@ -106,6 +114,20 @@ enum DescribeParameters: Operation {
 
     static func resource(of input: Input, _ call: Call) -> Resource { .any }
 
+    /// An empty answer for names outside the rules would say that the other region has nothing there.
+    private static func requireRule(touching range: ParameterScan.Range, _ call: Call) throws(APIError) {
+        let prefixes: [String] =
+            switch range {
+            case .names(let names): names.map(\.path)
+            case .startingWith(let prefixes): prefixes
+            case .oneLevel(let path): [path.prefix]
+            }
+        for prefix in prefixes where prefix != "/" {
+            let key = ResourceKey(account: call.account, name: prefix)
+            try call.requireReachable(ItemSelector(.parameter, key, match: .prefix), unless: { false })
+        }
+    }
+
     static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<ClosureOutput> {
         guard input.filters.isEmpty || input.legacyFilters.isEmpty else {
             throw .invalid("You can use either Filters or ParameterFilters in a single request.")
@@ -122,11 +144,14 @@ enum DescribeParameters: Operation {
                 of: account, after: startCursor, budget: scanBudget / filters.costFactor, in: store)
             return try store.environment.read { txn in
                 try scan.page(of: range, limit: input.limit, in: txn) {
-                    filters.matchesAll($0.currentVersion, of: $0) ? $0 : nil
+                    try filters.matchesAll($0.currentVersion, of: $0)
+                        && call.reaches(ItemSelector(.parameter, $0.id.resource)) ? $0 : nil
                 }
             }
-        }.map { records, cursor in
-            ClosureOutput { json in
+        }.map { page throws(APIError) in
+            let (records, cursor) = page
+            if call.failover != nil, records.isEmpty, input.token == nil { try requireRule(touching: range, call) }
+            return ClosureOutput { json in
                 json.member("NextToken", ifPresent: call.pageToken(for: cursor, scope))
                 json.array("Parameters", records) { json, record in
                     json.object {

@@ -19,6 +19,11 @@ struct ParameterReader {
         self.permissions = permissions
     }
 
+    /// Returns the reader for one name or ARN of a batch.
+    func addressing(_ id: String) throws(APIError) -> ParameterReader {
+        ParameterReader(try call.addressing(id.trimmingSpaces), permissions)
+    }
+
     /// No policy can deny an account root access to its own parameters.
     private var isRoot: Bool { call.principal.isSignedWithRootKey }
 
@@ -28,6 +33,20 @@ struct ParameterReader {
             do { return Result<Value, APIError>.success(try store.environment.read(body)) } catch let error as APIError
             { return .failure(error) }
         }.get()
+    }
+
+    /// Runs a query on one parameter after authorizing `action` on it. `body` gets nil if the parameter does not exist.
+    func query<Value>(
+        _ id: ParameterID, _ arn: String, for action: Action,
+        _ body: (ParameterRecord?, borrowing ReadTransaction) throws -> Value
+    ) throws(APIError) -> Value {
+        let takeoverRefusal = try call.takeoverRefusal([ItemSelector(.parameter, id.resource)])
+        return try query { txn in
+            let record = try authorizedRecord(id, arn, for: action, in: txn)
+            if let takeoverRefusal { throw takeoverRefusal }
+            try call.requireReachable(ItemSelector(.parameter, id.resource))
+            return try body(record, txn)
+        }
     }
 
     // MARK: Authorization

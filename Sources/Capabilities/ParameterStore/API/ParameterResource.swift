@@ -26,6 +26,8 @@ final class ParameterResource: CapabilityResource {
         self.tags = tags
     }
 
+    func items(_ call: Call) -> [ItemSelector] { ids.map { ItemSelector(.parameter, $0.resource) } }
+
     /// A parameter has no resource policy, and ``RequestedParameter/id(_:)`` rejects parameters of other accounts.
     func canRestrictRoot(_ call: Call) -> Bool { false }
     func isLockoutExemption(_ action: Action, of principal: Principal, _ name: ResourceName) -> Bool { false }

@@ -16,7 +16,8 @@ extension Service {
             """
             Name Names WithDecryption Path Recursive MaxResults Overwrite Type Tier DataType KeyId Policies Labels ParameterVersion ResourceType
             ResourceId TagKeys
-            """), secretMembers: ["Value"], requiredComponents: secretComponents, quotesWholeValues: true)
+            """), secretMembers: ["Value"], requiredComponents: secretComponents, quotesWholeValues: true
+    ).servingFailover()
 }
 
 /// Input constraints from the SSM API model.

@@ -96,6 +96,8 @@ struct TaggedResource: InputStructure {
         else { throw .invalidResourceID }
         return try requested.id(call)
     }
+
+    var itemID: String { resourceID.trimmingSpaces }
 }
 
 enum AddTagsToResource: Operation {
@@ -116,6 +118,7 @@ enum AddTagsToResource: Operation {
     static func resource(of input: Input, _ call: Call) throws(APIError) -> Resource {
         .parameter(try input.resource.id(call))
     }
+    static func itemID(of input: Input) -> String? { input.resource.itemID }
     static func condition(_ key: ConditionKey, of input: Input) -> ContextValue? { input.tags.condition(key) }
 
     static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<NoOutput> {
@@ -143,6 +146,7 @@ enum RemoveTagsFromResource: Operation {
     static func resource(of input: Input, _ call: Call) throws(APIError) -> Resource {
         .parameter(try input.resource.id(call))
     }
+    static func itemID(of input: Input) -> String? { input.resource.itemID }
     static func condition(_ key: ConditionKey, of input: Input) -> ContextValue? {
         key == .known(.tagKeys) ? .texts(input.keys) : nil
     }
@@ -159,6 +163,7 @@ enum ListTagsForResource: ReadOperation {
     static func resource(of input: TaggedResource, _ call: Call) throws(APIError) -> Resource {
         .parameter(try input.id(call))
     }
+    static func itemID(of input: TaggedResource) -> String? { input.itemID }
     static func resourceKey(of input: TaggedResource, _ call: Call) -> ResourceKey? {
         call.parameterIDs.first?.resource
     }
@@ -168,8 +173,8 @@ enum ListTagsForResource: ReadOperation {
     {
         let reader = ParameterReader(call, permissions)
         let id = try input.id(call)
-        let record = try reader.query { txn in
-            try reader.authorizedRecord(id, id.arn(in: call.services.scope), for: .listTagsForResource, in: txn)
+        let record = try reader.query(id, id.arn(in: call.services.scope), for: .listTagsForResource) { record, _ in
+            record
         }
         guard let tags = record?.tags else { throw .invalidResourceID }
         return ClosureOutput { $0.member("TagList", tags) }.encoded

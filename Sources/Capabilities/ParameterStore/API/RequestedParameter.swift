@@ -47,7 +47,9 @@ struct RequestedParameter: Sendable {
     func id(_ call: Call) throws(APIError) -> ParameterID {
         guard let arn else { return ParameterID(account: call.account, name: name) }
         guard arn.partition == call.services.scope.partition else { throw .invalid("Incorrect partition in: \(arn)") }
-        guard arn.region == call.services.scope.region else { throw .invalid("Incorrect region in: \(arn)") }
+        guard arn.region == call.services.scope.region || arn.region == call.failover?.region.name else {
+            throw .invalid("Incorrect region in: \(arn)")
+        }
         guard let account = AccountID(arn.account) else { throw .invalid("Incorrect account in: \(arn)") }
         guard account == call.account else {
             let refusal = Decision.implicitlyDenied(lacking: .resource).refusal(

@@ -13,7 +13,8 @@ extension Service {
         name: "conclave", format: .json(targetPrefix: "Conclave."), operations: [SearchParameters.self],
         writeMode: .afterBarrier,
         recordedParameters: RecordedParameters("Folders MaxResults Prefix"), secretMembers: [],
-        requiredComponents: secretComponents)
+        requiredComponents: secretComponents
+    ).servingFailover()
 }
 
 /// Finds parameters and their folders by any part of their names. It needs no permission of its own, and returns only
@@ -59,10 +60,16 @@ enum SearchParameters: Operation {
         query.folderGrouping = input.groupsByFolder ? .countedFolders : .none
         query.limit = input.limit
         let scan = NameScan(query, in: ParameterNameIndex(), from: Array((cursor ?? "").utf8))
+        let isFirstPage = cursor == nil
         return try call.whenCurrent().flatMap { call throws(APIError) in
             try search(scan, call)
-        }.map { page, entries in
+        }.map { result throws(APIError) in
+            let (page, entries) = result
             let count = page.records.count + page.folders.count
+            if count == 0, isFirstPage {
+                let prefix = ResourceKey(account: call.account, name: "/" + input.prefix.trimmingPrefix("/"))
+                try call.requireReachable(ItemSelector(.parameter, prefix, match: .prefix))
+            }
             if count > 0 { call.state.audit?.add { $0.add(.detail, resultCountDetailPrefix + "\(count)") } }
             return ClosureOutput { json in
                 json.array("Folders", page.folders) { json, folder in
@@ -91,11 +98,13 @@ enum SearchParameters: Operation {
             }
             let canDescribe = try check.isAllowed(.describeParameters)
             let allowedPrefixes = canDescribe ? [[]] : permissions.readableParameterPrefixes
-            func canRead(_ record: ParameterRecord, _ txn: borrowing ReadTransaction) throws -> Bool {
-                try reader.canRead(record.id, reader.attributes(of: record, in: txn))
+            func isVisible(_ record: ParameterRecord, _ txn: borrowing ReadTransaction) throws -> Bool {
+                guard try call.reaches(ItemSelector(.parameter, record.id.resource)) else { return false }
+                return try canDescribe || reader.canRead(record.id, reader.attributes(of: record, in: txn))
             }
             try call.store.runQuery {
-                try scan.step(within: allowedPrefixes, of: $0, where: canDescribe ? nil : canRead)
+                try scan.step(
+                    within: allowedPrefixes, of: $0, where: canDescribe && call.failover == nil ? nil : isVisible)
             }
             guard scan.isDone else { return nil }
             let entries = try scan.records.map { record throws(APIError) in

@@ -51,7 +51,7 @@ struct SecretParameter: Sendable {
         if let region = value.stored.standbyPrimaryRegion {
             try reader.require(action, on: arn(reader.call), ParameterAccessAttributes(primaryRegion: region))
         }
-        return SecretParameterOutput(self, value)
+        return SecretParameterOutput(self, value, reader.call)
     }
 
     private var versionSelector: VersionSelector {
@@ -78,17 +78,19 @@ struct SecretParameter: Sendable {
 struct SecretParameterOutput: Sendable {
     let parameter: SecretParameter
     let value: SecretValueOutput
+    private let arn: String
 
-    init(_ parameter: SecretParameter, _ value: DecryptedValue) {
+    init(_ parameter: SecretParameter, _ value: DecryptedValue, _ call: Call) {
         self.parameter = parameter
         self.value = SecretValueOutput(value)
+        arn = call.inSignedRegion(self.value.arn)
     }
 
     var capacityHint: Int { 1_024 + 3 * value.capacityHint }
 
     func write(to json: inout JSONWriter) {
         json.beginObject()
-        json.member("ARN", value.arn)
+        json.member("ARN", arn)
         json.member("LastModifiedDate", value.createdAt)
         json.member("Name", parameter.name)
         if let selector = parameter.selector { json.member("Selector", ":\(selector)") }
@@ -112,7 +114,7 @@ struct SecretParameterOutput: Sendable {
     private var sourceResult: SecretBytes {
         var json = JSONWriter(capacity: value.capacityHint)
         json.beginObject()
-        json.member("ARN", value.arn)
+        json.member("ARN", arn)
         json.member("name", value.name)
         json.member("versionId", value.versionID)
         json.name(value.kind == .string ? "secretString" : "secretBinary")

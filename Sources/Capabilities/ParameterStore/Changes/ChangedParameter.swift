@@ -28,7 +28,9 @@ package struct ChangedParameter: WatchableChange {
 
     /// A caller may read the change if GetParameter, GetParameters or GetParametersByPath would return the parameter.
     package func filterReadable(by permissions: CallerPermissions, _ call: Call) throws(APIError) -> ChangedParameter? {
-        try ParameterReader(call, permissions).canRead(id, attributes) ? self : nil
+        guard try call.reachesChange(of: ItemSelector(.parameter, resource), primaryRegion: attributes.primaryRegion)
+        else { return nil }
+        return try ParameterReader(call, permissions).canRead(id, attributes) ? self : nil
     }
 
     package func addAuditFields(to fields: inout AuditFields, in scope: ARNScope) {

@@ -160,6 +160,18 @@ extension ParameterQueries {
         return versions
     }
 
+    package func customerKeys(of archived: ArchivedParameter) throws -> Set<KeyID> {
+        try store.environment.read { txn in
+            var keys: Set<KeyID> = []
+            for number in archived.retainedVersions {
+                if let key = try olderVersion(number, of: archived.number, in: txn)?.value.generation?.key {
+                    keys.insert(key)
+                }
+            }
+            return keys
+        }
+    }
+
     package func hasWithheldVersions(_ id: ParameterID, in txn: borrowing some Transaction & ~Copyable) throws -> Bool {
         try parameter(id, in: txn)?.withheldVersions.isEmpty == false
     }
@@ -184,5 +196,13 @@ extension ParameterQueries {
             keys.updateValue(version.settings.keyID, forKey: key)
         }
         return keys
+    }
+}
+
+extension ParameterQueries {
+    /// Returns when the oldest retained version was written; nil if there is no such parameter.
+    package func oldestVersionTime(of id: ParameterID, in txn: borrowing ReadTransaction) throws -> Timestamp? {
+        guard let record = try parameter(id, in: txn) else { return nil }
+        return try version(record.retainedVersions.lowerBound, of: record, in: txn)?.createdAt
     }
 }

@@ -53,7 +53,7 @@ struct ParameterFindings {
             switch notice {
             case .expiresSoon where isOverdue:
                 (
-                    "The parameter has expired. If the cluster was restored, its deletion only waits.",
+                    "The parameter has expired. If the cluster was restored or its clocks have jumped, its deletion only waits.",
                     putArguments + ["--policies", "file://POLICIES"]
                 )
             case .expiresSoon:

@@ -16,6 +16,7 @@ struct PolicyEnforcer: LeaderTask {
     let logger: Logger
 
     func run(with state: StateHandle) async {
+        await state.waitForRevertChecks()
         // Counts only successes, so that a failed pruning is repeated.
         var round = 0
         await PeriodicTask("enforce the policies of parameters", state, logger).run {
@@ -34,7 +35,7 @@ struct PolicyEnforcer: LeaderTask {
     static func commands(in store: StateStore, at now: Timestamp, prunesTombstones: Bool) throws -> [(
         account: AccountID, command: Command
     )] {
-        let hold = try store.postRestoreDeletionHold(at: now)
+        let hold = try store.deletionHold(at: now)
         let dueIDs = try store.withIndex(PolicyDueTimeGroup.self) { index, txn in
             let entries = index.entries(of: .pending, before: now).filter { entry in
                 guard let hold, let expiration = index.time(of: entry.key, in: .expiration) else { return true }
@@ -53,7 +54,8 @@ struct PolicyEnforcer: LeaderTask {
             return ids
         }
         let expiredTombstones =
-            prunesTombstones ? try store.expiredTombstones(of: ChangedParameter.self, by: now, limit: commandsMax) : []
+            try prunesTombstones && store.permissions(at: now).pruneByAge.isAllowed
+            ? store.expiredTombstones(of: ChangedParameter.self, by: now, limit: commandsMax) : []
         return dueIDs.map { ($0.account, .parameters(.enforcePolicies($0))) }
             + expiredTombstones.map { ($0.id.account, .parameters(.pruneTombstones)) }
     }

@@ -81,7 +81,9 @@ struct AccountsOutbox: Sendable {
         let home = try store.sharedAccounts.home()
         // A former home starts no more rounds, so ``isBehind`` would keep replicas queued for the rest of the session.
         if home != announcedHome { (announcedHome, remoteAccounts) = (nil, nil) }
-        guard let home, home.includes(region), try store.replicas.region(region)?.isPaused == false else { return nil }
+        guard let home, home.includes(region), try store.replicas.deliveryPermission(to: region).isAllowed else {
+            return nil
+        }
         let isVersioned = try min(store.level(), store.replicas.level(ofRegion: region) ?? .v0_1) >= .v0_11
         if deferredRequest == nil, home.region == store.scope.region {
             deferredRequest = try await makeHomeRequest(home, canStartRound: canStartRound, isVersioned: isVersioned)

@@ -13,7 +13,7 @@ struct HomeCheck: Sendable {
     /// Stores the last response if it is new, and returns the next request if one is due.
     mutating func nextRequest(to home: AccountsHome, of cluster: LocalClusterContext) async throws -> AccountsRequest? {
         // A rejoin and a switch-over have their own findings.
-        guard !home.isSuperseded, try cluster.store.standby.activeSwitchOver() == nil else { return nil }
+        guard !home.isTakenOver, try cluster.store.standby.activeSwitchOver() == nil else { return nil }
         if let lastCheck, lastCheck.home == home {
             if try cluster.store.sharedAccounts.reportedHome() != reportedHome {
                 try await cluster.commit(.setReportedHome(reportedHome, by: home))
@@ -32,7 +32,7 @@ struct HomeCheck: Sendable {
     {
         let store = cluster.store
         if try store.sharedAccounts.home()?.region != store.scope.region { try await cluster.handle.catchUp() }
-        guard let home = try store.sharedAccounts.home(), !home.isSuperseded, home.includes(region),
+        guard let home = try store.sharedAccounts.home(), !home.isTakenOver, home.includes(region),
             try store.standby.activeSwitchOver() == nil
         else { return nil }
         guard home.region == store.scope.region else { return home }

@@ -50,11 +50,6 @@ package struct ComparisonChannel: DeliveryChannel {
     /// Doubles while verifications find the same differences.
     private var backoffFactor = 1
     private var needsNewSession = false
-    /// Makes verifications compare as a resume does, queued changes included, until one leaves no loss unaccepted.
-    var isAfterRollback = false
-
-    /// Whether a delivery could still overwrite something that was lost in the rollback.
-    var isResolvingRollback: Bool { isAfterRollback || !divergedReplicas.isEmpty }
 
     private var store: StateStore { localCluster.store }
     private var now: ContinuousClock.Instant { localCluster.runtime.now }
@@ -104,17 +99,12 @@ package struct ComparisonChannel: DeliveryChannel {
             guard record.isOpen || purpose == .verification && now >= nextVerificationAt,
                 try !purpose.isVerification || isDelivering()
             else { continue }
-            guard
-                try record.isOpen || isAfterRollback || store.replicas.backlog(of: region).count <= Self.queueLengthMax
-            else {
+            guard try record.isOpen || store.replicas.backlog(of: region).count <= Self.queueLengthMax else {
                 nextVerificationAt = now + Self.retryDelay
                 continue
             }
             var random = localCluster.runtime.makeRandomGenerator()
-            let findsLosses = isAfterRollback && purpose.isVerification
-            var comparison = RegionComparison(
-                of: store, with: region, for: findsLosses ? .resume : purpose, using: &random)
-            comparison.isAfterRollback = findsLosses
+            let comparison = RegionComparison(of: store, with: region, for: purpose, using: &random)
             return Run(
                 purpose: purpose, comparison: comparison, record: record, id: random.next(), startedAt: now,
                 progressStoredAt: now)
@@ -123,7 +113,7 @@ package struct ComparisonChannel: DeliveryChannel {
     }
 
     /// A copy or a superseded cluster has paused all regions, so it neither verifies nor repairs.
-    private func isDelivering() throws -> Bool { try store.replicas.region(region)?.isPaused == false }
+    private func isDelivering() throws -> Bool { try store.replicas.deliveryPermission(to: region).isAllowed }
 
     // MARK: Responses
 
@@ -158,11 +148,7 @@ package struct ComparisonChannel: DeliveryChannel {
         var differences = try run.comparison.differences()
         let duration = now - run.startedAt
         let areEqual = differences.isEmpty
-        if run.comparison.isAfterRollback {
-            differences.insert(try store.comparisons.rollbackNotice(for: region), at: 0)
-            // The session's first ordinary verification then answers an open request.
-            if purpose != .dryRun, try await resolveRollback(differences, foundBy: run) { return task.recordSuccess() }
-        } else if purpose == .dryRun {
+        if purpose == .dryRun {
             differences = planRepair(of: differences, foundBy: run) + differences.filter(\.isOrphan)
         } else if purpose == .verification {
             differences = try await repair(differences, foundBy: run)
@@ -180,19 +166,6 @@ package struct ComparisonChannel: DeliveryChannel {
                 now + (areEqual ? Self.verificationInterval : max(Self.retryDelay, duration * 5) * backoffFactor)
         }
         task.recordSuccess()
-    }
-
-    /// Queues the differing items, unless the operator has yet to accept a loss.
-    ///
-    /// - Returns: Whether deliveries may resume.
-    private mutating func resolveRollback(_ differences: [Difference], foundBy run: Run) async throws -> Bool {
-        guard !differences.contains(where: \.isLoss) || run.record.acceptedPlan == differences.digest else {
-            return false
-        }
-        try await resend(differences.compactMap { run.comparison.resourceNumbers[$0.name] })
-        divergedReplicas = differences.filter { $0.effects.contains(.valueLost) }.compactMap(\.resource)[...]
-        isAfterRollback = false
-        return true
     }
 
     /// Repairs what loses nothing, and the rest too if it is exactly what the operator has accepted.

@@ -6,15 +6,15 @@ internal import NIOCore
 internal import Replicas
 internal import State
 
-/// Keeps a cluster whose disks were rolled back from overwriting what it had delivered (regions.md R10).
+/// Keeps a cluster that has started from older disks from overwriting what it had delivered (regions.md R29).
 ///
 /// A session starts by reading the region's `DeliveryCheckpoint`. If that is ahead of this cluster's own, nothing is
-/// delivered until a comparison finds no loss, or the operator accepts it. Only the next checkpoint ends that hold, so
-/// every session before it holds too.
+/// delivered until a comparison finds no loss. If it finds one, the cluster is reverted, and needs a resume.
 struct RollbackGuard: Sendable {
     private enum State {
         case unchecked
-        case comparing(ComparisonChannel)
+        case comparing(RegionComparison)
+        case reverted
         case passed
     }
 
@@ -40,7 +40,12 @@ struct RollbackGuard: Sendable {
         nextCheckpointAt = localCluster.runtime.now
     }
 
-    var holdsDeliveries: Bool { if case .comparing = state { true } else { false } }
+    var holdsDeliveries: Bool {
+        switch state {
+        case .comparing, .reverted: true
+        case .unchecked, .passed: false
+        }
+    }
 
     mutating func recordDelivery() { needsCheckpoint = true }
 
@@ -48,13 +53,16 @@ struct RollbackGuard: Sendable {
     mutating func nextRequest() async throws -> Delivery? {
         switch state {
         case .unchecked:
-            return try localCluster.store.comparisons.canCompare(with: region) ? request(storing: nil) : nil
-        case .comparing(var channel) where channel.isResolvingRollback:
-            let request = try await channel.nextRequest()
-            state = .comparing(channel)
-            return request.map { Delivery(session: session, kind: ComparisonChannel.kind, batch: $0) }
-        case .comparing, .passed:
-            state = .passed
+            guard try localCluster.store.comparisons.canCompare(with: region) else { return nil }
+            return Self.request(storing: nil, in: session)
+        case .comparing(let comparison):
+            localCluster.store.revertChecks.recordProgress()
+            let request = try await localCluster.runtime.runBlocking { try comparison.nextRequest() }
+            return Delivery(session: session, kind: .comparison, batch: SecretBytes(copying: request.span.bytes))
+        case .reverted:
+            try await localCluster.reportRevert(behind: region, isContested: false)
+            return nil
+        case .passed:
             let index = localCluster.state.applier.accountChangeIndex
             if exchange(&accountChangeIndex, with: index) != index { needsCheckpoint = true }
             guard needsCheckpoint, localCluster.runtime.now >= nextCheckpointAt else { return nil }
@@ -63,37 +71,46 @@ struct RollbackGuard: Sendable {
             lastNumber &+= 1
             let checkpoint = DeliveryCheckpoint(timeline: try localCluster.store.timeline().id, number: lastNumber)
             try await Self.propose(.recordSentCheckpoint(region: region, checkpoint), in: localCluster)
-            return request(storing: checkpoint)
+            return Self.request(storing: checkpoint, in: session)
         }
     }
 
     mutating func handleResponse(_ response: ByteBuffer) async throws {
         switch state {
-        case .unchecked: try check(try DeliveryCheckpoint(decoding: response.readableBytesSpan))
-        case .comparing(var channel):
-            await channel.handleResponse(response)
-            state = .comparing(channel)
-        case .passed: break
+        case .unchecked: try await check(try DeliveryCheckpoint(decoding: response.readableBytesSpan))
+        case .comparing(let comparison):
+            let bytes = [UInt8](response.readableBytesView)
+            guard !bytes.isEmpty else { throw RegionRefusal.unavailable }
+            state = try await localCluster.runtime.runBlocking { [store = localCluster.store, region] in
+                var comparison = comparison
+                try comparison.handleResponse(bytes)
+                guard comparison.isFinished else { return State.comparing(comparison) }
+                let differences = try comparison.differences() + [store.comparisons.rollbackNotice(for: region)]
+                return differences.contains(where: \.isLoss) ? .reverted : .passed
+            }
+        case .reverted, .passed: break
         }
     }
 
-    private mutating func check(_ received: DeliveryCheckpoint) throws {
+    private mutating func check(_ received: DeliveryCheckpoint) async throws {
+        // Another node of this same cluster may have raised the counter since the session began.
+        if try localCluster.store.comparisons.isAhead(received, of: region) { try await localCluster.handle.catchUp() }
         let sent = try localCluster.store.comparisons.checkpoint(.sent, of: region)
         lastNumber = max(sent.number, received.number)
-        // A cluster on another timeline has been compared by its resume.
-        guard received.number > sent.number, try received.timeline == localCluster.store.timeline().id else {
+        guard try localCluster.store.comparisons.isAhead(received, of: region) else {
             state = .passed
             return
         }
         localCluster.logger.warning(
             "this cluster's state was rolled back, so deliveries wait for a comparison",
             metadata: ["region": "\(region)"])
-        var channel = ComparisonChannel(to: region, of: localCluster)
-        channel.isAfterRollback = true
-        state = .comparing(channel)
+        var random = localCluster.runtime.makeRandomGenerator()
+        var comparison = RegionComparison(of: localCluster.store, with: region, for: .resume, using: &random)
+        comparison.isAfterRollback = true
+        state = .comparing(comparison)
     }
 
-    private func request(storing checkpoint: DeliveryCheckpoint?) -> Delivery {
+    static func request(storing checkpoint: DeliveryCheckpoint?, in session: UInt64) -> Delivery {
         var bytes: [UInt8] = []
         bytes.write(checkpoint)
         return Delivery(session: session, kind: .checkpoint, batch: SecretBytes(copying: bytes.span.bytes))

@@ -52,6 +52,8 @@ package enum RegionLinkFailure: Error, Hashable, Sendable, CustomStringConvertib
             self = .clockSkew
         case (.peerCertificateRejected, _): self = .wrongCluster
         case (.handshakeTimedOut, _): self = .timedOut
+        // A load balancer without a live backend accepts a connection, and closes it.
+        case (.closedInHandshake, _): self = .unreachable
         default: self = isHandshakeComplete ? .closed : .notANode
         }
     }

@@ -43,7 +43,8 @@ extension LocalClusterContext {
     func caUpdate(for region: RegionRecord) throws -> CAUpdate? {
         guard try claimsRegion(towards: region) else { return nil }
         return CAUpdate(
-            senderCAPEM: region.isPaused ? nil : try store.clusterRecord()?.trustedPEM,
+            senderCAPEM: try store.replicas.deliveryPermission(to: region.region.name).isAllowed
+                ? store.clusterRecord()?.trustedPEM : nil,
             trustedBundleDigest: Digest(ofBundle: region.region.caPEM))
     }
 

@@ -38,6 +38,8 @@ final class InboundRegionConnection: Sendable {
         self.localCluster = localCluster
     }
 
+    deinit { localCluster.senderTracker.remove(ObjectIdentifier(self)) }
+
     /// - Returns: Nil if the caller is no longer authorized.
     func answer(_ request: RegionFrame) async -> RegionFrame? {
         defer { request.body.wipe() }
@@ -76,7 +78,8 @@ final class InboundRegionConnection: Sendable {
             let inputs = (caPEM: record.region.caPEM, second: localCluster.clock().millisecondsSince1970 / 1_000)
             if lastVerified.withLock({ $0.map { $0 != inputs } ?? true }) {
                 try certificate.verify(
-                    against: record.region.caCertificates, for: .clientAuthentication, now: inputs.second)
+                    against: record.region.caCertificates, for: .clientAuthentication, now: inputs.second,
+                    ignoresAuthorityDates: true)
                 lastVerified.withLock { $0 = inputs }
             }
             return record
@@ -101,12 +104,14 @@ final class InboundRegionConnection: Sendable {
     /// Responds even if this cluster cannot write, so that the caller sees it is alive. The next greeting repeats the
     /// information.
     private func respond(to greeting: GreetingRequest, from region: String) async throws -> GreetingResponse {
-        let judged: RemoteCluster?
+        var judged: RemoteCluster?
         do {
             judged = try await SuccessionArbiter(
                 localCluster: localCluster, group: MultiThreadedEventLoopGroup.singleton, region: region,
                 certificate: certificate, introduction: greeting.introduction, reportedMembers: greeting.members
             ).judge()
+            try localCluster.predecessorTracker.recordGreeting(
+                greeting.introduction, from: region, in: localCluster.store)
         } catch is ProposalFailure {
             judged = nil
         }
@@ -128,15 +133,20 @@ final class InboundRegionConnection: Sendable {
                 introduction: introduction)
         }
         if greeting.introduction?.isProbe == true {
-            do { try await localCluster.handle.catchUpUnlessStalled() } catch {
-                if error != .diskFull { introduction?.claimsRegion = false }
-            }
+            var hasQuorum = true
+            do { try await localCluster.handle.catchUpUnlessStalled() } catch { hasQuorum = error == .diskFull }
+            // A lagging node of a reverted cluster would otherwise pass for its original.
+            introduction = try localCluster.introduction(to: caller, judging: judged)
+            if !hasQuorum { introduction?.claimsRegion = false }
         }
+        let isLinked = localCluster.senderTracker.hasSender(in: region, at: localCluster.runtime.now)
         return GreetingResponse(
             dialsCaller: !caller.region.endpoints.isEmpty,
-            endpoints: try caller.isPaused ? [] : caller.configuredEndpoints.local ?? localCluster.endpoints(),
+            endpoints: try localCluster.store.replicas.deliveryPermission(to: region).isAllowed
+                ? caller.configuredEndpoints.local ?? localCluster.endpoints() : [],
             members: try localCluster.membership(for: caller), level: try localCluster.store.level(),
-            caUpdate: try localCluster.caUpdate(for: caller), introduction: introduction)
+            caUpdate: try localCluster.caUpdate(for: caller), introduction: introduction,
+            senderStatus: caller.session == 0 ? .noSession : isLinked ? .mayBeLinked : .notLinkedToThisNode)
     }
 
     private func answer(_ request: RegionFrame, from caller: RegionRecord) async throws -> RegionFrame {
@@ -154,8 +164,13 @@ final class InboundRegionConnection: Sendable {
             try localCluster.checkMayReceive(from: remote, of: caller)
             return RegionFrame(kind: .sessionBegun, body: try await localCluster.beginSession(from: region).body)
         case .deliver:
-            let answer = try await localCluster.answer(
-                Delivery(decoding: request.body), from: remote, of: caller, at: level)
+            let delivery = try Delivery(decoding: request.body)
+            let answer = try await localCluster.answer(delivery, from: remote, of: caller, at: level)
+            // A cluster that still yields only reads the checkpoint, and nobody must yield to it.
+            if delivery.session != ReadOnlyOutbox.session, delivery.kind != .checkpoint {
+                localCluster.senderTracker.recordDelivery(
+                    from: region, over: ObjectIdentifier(self), at: localCluster.runtime.now)
+            }
             return RegionFrame(kind: .delivered, body: answer)
         case .openSession, .fetch:
             // Least privilege: a region that can be dialled has no need to fetch, so it may not.

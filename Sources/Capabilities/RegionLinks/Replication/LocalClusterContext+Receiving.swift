@@ -1,3 +1,4 @@
+internal import API
 internal import Crypto
 internal import NIOCore
 internal import Replicas
@@ -49,7 +50,9 @@ extension LocalClusterContext {
     private func compareDigests(_ digests: [CopyDigest], from region: String, session: UInt64) async throws
         -> [DeliveryResult]
     {
-        try await handle.catchUp()
+        try await handle.passReadBarrier()
+        // A ``SessionClaim`` asks every second, and audit anchors alone need no commit.
+        if !state.applier.isEverythingVisible { await handle.waitUntilVisible() }
         guard try store.replicas.region(region)?.session == session else { throw RegionRefusal.sessionEnded }
         return try digests.map { try store.replicas.compare($0, from: region) }
     }

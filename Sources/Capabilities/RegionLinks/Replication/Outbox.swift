@@ -141,7 +141,11 @@ package struct Outbox: Sendable {
             let request = try await rollbackGuard.nextRequest()
             isChannelBusy = request != nil
             if request != nil { state = .awaitingGuardResponse }
-            if request != nil || rollbackGuard.holdsDeliveries { return request }
+            let permission = try localCluster.store.replicas.deliveryPermission(
+                to: region, isAhead: rollbackGuard.holdsDeliveries)
+            // A new round sleeps first.
+            if !permission.isAllowed { cursor = 0 }
+            if request != nil || !permission.isAllowed { return request }
             return try await nextAccountsOrSecretsDelivery(canStartAccountsRound: true)
         case .sendingAccounts: return try await nextAccountsOrSecretsDelivery(canStartAccountsRound: false)
         case .sendingChannels(let index): return try await nextChannelOrSecretsDelivery(fromIndex: index)
@@ -164,7 +168,8 @@ package struct Outbox: Sendable {
     }
 
     private mutating func nextChannelOrSecretsDelivery(fromIndex start: Int) async throws -> Delivery? {
-        for index in start..<channels.count where try localCluster.store.replicas.region(region)?.isPaused == false {
+        for index in start..<channels.count
+        where try localCluster.store.replicas.deliveryPermission(to: region).isAllowed {
             guard let request = try await channels[index].nextRequest() else { continue }
             isChannelBusy = true
             state = .awaitingChannelResponse(index: index)
@@ -270,8 +275,6 @@ package struct Outbox: Sendable {
         switch state {
         case .awaitingGuardResponse:
             try await rollbackGuard.handleResponse(response)
-            // Starts a new round, which sleeps while deliveries are held.
-            if rollbackGuard.holdsDeliveries { cursor = 0 }
             state = .idle
         case .awaitingAccountsResponse:
             try accountsOutbox.handleResponse(response)

@@ -59,6 +59,8 @@ package struct RegionDialer: Sendable {
             localCluster: localCluster, group: group, region: region.name, certificate: link.certificate,
             introduction: greeting.introduction, reportedMembers: greeting.members
         ).judge()
+        try localCluster.predecessorTracker.recordGreeting(
+            greeting.introduction, from: region.name, in: localCluster.store)
         if let introduction = greeting.introduction,
             remote.verdict != .accepted || introduction.timeline.role != .original
         {

@@ -25,6 +25,9 @@ package struct RegionReplicator: LeaderTask {
     /// How often a region is greeted, to check that it is alive and to refresh its addresses.
     var greetingInterval = Duration.seconds(15)
     package var contactTracker = RegionContactTracker()
+    /// The last log entry that this node found on its disk when it started; see ``SessionClaim``. Nil for a cluster
+    /// in memory, which cannot have a clone.
+    package var startIndex: UInt64?
     private var localCluster: LocalClusterContext
     private let group: any EventLoopGroup
 
@@ -67,7 +70,9 @@ package struct RegionReplicator: LeaderTask {
     /// paused region is dialled too, for comparisons and for its verdict on this cluster.
     private func dialableRegions() throws -> [Region] {
         let dialsPaused = try localCluster.store.level() >= .v0_11
-        return try localCluster.store.replicas.regions().filter { dialsPaused || !$0.isPaused }.map(\.region)
+        return try localCluster.store.replicas.regions().filter {
+            try dialsPaused || localCluster.store.replicas.deliveryPermission(to: $0.region.name).isAllowed
+        }.map(\.region)
             .filter { !$0.endpoints.isEmpty }
     }
 
@@ -81,13 +86,16 @@ package struct RegionReplicator: LeaderTask {
 
     /// Replicates with a region until the task is cancelled, reconnecting with backoff.
     private func replicate(_ region: Region) async {
-        var backoff = Backoff(from: .milliseconds(100), to: .seconds(5))
+        // Stays well below the time for which a clone yields, also after an outage.
+        var backoff = Backoff(from: .milliseconds(100), to: .seconds(2))
         var random = localCluster.runtime.makeRandomGenerator()
         let progress = RegionProgressReporter(region.name, contactTracker: contactTracker, logger: localCluster.logger)
         contactTracker[region.name] = .init()
         defer { contactTracker[region.name] = nil }
+        var history = SessionClaim.History(startIndex: startIndex)
         while !Task.isCancelled {
-            do { try await runSession(with: region, progress) } catch {
+            do { try await runSession(with: region, history: &history, progress) } catch {
+                history.isTakingBack = error as? RegionRefusal == .sessionEnded
                 if !Task.isCancelled { progress.recordFailure(RegionSessionFailure(error)) }
             }
             if progress.takeSuccess() { backoff.reset() }
@@ -96,7 +104,11 @@ package struct RegionReplicator: LeaderTask {
         }
     }
 
-    private func runSession(with region: Region, _ progress: RegionProgressReporter) async throws {
+    private func runSession(
+        with region: Region, history: inout SessionClaim.History, _ progress: RegionProgressReporter
+    )
+        async throws
+    {
         guard let record = try localCluster.store.replicas.region(region.name) else { return }
         let session = Session(
             dialer: RegionDialer(localCluster: localCluster, region: region, group: group),
@@ -111,9 +123,21 @@ package struct RegionReplicator: LeaderTask {
             return try await fetch(from: peer, in: session)
         }
         try await applyGreeting(of: peer, from: region)
-        guard mustFetch else { return try await deliver(to: peer, in: session, progress) }
+        guard try authorizedRecord(of: peer, in: session) != nil else { return }
+        var mayBeLinked = false
+        if startIndex != nil, !session.mode.isPaused, !history.isTakingBack {
+            mayBeLinked = try await session.dialer.mayHaveLivingSender(startingWith: peer)
+        }
+        let (outbox, claim) = try await makeOutbox(for: peer, in: session)
+        history.isTakingBack = false
+        // Precedes the fetching too, since a clone would take the changes that are meant for its original.
+        if peer.greeting.senderStatus != .noSession {
+            try await claim?.yieldToLivingSender(&history, mayBeLinked: mayBeLinked)
+        }
+        history.waitEndsAt = nil
+        guard mustFetch else { return try await deliver(outbox, claim, to: peer, in: session, progress) }
         try await withThrowingTaskGroup { group in
-            group.addTask { try await deliver(to: peer, in: session, progress) }
+            group.addTask { try await deliver(outbox, claim, to: peer, in: session, progress) }
             group.addTask { try await fetch(from: session.dialer.connectPreferringIncumbent(), in: session) }
             // When either direction ends, cancel the other.
             defer { group.cancelAll() }
@@ -150,19 +174,29 @@ package struct RegionReplicator: LeaderTask {
         return record
     }
 
-    private func makeOutbox(for peer: GreetedLink, in session: Session) async throws -> any DeliverySource {
+    /// Returns no claim while the region is paused, or if the two keep no checkpoints.
+    private func makeOutbox(for peer: GreetedLink, in session: Session) async throws
+        -> (any DeliverySource, SessionClaim?)
+    {
         let (region, level) = (session.region.name, peer.greeting.level)
         if session.mode.isPaused {
-            return try ReadOnlyOutbox(to: region, at: level, in: session.mode, of: localCluster)
+            return (try ReadOnlyOutbox(to: region, at: level, in: session.mode, of: localCluster), nil)
         }
         let start = try await peer.link.send(.beginSession, expecting: .sessionBegun) { try SessionStart(decoding: $0) }
-        return try await Outbox(start, to: region, at: level, of: localCluster)
+        let outbox = try await Outbox(start, to: region, at: level, of: localCluster)
+        guard min(level, session.localLevel) >= .v0_11 else { return (outbox, nil) }
+        return (
+            outbox, SessionClaim(localCluster: localCluster, region: region, link: peer.link, session: start.number)
+        )
     }
 
     /// Delivers pending changes for as long as the link is authorized.
-    private func deliver(to peer: GreetedLink, in session: Session, _ progress: RegionProgressReporter) async throws {
-        guard try authorizedRecord(of: peer, in: session) != nil else { return }
-        var outbox = try await makeOutbox(for: peer, in: session)
+    private func deliver(
+        _ source: any DeliverySource, _ claim: SessionClaim?, to peer: GreetedLink, in session: Session,
+        _ progress: RegionProgressReporter
+    ) async throws {
+        var outbox = source
+        var confirmedAt = localCluster.runtime.now
         var greetedAt = localCluster.runtime.now
         while let record = try authorizedRecord(of: peer, in: session),
             try localCluster.maySend(to: peer.remote, of: record)
@@ -173,6 +207,11 @@ package struct RegionReplicator: LeaderTask {
                 }
                 defer { answer.wipe() }
                 try await outbox.handleResponse(answer)
+                if delivery.kind == .secrets { confirmedAt = localCluster.runtime.now }
+            }
+            if localCluster.runtime.now - confirmedAt >= SessionClaim.confirmationInterval {
+                try await claim?.confirm()
+                confirmedAt = localCluster.runtime.now
             }
             progress.recordSuccess()
             guard !peer.link.isOpen || localCluster.runtime.now - greetedAt > greetingInterval else { continue }

@@ -103,7 +103,9 @@ extension LocalClusterContext {
 
     func linkMode(for record: RegionRecord) throws -> LinkMode {
         let claimsRegion = try claimsRegion(towards: record)
-        return LinkMode(claimsRegion: claimsRegion, isPaused: record.isPaused || !claimsRegion)
+        return LinkMode(
+            claimsRegion: claimsRegion,
+            isPaused: try !store.replicas.deliveryPermission(to: record.region.name).isAllowed)
     }
 
     /// - Parameter remote: The receiver, if this cluster has judged it.

@@ -16,8 +16,8 @@ struct RemoteCluster: Equatable, Sendable {
     var isVerdictWithheld = false
 }
 
-/// Decides whether the sender of a greeting is the cluster that serves a paired region. The rules are the same
-/// whichever side has dialled. The *incumbent* is the cluster that is accepted so far.
+/// Judges the sender of a greeting: gathers the ``SuccessionFacts``, and carries out their steps. The rules are the same
+/// whichever side has dialled.
 struct SuccessionArbiter: Sendable {
     /// Allows the incumbent an election. Both timeouts are shorter than that of the greeting which waits for them.
     private static let probeTimeout = Duration.seconds(4)
@@ -39,14 +39,29 @@ struct SuccessionArbiter: Sendable {
 
     /// Judges the sender's claim. If that is accepted, also applies the sender's verdict on this cluster.
     func judge() async throws -> RemoteCluster {
-        let verdict = try await verdict(isCaughtUp: false)
+        let verdict = try await verdict()
         if verdict == .accepted, let judgement = introduction?.judgement, try store.level() >= .v0_11,
             try judgement.verdict != .accepted || !store.replicas.isSuccessionAccepted(by: region)
         {
             try await propose(.recordVerdict(region: region, judgement.verdict, on: judgement.timeline))
         }
+        if verdict == .refused, try isForkOfPredecessor() {
+            return RemoteCluster(timeline: senderID, verdict: .superseded)
+        }
         return RemoteCluster(
             timeline: senderID, verdict: verdict, isVerdictWithheld: try verdict.map(mustWithhold) ?? false)
+    }
+
+    /// Whether the sender may be a predecessor that has noticed its revert, and so claims nothing. A restored copy
+    /// ignores the verdict.
+    private func isForkOfPredecessor() throws -> Bool {
+        guard let introduction, !introduction.claimsRegion, introduction.timeline.role == .copy,
+            let parent = introduction.timeline.parent?.timeline, let record = try store.replicas.region(region),
+            record.localHistoryID != 0, let node = record.node(of: certificate)
+        else { return false }
+        return try store.replicas.succession(ofRegion: region).predecessors.contains {
+            $0.timeline == parent && $0.members.activeNodeIDs.contains(node)
+        }
     }
 
     /// Only a claim gets a verdict. Nor may a restored record fence a cluster that could have returned since the backup:
@@ -62,53 +77,63 @@ struct SuccessionArbiter: Sendable {
         return true
     }
 
-    private func verdict(isCaughtUp: Bool) async throws -> SuccessionVerdict? {
-        guard let record = try store.replicas.region(region) else { throw RegionLinkFailure.notPaired }
-        let succession = try store.replicas.succession(ofRegion: region)
-        let incumbentID = succession.timeline?.id
-        let isApproved = succession.isApproved(senderID ?? .founding, at: localCluster.clock())
-        let isSuperseded = senderID.map(succession.supersedes) == true
-        if !record.isCurrentNode(certificate) {
-            guard mayBeOfAnotherCluster(record, succession) else { throw RegionLinkFailure.wrongCluster }
-            // The node may be stolen, so it gets not even a comparison without an approval.
-            guard isApproved else { return isSuperseded ? .superseded : .refused }
-        }
-        if let timeline = introduction?.timeline, timeline.id == incumbentID,
-            succession.hasSteppedDown != (timeline.role == .copy && timeline.rejectedBy != nil)
-        {
-            try await propose(.setSteppedDown(region: region, !succession.hasSteppedDown))
-        }
-        // Levels never fall, so a sender without a timeline is not an incumbent that had one.
-        guard introduction?.claimsRegion ?? (incumbentID == nil || !members.activeNodeIDs.isEmpty) else { return nil }
-        guard senderID != incumbentID, try store.level() >= .v0_11, try localCluster.claimsRegion(towards: record)
-        else { return .accepted }
-        guard isCaughtUp else {
-            try await localCluster.handle.catchUp()
-            return try await verdict(isCaughtUp: true)
-        }
-        if !isApproved, incumbentID == nil, let timeline = introduction?.timeline, isKnownCluster(record) {
-            try await propose(.recordTimeline(region: region, timeline))
-            return try acceptance()
-        }
-        if !isApproved {
-            if isSuperseded { return .superseded }
-            // A restore would have removed nodes. Below `FeatureLevel.v0_11`, no ``RollbackGuard`` holds the sender.
-            if introduction == nil, members.lastRemovalAt <= record.members.lastRemovalAt {
-                localCluster.logger.warning(
-                    "refused a region whose state is from before its upgrade; finish the upgrade there",
-                    metadata: ["region": "\(region)"])
-                return .refused
-            }
-            if try await doesIncumbentAnswer(record, timeline: incumbentID) {
-                // A concurrent greeting of the same sender may have been accepted meanwhile.
-                return try store.replicas.timeline(ofRegion: region)?.id == incumbentID ? refusal() : acceptance()
+    private func verdict() async throws -> SuccessionVerdict? {
+        var isCaughtUp = false
+        var search: (incumbentID: TimelineID?, isFound: Bool)?
+        while true {
+            guard let record = try store.replicas.region(region) else { throw RegionLinkFailure.notPaired }
+            let succession = try store.replicas.succession(ofRegion: region)
+            let incumbentID = succession.timeline?.id
+            // A concurrent greeting may have been accepted during the search.
+            if let search, search.incumbentID != incumbentID { return try acceptance() }
+            let facts = SuccessionFacts(
+                node: record.isCurrentNode(certificate)
+                    ? .current : mayBeOfAnotherCluster(record, succession) ? .ofAnotherCluster : .removed,
+                sender: sender(record, succession),
+                // Levels never fall, so a sender without a timeline is not an incumbent that had one.
+                claimsRegion: introduction?.claimsRegion ?? (incumbentID == nil || !members.activeNodeIDs.isEmpty),
+                isApproved: succession.isApproved(senderID ?? .founding, at: localCluster.clock()),
+                canJudge: try store.level() >= .v0_11 && localCluster.claimsRegion(towards: record),
+                isCaughtUp: isCaughtUp, doesIncumbentAnswer: search?.isFound)
+            if facts.isNodeTrusted, facts.sender == .incumbent { try await updateSteppedDown(succession) }
+            switch facts.nextStep {
+            case .closeLink: throw RegionLinkFailure.wrongCluster
+            case .answer(let verdict):
+                if verdict == .refused, facts.isNodeTrusted { logRefusal(of: facts.sender) }
+                return verdict
+            case .catchUp:
+                try await localCluster.handle.catchUp()
+                isCaughtUp = true
+            case .lookForIncumbent: search = (incumbentID, try await doesIncumbentAnswer(record, timeline: incumbentID))
+            case .recordTimeline:
+                if let introduction { try await propose(.recordTimeline(region: region, introduction.timeline)) }
+                return try acceptance()
+            case .acceptSuccessor:
+                try await propose(
+                    .acceptSuccessor(
+                        region: region, introduction?.timeline, replacing: incumbentID, members: members,
+                        endpoints: successorEndpoints(record)))
+                return try acceptance()
             }
         }
-        try await propose(
-            .acceptSuccessor(
-                region: region, introduction?.timeline, replacing: incumbentID, members: members,
-                endpoints: successorEndpoints(record)))
-        return try acceptance()
+    }
+
+    private func sender(_ record: RegionRecord, _ succession: RegionSuccession) -> SuccessionFacts.Sender {
+        if senderID == succession.timeline?.id { return .incumbent }
+        // A restore would have removed nodes.
+        guard let senderID else {
+            return members.lastRemovalAt <= record.members.lastRemovalAt ? .beforeUpgrade : .candidate
+        }
+        if succession.timeline == nil, record.isCurrentNode(certificate), isKnownCluster(record) { return .firstReport }
+        return succession.supersedes(senderID) ? .predecessor : .candidate
+    }
+
+    /// Stores whether a third region has made the incumbent a copy again.
+    private func updateSteppedDown(_ succession: RegionSuccession) async throws {
+        guard let timeline = introduction?.timeline else { return }
+        let hasSteppedDown = timeline.role == .copy && timeline.rejectedBy != nil
+        guard hasSteppedDown != succession.hasSteppedDown else { return }
+        try await propose(.setSteppedDown(region: region, hasSteppedDown))
     }
 
     /// Whether a sender that is no member of the incumbent is a predecessor's node, or may be of a copy that is older
@@ -142,11 +167,12 @@ struct SuccessionArbiter: Sendable {
         return .accepted
     }
 
-    private func refusal() -> SuccessionVerdict {
+    private func logRefusal(of sender: SuccessionFacts.Sender) {
         localCluster.logger.warning(
-            "refused a successor of a region that still answers",
+            sender == .beforeUpgrade
+                ? "refused a region whose state is from before its upgrade; finish the upgrade there"
+                : "refused a successor of a region that still answers",
             metadata: ["region": "\(region)", "timeline": "\(senderID ?? .founding)"])
-        return .refused
     }
 
     private func propose(_ command: SuccessionCommand) async throws {
@@ -175,7 +201,7 @@ struct SuccessionArbiter: Sendable {
                     else { return false }
                     guard let other = response.introduction else { return incumbentID == nil }
                     let id = other.timeline.id
-                    return other.claimsRegion && id != senderID && id == incumbentID ?? id
+                    return other.claimsRegion && id != senderID && (incumbentID == nil || id == incumbentID)
                 }
             }
             tasks.addTask {

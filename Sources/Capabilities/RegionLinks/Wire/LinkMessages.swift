@@ -10,6 +10,13 @@ package import State
 
 /// The response to a greeting. It also shows that the region is alive.
 package struct GreetingResponse: Equatable, Sendable {
+    /// What the responding node knows about a sender from the caller's region. Raw values are sent.
+    enum SenderStatus: UInt8, Sendable {
+        case noSession = 0
+        case mayBeLinked = 1
+        case notLinkedToThisNode = 2
+    }
+
     /// Whether the responding region dials the caller's region. If not, the caller fetches the pending changes.
     var dialsCaller: Bool
     /// The addresses of the responder's nodes; empty if it does not report them, or has paused the caller.
@@ -19,10 +26,12 @@ package struct GreetingResponse: Equatable, Sendable {
     package var level: FeatureLevel
     var caUpdate: CAUpdate?
     var introduction: ClusterIntroduction?
+    /// Tells a ``SessionClaim`` whether it must wait. Since `FeatureLevel.v0_12`.
+    var senderStatus: SenderStatus
 
     init(
         dialsCaller: Bool, endpoints: [NodeAddress], members: RegionMembership, level: FeatureLevel = .v0_5,
-        caUpdate: CAUpdate? = nil, introduction: ClusterIntroduction? = nil
+        caUpdate: CAUpdate? = nil, introduction: ClusterIntroduction? = nil, senderStatus: SenderStatus = .mayBeLinked
     ) {
         self.dialsCaller = dialsCaller
         self.endpoints = endpoints
@@ -30,6 +39,7 @@ package struct GreetingResponse: Equatable, Sendable {
         self.level = level
         self.caUpdate = caUpdate
         self.introduction = introduction
+        self.senderStatus = senderStatus
     }
 
     var body: ByteBuffer {
@@ -40,6 +50,7 @@ package struct GreetingResponse: Equatable, Sendable {
         body.write(regionLevel: level)
         body.write(caUpdate, at: level)
         body.write(introduction: introduction, at: level)
+        if level >= .v0_12 { body.write(senderStatus.rawValue) }
         return body
     }
 
@@ -54,7 +65,8 @@ package struct GreetingResponse: Equatable, Sendable {
             let update = try reader.caUpdate(at: level)
             return GreetingResponse(
                 dialsCaller: dialsCaller, endpoints: endpoints, members: members, level: level, caUpdate: update,
-                introduction: try reader.introduction(at: level))
+                introduction: try reader.introduction(at: level),
+                senderStatus: level >= .v0_12 ? try reader.enumCase() : .mayBeLinked)
         }
     }
 }

@@ -32,7 +32,7 @@ struct RegionAccounts: Codable, Sendable {
         home = shared.home?.region
         promotion = shared.home?.promotionEpoch ?? 0
         sharedWith = shared.home?.sharedWithRegions ?? []
-        isSuperseded = shared.home?.isSuperseded ?? false
+        isSuperseded = shared.home?.isTakenOver ?? false
         accounts = shared.accounts.map {
             Row(
                 account: $0.description, state: $1 == nil ? .own : $1 == .follows ? .follows : .contested,

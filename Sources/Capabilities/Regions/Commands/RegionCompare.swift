@@ -128,16 +128,19 @@ extension RegionHandler {
             throw failure("no region '\(region)' is paired; 'conclave region list' shows those that are")
         }
         guard !record.isPaused else { throw failure("region \(region) is paused; 'conclave status' shows what to do") }
+        let revertFailure = failure("this cluster has started from older disks; 'conclave status' shows what to do")
         let plan = acceptedPlan.flatMap { Digest(hex: $0.utf8.span.bytes) }
         switch try await localCluster.compare(with: region, for: isDryRun ? .dryRun : .verification, acceptedPlan: plan)
         {
         case .compared(let all):
-            // After a rollback, the plan covers every difference.
-            let isAfterRollback = all.first?.effects == [.clusterRolledBack]
-            let differences = all.filter { isAfterRollback || !$0.effects.isEmpty }
+            guard all.first?.effects.contains(.clusterRolledBack) != true else { throw revertFailure }
+            let differences = all.filter { !$0.effects.isEmpty }
             return ComparisonReport(
                 region: region, differences: differences, plan: differences.digest.hex,
-                automaticRepairs: isAfterRollback ? [] : all.filter(\.effects.isEmpty))
+                automaticRepairs: all.filter(\.effects.isEmpty))
+        case .unreachable
+        where try localCluster.store.revert() != nil || localCluster.store.comparisons.hasRollbackNotice(from: region):
+            throw revertFailure
         case .unsupported: throw failure("both regions must have finished their upgrade to release 0.11.0")
         case .unreachable: throw failure("region \(region) does not answer; 'conclave region list' shows why")
         }

@@ -80,7 +80,7 @@ struct RegionRejoin: RegionPlan, Sendable {
         localRegion = store.scope.region
         lastPromotion = record?.lastPromotion.map { .init($0) }
         let home = try store.sharedAccounts.home()
-        isHomeSuperseded = home?.region == region && home?.isSuperseded == true
+        isHomeSuperseded = home?.region == region && home?.isTakenOver == true
         hasRejoined =
             try isEmpty && store.replicas.follows(region, sinceEpoch: max(record?.lastPromotion?.epoch ?? 0, 1))
         let announcedRules = try store.standby.records(.incoming).first { $0.region == region }?.rules ?? []
@@ -165,7 +165,7 @@ struct RegionRejoin: RegionPlan, Sendable {
             ? "Their versions stay here, without labels. Those under REMOVED may have to make room: a secret has at most 100."
             : "Their history is not kept: every version is removed here, unless region \(region) has a label on it."
         return table + """
-            Region \(region) has taken over \(secretCountText). They can be read here as they were, and not be changed.
+            Region \(region) has taken over \(secretCountText). They are kept here as they were, and cannot be changed.
             When they follow region \(region), they get its values, labels, tags and policies.
             \(historyText)
             To keep one as a secret of its own, call StopReplicationToReplica on it before.
@@ -204,7 +204,7 @@ extension ReplicaQueries {
     /// Whether the accounts or any resource follow `region` since a takeover with at least this epoch.
     fileprivate func follows(_ region: String, sinceEpoch epoch: UInt32) throws -> Bool {
         if let home = try store.sharedAccounts.home(), home.region == region, home.promotionEpoch >= epoch {
-            return !home.isSuperseded
+            return !home.isTakenOver
         }
         var isFollowing = false
         try store.environment.read { txn in

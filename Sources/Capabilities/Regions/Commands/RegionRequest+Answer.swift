@@ -53,11 +53,16 @@ extension RegionRequest {
                 unpaired: plan.unpairedRegions, isPromoted: acceptsLoss,
                 plan: RegionHandler.id(ofPlan: plan.digest),
                 endsSwitchOver: plan.endsSwitchOver)
+            if try node.store.standby.isStandby(of: promotion.region) { promotion.isStandby = true }
             promotion.leavesRotationsDormant = try node.store.level() >= .v0_10
             if promotion.isEmpty {
                 promotion.lastPromotion = try node.store.replicas.region(region)?.lastPromotion.map { .init($0) }
             }
-            if !acceptsLoss { await promotion.addReadiness(on: node, handler: handler) }
+            if acceptsLoss {
+                await promotion.addNextSteps(on: node)
+            } else {
+                await promotion.addReadiness(on: node, handler: handler)
+            }
             return AdminHandler.Response(json: promotion)
         case .rejoin(let region, let acceptsLoss, let discardsHistory, let approvedPlanID):
             let keepsHistory = discardsHistory != true
@@ -68,9 +73,12 @@ extension RegionRequest {
             let answer = try await runBlocking { [store = node.store] in
                 try RegionRejoin(plan, region: region, isDone: acceptsLoss, in: store)
             }
+            if acceptsLoss { try await handler.waitForChanges(of: region) }
             return AdminHandler.Response(json: answer)
-        case .replacedSecrets(let prefix):
-            return AdminHandler.Response(json: try await handler.replacedSecrets(namePrefix: prefix ?? ""))
+        case .replacedSecrets(let prefix, let arn):
+            var list = try await handler.replacedSecrets(namePrefix: prefix ?? "")
+            if let arn { list.restoreWarnings = try await handler.restoreWarnings(for: arn) }
+            return AdminHandler.Response(json: list)
         case .restoreReplaced(let arn): try await handler.restoreReplaced(arn)
         }
         return AdminHandler.Response()

@@ -22,8 +22,9 @@ enum RegionRequest: AdminRequest {
     case promote(from: String, acceptsLoss: Bool, plan: String?)
     /// The response body is a ``RegionRejoin``. Without `acceptsLoss` this is a dry run.
     case rejoin(region: String, acceptsLoss: Bool, discardsHistory: Bool?, plan: String?)
-    /// The response body is a ``ReplacedSecrets``. Nodes of release 0.9.0 ignore the prefix.
-    case replacedSecrets(prefix: String?)
+    /// The response body is a ``ReplacedSecrets``. Nodes of release 0.9.0 ignore the prefix, and those before 0.12.0
+    /// ignore `warningsFor`, the ARN of an item to restore.
+    case replacedSecrets(prefix: String?, warningsFor: String? = nil)
     case restoreReplaced(arn: String)
     /// The response body is a ``RegionAccounts``.
     case accounts
@@ -96,6 +97,8 @@ struct RegionPromotion: RegionPlan, Sendable {
     var unpaired: [String]
     /// Whether rotations become dormant instead of disabled. Nodes of release 0.9.0 omit this field.
     var leavesRotationsDormant: Bool?
+    /// Whether this region is a standby of the lost one. Nodes before release 0.12.0 omit this field.
+    var isStandby: Bool?
     /// What the promotion would lose. This and the warnings exist only in a standby's plan, and are not part of its ID.
     var readiness: StandbyReport?
     var warnings: [String]?
@@ -107,6 +110,8 @@ struct RegionPromotion: RegionPlan, Sendable {
     var lastPromotion: RegionList.Row.Takeover?
     /// This region's name, if it is the standby of a region that still answers, and neither has paused the other.
     var switchOverTarget: String?
+    /// What is left to do, once promoted. Nodes before release 0.12.0 omit this field.
+    var nextSteps: [String]?
 
     var isEmpty: Bool { replicas == 0 && parameters ?? 0 == 0 && !movesHome }
 
@@ -158,7 +163,7 @@ struct RegionPromotion: RegionPlan, Sendable {
                 "This region's own existing ones are not copied until you add the rule with 'conclave region standby add \(region)'."
             )
         }
-        if replicas > 0 {
+        if replicas > 0, nextSteps == nil || leavesRotationsDormant != true {
             lines.append(
                 leavesRotationsDormant == true
                     ? "After the promotion, these secrets do not rotate until you run 'conclave rotation resume' here."
@@ -171,12 +176,20 @@ struct RegionPromotion: RegionPlan, Sendable {
                     + "Stop its nodes and its runners first."
             )
         }
+        if isStandby == true {
+            lines.append(
+                "Once \(region) learns of the promotion, it fails /health and answers 503 for what it has lost, until you run 'conclave region rejoin' there."
+            )
+        }
         lines += (warnings ?? []).map { "Warning: \($0.asOneLine)" }
         if let switchOverTarget {
             lines.append(
                 "Region \(region) still answers. If it can take writes, and was not restored or recovered, "
                     + "a switch-over also moves its last changes. Run this there instead: conclave region switch-over --to \(switchOverTarget)"
             )
+        }
+        if let nextSteps {
+            lines += ["", "Left to do:"] + nextSteps.enumerated().map { "\($0 + 1). \($1.asOneLine)" }
         }
         return (readiness.map { "What this region lacks:\n\($0.details.plainText)\n" } ?? "")
             + lines.map { $0 + "\n" }.joined()

@@ -5,6 +5,7 @@ internal import Operator
 internal import ParameterStore
 internal import Replicas
 internal import Secrets
+internal import Standby
 internal import State
 
 /// `conclave region replaced ...`: lists and restores secrets that another region has overwritten or deleted.
@@ -46,12 +47,16 @@ struct ReplacedSecretsCommands: AsyncParsableCommand {
                 StopReplicationToReplica and a parameter with 'conclave region standby detach', and delete it without a recovery window. \
                 After the restore, run 'conclave region resume' there.
 
+                The item becomes independent, so the other region's KMS keys no longer decide who reads it. If its key or policy differs between \
+                the regions, the command asks first.
+
                 Example:
                   conclave region replaced restore arn:aws:secretsmanager:eu-west-1:123456789012:secret:prod/shop/db-AbCdEf --data-dir /var/lib/conclave
                 """)
         @OptionGroup var node: LocalNodeOptions
         @Argument(help: "Its ARN, as 'list' shows it, or its name.")
         var arn: String
+        @OptionGroup var confirmation: Confirmation<PlainConsent>
 
         func run() async throws {
             let selection = NameSelection(arn.trimmed)
@@ -59,11 +64,26 @@ struct ReplacedSecretsCommands: AsyncParsableCommand {
             if !arn.contains(":") {
                 arn = try node.replacedItems(startingWith: selection).arn(named: arn)
             }
+            guard try confirmRestore(of: arn) else { return node.printSuccess("Nothing was changed.") }
             _ = try node.sendRequest(RegionRequest.restoreReplaced(arn: arn))
             node.printSuccess(
                 ARN(arn)?.service == "ssm"
                     ? "The parameter is back. If it had expired, it has no policies now."
                     : "The secret is back. If it was rotated, switch that on again with RotateSecret.")
+        }
+
+        private func confirmRestore(of arn: String) throws -> Bool {
+            // No name starts with an ARN, so the list itself is empty.
+            let response = try node.sendRequest(RegionRequest.replacedSecrets(prefix: arn, warningsFor: arn))
+            let plan = try JSONText.value(ReplacedSecrets.self, from: response).restoreWarnings
+            for warning in plan?.warnings ?? ["The node is too old to compare the regions' KMS keys for a restore."] {
+                FileHandles.printToStandardError("Warning: \(warning)")
+            }
+            guard plan?.mayWidenAccess == true else { return !confirmation.isDryRun }
+            FileHandles.printToStandardError(
+                "The item's KMS key or policy may differ between the regions, so callers whom only the other one refuses may read it. "
+                    + "To keep them out, first deny them here.")
+            return try confirmation.confirm(typing: "restore", node.format)
         }
     }
 }
@@ -78,7 +98,7 @@ extension LocalNodeOptions {
     }
 }
 
-/// The response body for ``RegionRequest/replacedSecrets(prefix:)``.
+/// The response body for ``RegionRequest/replacedSecrets(prefix:warningsFor:)``.
 struct ReplacedSecrets: Codable, Sendable {
     struct Row: Codable, Hashable, Sendable {
         var arn: String
@@ -109,6 +129,7 @@ struct ReplacedSecrets: Codable, Sendable {
     var parameters: [Row]?
     /// The number of further matches beyond ``listedMax`` of each kind; nil if there are none.
     var omitted: Int?
+    var restoreWarnings: ReplacedItemWarnings?
 
     /// Adds the result for another prefix. If prefixes overlap, ``omitted`` becomes an upper bound.
     mutating func formUnion(_ other: ReplacedSecrets) {

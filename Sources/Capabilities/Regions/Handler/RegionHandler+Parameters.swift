@@ -57,18 +57,22 @@ extension RegionHandler {
         return (rows, matchCount - rows.count)
     }
 
+    func newestReplacedParameter(_ arn: String) throws -> ReplacedParameter? {
+        var matches: [ReplacedParameter] = []
+        try localCluster.store.replicas.forEachReplacedParameter { replaced in
+            if replaced.parameter.id.arn(in: localCluster.store.scope) == arn { matches.append(replaced) }
+            return .continue
+        }
+        return matches.max { $0.replacedAt < $1.replacedAt }
+    }
+
     /// Restores the most recently replaced parameter with that ARN.
     ///
     /// - Returns: False if there is none.
     func restoreReplacedParameter(_ arn: String) async throws -> Bool {
         try await localCluster.handle.catchUp()
         let store = localCluster.store
-        var matches: [ReplacedParameter] = []
-        try store.replicas.forEachReplacedParameter { replaced in
-            if replaced.parameter.id.arn(in: store.scope) == arn { matches.append(replaced) }
-            return .continue
-        }
-        guard let newest = matches.max(by: { $0.replacedAt < $1.replacedAt }) else { return false }
+        guard let newest = try newestReplacedParameter(arn) else { return false }
         let id = newest.parameter.id
         let outcome = try await localCluster.handle.proposeAndWait(.parameterReplicas(.restoreReplaced(id, newest.key)))
         if case .failed(.secretNotFound) = outcome { return false }

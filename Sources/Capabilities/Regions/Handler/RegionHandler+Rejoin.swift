@@ -11,7 +11,7 @@ extension RegionHandler {
     /// Longer than the longest delay between a region's attempts to reconnect.
     private static let homeAnnouncementTimeout = Duration.seconds(8)
     static let copyReason =
-        "this cluster is a restored copy, which learns of a takeover only after 'conclave operator resume'"
+        "this cluster is a restored copy or was reverted, and can rejoin only after 'conclave operator resume'"
 
     /// Lists what `region` took over while this cluster was lost, and what a rejoin would lose.
     package func rejoinPlan(_ region: String, keepingHistory: Bool = true) async throws -> RejoinPlan {
@@ -20,6 +20,7 @@ extension RegionHandler {
             throw CommandFailure("there is nothing to rejoin: \(ownRegionReason)")
         }
         try await localCluster.handle.catchUp()
+        try await waitForClaims(from: region)
         let store = localCluster.store
         var comparison: ComparisonResult?
         if try store.replicas.takenOverCountByRegion()[region] != nil, try store.replicas.region(region) != nil {
@@ -29,6 +30,18 @@ extension RegionHandler {
         var plan = try store.replicas.rejoinPlan(region, keepingHistory: keepingHistory)
         if case .compared(let differences)? = comparison { plan.addComparison(differences) }
         return plan
+    }
+
+    /// A returning region fails `/health` when its standby says that it has taken over, seconds before the claims to the
+    /// items arrive. A plan made in between would omit them. After the timeout, a finding asks for a second rejoin.
+    private func waitForClaims(from region: String) async throws {
+        let store = localCluster.store
+        guard try store.replicas.deliveryPermission(to: region).isAllowed else { return }
+        let deadline = localCluster.runtime.now + Self.homeAnnouncementTimeout
+        while localCluster.runtime.now < deadline, try store.standby.hasUndeliveredTakeover(by: region) {
+            try await localCluster.runtime.sleep(for: .milliseconds(100))
+            await localCluster.handle.waitUntilVisibleOrStalled()
+        }
     }
 
     /// A returning region learns of its items' takeover from its own deliveries, but of the accounts' takeover only when
@@ -79,6 +92,14 @@ extension RegionHandler {
         }
         throw CommandFailure(
             "region '\(region)' is still taking secrets over, and nothing was changed; try again in a moment")
+    }
+
+    /// Gives a rejoined standby a few seconds to send its changes, so that this region usually serves when the command
+    /// returns. A finding reports a longer wait.
+    func waitForChanges(of region: String) async throws {
+        let store = localCluster.store
+        guard try store.replicas.deliveryPermission(to: region).isAllowed else { return }
+        _ = try await wait(for: .seconds(10)) { try !store.permissions().takenOverBy.contains(region) }
     }
 
     /// Rejoins the resources after the first batch, which ``RegionCommand/rejoinAsPlanned`` has handled.

@@ -4,6 +4,7 @@ internal import Logging
 internal import RegionLinks
 internal import Replicas
 internal import Secrets
+internal import Standby
 internal import State
 
 /// Operator commands for secrets that another region has overwritten or removed.
@@ -21,18 +22,36 @@ extension RegionHandler {
         }
     }
 
+    private var notFoundError: CommandFailure {
+        CommandFailure("no replaced secret has that ARN; 'conclave region replaced list' shows those that there are")
+    }
+
+    private func replacedSecrets(with arn: SecretARN) throws -> [ReplacedSecret] {
+        let store = localCluster.store
+        return try store.environment.read { txn in
+            try store.replicas.replacedSecrets(arn.reference, of: arn.account, in: txn).filter {
+                store.secrets.arn(of: $0.record) == arn
+            }
+        }
+    }
+
+    func restoreWarnings(for arnText: String) async throws -> ReplacedItemWarnings {
+        try await localCluster.runtime.runBlocking { [store = localCluster.store] in
+            if let parameter = try newestReplacedParameter(arnText) {
+                return try store.standbyKeys.restoreWarnings(for: parameter)
+            }
+            guard case .arn(let arn) = SecretIdentifier(arnText, in: store.scope) else { throw notFoundError }
+            let all = try replacedSecrets(with: arn).map { try store.standbyKeys.restoreWarnings(for: $0) }
+            guard let warnings = all.first(where: \.mayWidenAccess) ?? all.last else { throw notFoundError }
+            return warnings
+        }
+    }
+
     package func restoreReplaced(_ arnText: String) async throws {
         if try await restoreReplacedParameter(arnText) { return }
-        let notFoundError = CommandFailure(
-            "no replaced secret has that ARN; 'conclave region replaced list' shows those that there are")
         try await localCluster.handle.catchUp()
         let store = localCluster.store
-        guard case .arn(let arn) = SecretIdentifier(arnText, in: store.scope),
-            try store.environment.read({ txn in
-                try store.replicas.replacedSecrets(arn.reference, of: arn.account, in: txn).contains {
-                    store.secrets.arn(of: $0.record) == arn
-                }
-            })
+        guard case .arn(let arn) = SecretIdentifier(arnText, in: store.scope), try !replacedSecrets(with: arn).isEmpty
         else {
             throw notFoundError
         }

@@ -38,7 +38,7 @@ extension RegionHandler {
             return row.facts?.sharesAccounts
         }
         while localCluster.runtime.now < deadline, try sharesAccounts() != true,
-            try store.replicas.region(region)?.isPaused == false
+            try store.replicas.deliveryPermission(to: region).isAllowed
         {
             try await localCluster.runtime.sleep(for: .milliseconds(50))
         }
@@ -104,6 +104,7 @@ extension StandbyFailure {
             "the regions do not share their accounts; "
                 + "run 'conclave region accounts share \(region)' here, and 'follow' there"
         case .tooManyRules: "a region has at most \(StandbyRule.countMax) rules; use shorter prefixes"
+        case .nameTakenOver: "a standby has taken over this name; run 'conclave region rejoin' first"
         case .ruleNotFound: "there is no such rule; 'conclave region standby list' shows those that there are"
         }
     }

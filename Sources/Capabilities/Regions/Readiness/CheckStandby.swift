@@ -28,6 +28,8 @@ struct CheckStandby: AdminQuery {
 
     func answer(for viewer: Viewer, on node: NodeContext) async throws -> Answer {
         try viewer.requireClusterAccess("A standby concerns all accounts, so only the cluster's account may check it.")
+        // A write that was just acknowledged must count as waiting.
+        if refresh == true { await node.member.stateHandle.waitUntilVisibleOrStalled() }
         let pairedRegions = try node.store.replicas.regions().map(\.region.name)
         guard region.map(pairedRegions.contains) ?? true else {
             throw CommandFailure("no such region is paired; 'conclave region list' shows those that are")
@@ -52,10 +54,16 @@ struct CheckStandby: AdminQuery {
     {
         let localRegion = node.store.scope.region
         let contactFailure = try node.capability(ReplicasCapability.self).contactTracker[region]?.lastFailure
-        var reports = try node.store.standby.comparisons(with: region, localFacts: localFacts, at: WallClock.now).map {
-            var comparison = $0
-            comparison.contactFailure = contactFailure?.description
-            return comparison.report
+        var reports = try await runBlocking { [store = node.store] in
+            try store.standby.comparisons(with: region, localFacts: localFacts, at: WallClock.now).map {
+                var comparison = $0
+                comparison.contactFailure = contactFailure?.description
+                comparison.refusingPolicies = try store.standbyKeys.policies(
+                    allowingLessIn: $0.standby.region, than: $0.primary.region, under: $0.rules)
+                comparison.policiesDenyingLess = try store.standbyKeys.policies(
+                    denyingLessIn: $0.standby.region, than: $0.primary.region, under: $0.rules)
+                return comparison.report
+            }
         }
         guard !reports.isEmpty else {
             let withoutRule = StandbyComparison(
@@ -79,9 +87,12 @@ struct CheckStandby: AdminQuery {
     private static func redact(_ report: StandbyReport, for viewer: Viewer) async -> StandbyReport {
         var redacted = report
         redacted.items = []
-        for item in report.items {
+        redacted.warnings = []
+        for item in report.items + (report.warnings ?? []) {
             if let arn = item.resource, await !viewer.canDescribe(arn) {
                 redacted.omittedCount += 1
+            } else if StandbyWarning(rawValue: item.code) != nil {
+                redacted.warnings?.append(item)
             } else {
                 redacted.items.append(item)
             }

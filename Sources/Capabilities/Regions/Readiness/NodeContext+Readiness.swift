@@ -18,8 +18,10 @@ extension NodeContext {
         "check-failed",
     ]
 
-    /// - Parameter uncovered: The result of a recent scan; nil to scan now.
-    func regionFacts(for region: String, uncovered: RegionFacts.Uncovered? = nil) async throws -> RegionFacts {
+    /// `uncovered` and `keys` are the results of a recent scan, or nil to scan now.
+    func regionFacts(for region: String, uncovered: RegionFacts.Uncovered? = nil, keys: KeyFacts? = nil) async throws
+        -> RegionFacts
+    {
         let home = try store.sharedAccounts.home()
         var facts = try await runBlocking { [store] in
             RegionFacts(
@@ -27,6 +29,9 @@ extension NodeContext {
                 primary: try store.standby.primaryFacts(for: region, uncovered: uncovered))
         }
         facts.accountsHome = home?.region
+        facts.supportsFailoverByName = try store.level() >= .v0_12
+        facts.certificate = try certificateFacts()
+        facts.keys = try await runBlocking { [store] in try keys ?? KeyFacts(in: store, for: region) }
         for case let source as any ReadinessSource in capabilities {
             try source.addFeatures(to: &facts.features, on: self)
         }
@@ -36,16 +41,20 @@ extension NodeContext {
         where try await runners.hasActiveRunner(in: account) {
             facts.accountsWithRunner.append(account.description)
         }
-        let findings = try await findings(concerning: region)
+        let statusFindings = try await statusReport().findings
+        let unavailableCodes = [NodeFindingCode.nodeUnreachable, .nodeSealed].map(\.rawValue)
+        let nodes = Set(statusFindings.filter { unavailableCodes.contains($0.code) }.map(\.subject))
+        if !nodes.isEmpty { facts.unavailableNodes = Array(nodes.sorted().prefix(RegionFacts.listedMax)) }
+        let findings = try await findings(concerning: region, statusFindings: statusFindings)
         facts.findings = findings.prefix(RegionFacts.listedMax).map { StandbyReport.Item($0, in: store.scope.region) }
         facts.omittedFindingCount = UInt32(clamping: findings.count - facts.findings.count)
         return facts
     }
 
     /// Includes replication faults that are still in their grace period, since a takeover would not wait for it.
-    private func findings(concerning region: String) async throws -> [Finding] {
+    private func findings(concerning region: String, statusFindings: [Finding]) async throws -> [Finding] {
         let replicas = try capability(ReplicasCapability.self)
-        let all = try await replicas.replicationFindings() + statusReport().findings
+        let all = try await replicas.replicationFindings() + statusFindings
         let thirdRegions = Set(try store.replicas.regions().map(\.region.name)).subtracting([region])
         return StatusReport(findings: all).findings.filter { finding in
             guard Self.relevantCodePrefixes.contains(where: finding.code.hasPrefix),

@@ -8,7 +8,9 @@ internal import State
 /// Stores this region's ``RegionFacts`` for each region with which it has a standby rule, so that every node can answer
 /// from its state, and ``ReadinessChannel`` can send them.
 struct ReadinessReporter: LeaderTask {
-    private typealias Scan = (at: ContinuousClock.Instant, record: StandbyRecord, result: RegionFacts.Uncovered)
+    private typealias Scan = (
+        at: ContinuousClock.Instant, record: StandbyRecord, result: RegionFacts.Uncovered, keys: KeyFacts?
+    )
 
     private static let pollInterval = Duration.seconds(3)
     /// Applies while there is no rule, since `standby add` waits for the standby's first report.
@@ -33,9 +35,11 @@ struct ReadinessReporter: LeaderTask {
         record.backfill = nil
         if scan.map({ $0.record != record || .now - $0.at >= Self.scanInterval }) ?? true {
             let result = try await runBlocking { [record] in try store.standby.uncoveredResources(by: record) }
-            scan = (.now, record, result)
+            let keys = try await runBlocking { try KeyFacts(in: store, for: region) }
+            // A few keys are cheap enough to list in every round.
+            scan = (.now, record, result, keys.totalCount > RegionFacts.listedMax ? keys : nil)
         }
-        let json = try await node.regionFacts(for: region, uncovered: scan?.result).encode()
+        let json = try await node.regionFacts(for: region, uncovered: scan?.result, keys: scan?.keys).encode()
         if let row = try store.get(StoredFacts.key(.local, of: region)), row.json == json,
             row.ageSeconds(at: state.now) < StoredFacts.refreshSeconds
         {

@@ -6,12 +6,18 @@ internal import Rotation
 /// `conclave operator resume`. Resumes regions before rotations, since a standby may have the only working password.
 struct OperatorResume: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "resume", abstract: "Make a restored cluster the successor of its lost original.",
+        commandName: "resume", abstract: "Make a restored or reverted cluster the successor of its lost original.",
         discussion: """
             A restored cluster is a copy: it serves clients, but does not replicate, rotate, save backups or notify. This \
             command compares it with its paired regions, shows a plan, and asks once. It takes the secrets, parameters \
             and identities that a region has newer, unless they were changed here since the restore. Final deletions \
             of items are only listed. It then resumes regions, backups, rotations and notifications. Run it again if it was interrupted.
+
+            A cluster that has started from older disks resumes in the same way. Its plan also names a newer backup, \
+            from which nothing is taken. If that plan loses anything, --yes is not enough: pass --accept-data-loss.
+
+            After the clocks have jumped by more than a day, it confirms the new time, and lists the deletions that \
+            are then due. In a script, that needs --accept-data-loss.
 
             With --strict, every warning gives status 1.
 
@@ -22,7 +28,7 @@ struct OperatorResume: AsyncParsableCommand {
               conclave operator resume --data-dir /var/lib/conclave
             """)
 
-    @OptionGroup var confirmation: Confirmation<PlainConsent>
+    @OptionGroup var confirmation: Confirmation<PlanDependentConsent>
     @Flag(help: "Take nothing newer from other regions, as after a restore to an earlier time. They go back to it.")
     var keepRestored = false
     @Flag(
@@ -53,6 +59,11 @@ struct OperatorResume: AsyncParsableCommand {
     func run() async throws {
         let isText = node.format == .text
         let plan = try send(confirming: nil)
+        if once, plan.isReverted == true {
+            throw CommandFailure(
+                "this cluster has started from older disks, which needs a person's decision; "
+                    + "run 'conclave operator resume' without --once")
+        }
         if once, let region = plan.rejectedBy {
             throw CommandFailure(
                 "region \(region) has refused this cluster, since another one serves in its place; "
@@ -65,7 +76,9 @@ struct OperatorResume: AsyncParsableCommand {
             FileHandles.print(JSONText.line(Output(plan: plan, isDone: !plan.hasChanges)))
         }
         guard plan.hasChanges,
-            try confirmation.confirm(typing: "resume", node.format, condition: "If the original is gone for good")
+            try confirmation.confirm(
+                typing: "resume", node.format,
+                condition: plan.condition)
         else { return }
 
         let result = try send(confirming: approvedID?.trimmed ?? plan.plan)
@@ -76,11 +89,19 @@ struct OperatorResume: AsyncParsableCommand {
             FileHandles.print(JSONText.line(Output(plan: result, isDone: result.failure == nil, rotation: report)))
         }
         if let failure = result.failure { throw CommandFailure(failure) }
-        try rotation.warn(result.warnings + (report?.warnings ?? []))
+        var warnings = result.warnings + (report?.warnings ?? [])
+        if plan.clockJump != nil, result.clockJump == nil {
+            warnings.append(
+                "the new time is not confirmed, so deletions still wait; if the clocks are right, pass --accept-data-loss"
+            )
+        }
+        try rotation.warn(warnings)
     }
 
     private func send(confirming plan: String?) throws -> ResumePlan {
-        let request = ResumeRequest(takesNewer: !keepRestored, plan: plan)
+        let request = ResumeRequest(
+            takesNewer: !keepRestored, plan: plan, acceptsLoss: confirmation.acceptsLoss,
+            confirmsClockJump: !once && (plan == nil || confirmation.acceptsLoss))
         return try JSONText.value(ResumePlan.self, from: try node.sendRequest(request))
     }
 }

@@ -16,14 +16,19 @@ extension RegionHandler {
     private static let takeoverCheckTimeout = Duration.seconds(5)
 
     package func resumePlan(takingNewer: Bool = true) async throws -> ResumePlan {
-        try await resumePlan(for: try await heldRegions(), takingNewer ? .takeNewer : .keepRestored)
+        var plan = try await resumePlan(for: try await heldRegions(), takingNewer ? .takeNewer : .keepRestored)
+        plan.clockJump = try ClockJumpPlan(of: localCluster.store, at: localCluster.clock())
+        return plan
     }
 
     /// - Parameter approvedID: The ID of the plan that the operator approved; nil accepts the current plan.
     /// - Returns: The plan that was executed.
     @discardableResult
     package func resume(takingNewer: Bool = true, plan approvedID: String? = nil) async throws -> ResumePlan {
-        let plan = try await resumePlan(takingNewer: takingNewer)
+        try await resume(resumePlan(takingNewer: takingNewer), takingNewer: takingNewer, approvedID: approvedID)
+    }
+
+    func resume(_ plan: ResumePlan, takingNewer: Bool, approvedID: String?) async throws -> ResumePlan {
         guard approvedID == nil || approvedID == plan.id else {
             throw CommandFailure(
                 "the plan has changed meanwhile, and nothing was done; run the command again to read it")
@@ -40,6 +45,7 @@ extension RegionHandler {
             try await setPaused(false, region)
             return nil
         }
+        try requireAcceptedRevert()
         let plan = try await resumePlan(for: [region], .leaveOrphans)
         if let lost = plan.regions.first?.lost, let example = lost.first {
             throw CommandFailure(
@@ -59,6 +65,14 @@ extension RegionHandler {
         try await setPaused(true, region)
     }
 
+    /// Keeps the commands that show no plan from resuming a reverted cluster.
+    func requireAcceptedRevert() throws {
+        guard try localCluster.store.revert()?.isAccepted == false else { return }
+        throw CommandFailure(
+            "nothing was changed, because this cluster has started from older disks; run 'conclave operator resume', "
+                + "which lists what it lacks")
+    }
+
     /// Records the operator's word that the original is gone. Resumes nothing.
     ///
     /// - Throws: ``CommandFailure`` if a region refuses the succession.
@@ -66,7 +80,7 @@ extension RegionHandler {
         let store = localCluster.store
         let regions = try await heldRegions()
         let isActive = try store.timeline().isActive
-        guard try !isActive || !regions.isEmpty || store.areRotationsPaused() else { return }
+        guard try !isActive || !regions.isEmpty || !store.permissions().rotate.isAllowed else { return }
         // Stores the holds first, since only a cluster that is not the successor yet implies them.
         if !isActive, try store.level() >= .v0_11 {
             for region in regions { try await propose(.hold(region: region, .awaitingOperator(problem: nil))) }
@@ -83,7 +97,8 @@ extension RegionHandler {
     private func resumePlan(for regions: [String], _ policy: ResumeHold.Policy) async throws -> ResumePlan {
         let store = localCluster.store
         var plan = ResumePlan(
-            isCopy: try !store.timeline().isActive, regions: [], resumesRotations: try store.areRotationsPaused())
+            isCopy: try !store.timeline().isActive, regions: [],
+            resumesRotations: try !store.permissions().rotate.isAllowed)
         plan.rejectedBy = try store.timeline().rejectedBy
         for region in regions {
             switch try await compare(with: region, policy) {
@@ -179,7 +194,7 @@ extension RegionHandler {
     }
 
     /// Returns false after the timeout.
-    private func wait(for timeout: Duration, until condition: () throws -> Bool) async throws -> Bool {
+    func wait(for timeout: Duration, until condition: () throws -> Bool) async throws -> Bool {
         let deadline = localCluster.runtime.now + timeout
         while try !condition() {
             guard localCluster.runtime.now < deadline else { return false }

@@ -32,34 +32,95 @@ package struct ResumePlan: Codable, Sendable {
     /// The options of the backup schedule that the restore has dropped.
     var backupSchedule: String?
     var resumesRotations: Bool
+    /// This and the next four are nil unless the cluster has a `RevertRecord`.
+    var isReverted: Bool?
+    /// Without the changes that a region supplies.
+    var newerBackup: NewerBackupReport?
+    /// Whether a standby follows KMS keys whose lost changes nothing can list.
+    var hasUncomparedKeys: Bool?
+    /// Whether the backup may be newer, but has not been read since the revert.
+    var hasUncomparedBackup: Bool?
+    /// See `RevertRecord.isContested`.
+    var isContested: Bool?
+    var clockJump: ClockJumpPlan?
     /// The regions that are still paused after the plan was carried out; nil before.
     package var heldRegions: [String]?
 
-    var hasChanges: Bool { isCopy || !regions.isEmpty || backupSchedule != nil || resumesRotations }
+    var hasChanges: Bool { resumesCluster || clockJump != nil }
+    private var resumesCluster: Bool { isCopy || !regions.isEmpty || backupSchedule != nil || resumesRotations }
+
+    /// Whether `--yes` is not enough. Unlike a restore, a revert has shown the operator no loss yet.
+    var needsConsentToLoss: Bool {
+        guard isReverted == true else { return false }
+        return hasUncomparedKeys == true || hasUncomparedBackup == true || isContested == true
+            || newerBackup?.losesChanges == true
+            || regions.contains { !$0.lost.isEmpty || $0.state != .compared }
+    }
+
+    /// What the operator vouches for.
+    var condition: String {
+        guard resumesCluster else { return "If the clocks are right" }
+        return "If the original is gone for good" + (clockJump == nil ? "" : " and the clocks are right")
+    }
 
     /// Covers all that the plan takes and loses.
     package var id: String {
-        var bytes: [UInt8] = []
+        var bytes = clockJump?.fingerprint ?? []
         for region in regions where !(region.taken + region.lost).isEmpty || region.state == .olderRelease {
             bytes.write(region.region)
             bytes.write(region.taken.digest)
             bytes.write(region.lost.digest)
+        }
+        if let isReverted {
+            bytes.write(isReverted)
+            // Consent to a plan that loses nothing must not cover a region or backup that has since stopped answering.
+            bytes.write(needsConsentToLoss)
+        }
+        if let newerBackup {
+            bytes.write(newerBackup.lost.digest)
+            bytes.write(newerBackup.problem == nil)
         }
         return RegionHandler.id(ofPlan: SHA256.hash(bytes.span.bytes))
     }
 
     var text: String {
         guard hasChanges else { return "No restore has paused anything in this cluster. There is nothing to resume.\n" }
-        var text = ""
+        var text = clockJump?.text ?? ""
+        if isReverted == true {
+            text += "This cluster has started from older disks. "
+            if let time = newerBackup?.laterWriteAt {
+                text += "The original wrote to the backup at \(time), after that start, and is probably running. "
+                text += "Do not go on: stop this clone instead.\n"
+            } else {
+                text += "If its machines were reverted, the original is gone. If they are clones, it may still run.\n"
+            }
+            if isContested == true { text += "Another cluster with this identity was seen running.\n" }
+            text += "If this is the original, and a clone ran while it was down or cut off, the newer changes are "
+            text += "the clone's: stop it, discard them with --keep-restored, and do not restore its backup.\n"
+            if regions.contains(where: { $0.state == .unreachable }) {
+                text += "The values and revocations of a region that does not answer stay missing here.\n"
+            }
+        }
         if isCopy {
             text += "This cluster will take the place of the original. Go on only if that is gone for good: "
             text += "otherwise both change the same passwords.\n"
             if !regions.isEmpty { text += "A region that still reaches the original will refuse this.\n" }
         }
         if let rejectedBy { text += "Region \(rejectedBy) last reported another cluster in this place.\n" }
-        text += regions.map(\.text).joined()
+        text += regions.map { $0.text(isReverted: isReverted == true) }.joined() + (newerBackup?.text ?? "")
+        if hasUncomparedBackup == true {
+            text += "The backup has not been compared yet, and may have values and revocations that this cluster "
+            text += "lacks. Make sure that the leader can read it, and run this command again.\n"
+        }
+        if hasUncomparedKeys == true {
+            text += "KMS keys are not compared. If one was disabled or restricted in the lost period, repeat that "
+            text += "first: otherwise the standby serves its secrets again.\n"
+        }
         if let backupSchedule { text += "Backups will resume, with the schedule \(backupSchedule).\n" }
-        if resumesRotations { text += "Rotations, functions, scheduled deletions and notifications will resume.\n" }
+        if resumesRotations {
+            let last = isReverted == true ? "the pruning of backups" : "notifications"
+            text += "Rotations, functions, scheduled deletions and \(last) will resume.\n"
+        }
         return text
     }
 
@@ -68,13 +129,14 @@ package struct ResumePlan: Codable, Sendable {
         for region in regions where heldRegions?.contains(region.region) != true {
             text += "Region \(region.region) is resumed. Changes taken from it: \(region.taken.count).\n"
         }
+        if clockJump != nil { text += "The new time is confirmed.\n" }
         return text + (backupSchedule == nil ? "" : "Backups are resumed.\n")
     }
 
     /// What is left for the operator to do, as clauses.
     var warnings: [String] {
         linkWarnings + regions.compactMap(\.takeoverWarning) + regions.compactMap(\.wideningWarning)
-            + regions.compactMap(\.revocationWarning)
+            + regions.compactMap(\.revocationWarning) + (newerBackup?.warnings ?? [])
     }
 
     /// One clause for each region that was not compared, or that the leader will resume later.
@@ -100,8 +162,43 @@ package struct ResumePlan: Codable, Sendable {
     }
 }
 
-extension ResumePlan.PausedRegion {
+extension NewerBackupReport {
+    fileprivate var losesChanges: Bool { problem != nil || !lost.isEmpty }
+
     fileprivate var text: String {
+        guard losesChanges else { return "The backup series \(series) has nothing else that this cluster lacks.\n" }
+        var text = "The backup series \(series) is newer than this cluster"
+        text += problem.map { ", and cannot be compared fully: \($0)" } ?? ""
+        text += ". Its values and revocations are NOT taken.\n" + lost.text(itemsMax: .max)
+        if lost.contains(where: { $0.effects.contains(.accessKeyRevived) }) {
+            text += "\nThis cluster accepts the revoked access keys NOW, also before a resume. Revoke them here.\n"
+        }
+        guard laterWriteAt == nil else {
+            return text + "\nThe original has these changes. Only if it has been lost since, stop this cluster and "
+                + "restore that series:\n  \(restoreCommand)\n" + changedHereText
+        }
+        text += "\nTo recover these changes, do not go on. Stop this cluster, and restore that series:\n"
+        text += "  \(restoreCommand)\n" + changedHereText
+        guard lost.contains(where: { $0.effects.contains(.valueLost) }) else { return text }
+        return text + "To keep this cluster, copy single values from the snapshot in that command:\n"
+            + "  conclave operator snapshot restore-secret NAME --from SNAPSHOT --at latest --as NEW_NAME "
+            + "--data-dir DIRECTORY\n"
+    }
+
+    private var changedHereText: String {
+        guard !changedHere.isEmpty else { return "" }
+        return "The restored cluster would lack these changes, made here since the revert:\n"
+            + changedHere.map { "  \($0.text)\n" }.joined()
+    }
+
+    fileprivate var warnings: [String] {
+        losesChanges
+            ? ["this cluster lacks changes of the backup series \(series); repeat the revocations among them"] : []
+    }
+}
+
+extension ResumePlan.PausedRegion {
+    fileprivate func text(isReverted: Bool) -> String {
         switch state {
         case .unreachable:
             "Region \(region) does not answer this cluster. It stays paused until a comparison shows that it has nothing newer.\n"
@@ -110,7 +207,8 @@ extension ResumePlan.PausedRegion {
                 + "accounts will go back to the restored time: newer values and revocations may be lost.\n"
         case .compared:
             "Region \(region) will be resumed.\(losesNothing ? " Nothing is lost." : "")\n"
-                + takenText + lostText + notes.text(itemsMax: .max) + (takeoverWarning.map { "Note: \($0).\n" } ?? "")
+                + takenText + lostText(isReverted: isReverted) + notes.text(itemsMax: .max)
+                + (takeoverWarning.map { "Note: \($0).\n" } ?? "")
         }
     }
 
@@ -132,7 +230,7 @@ extension ResumePlan.PausedRegion {
     fileprivate var wideningWarning: String? {
         let count = lost.count { $0.effects.contains(.accessMayWiden) || $0.effects.contains(.deletionReverted) }
         guard count > 0 else { return nil }
-        return "changes of region \(region) that were reverted, and may have narrowed access: \(count); "
+        return "changes of region \(region) that were reverted, which may give somebody access back: \(count); "
             + "repeat the revocations that the plan lists"
     }
 
@@ -144,13 +242,15 @@ extension ResumePlan.PausedRegion {
             + (createsSecrets ? "A created secret gets the default KMS key if its replica has that.\n" : "")
     }
 
-    private var lostText: String {
+    private func lostText(isReverted: Bool) -> String {
         guard !lost.isEmpty else { return "" }
-        return "These changes of \(region) are NOT taken. Its values stay recoverable there.\n"
+        let alternative = isReverted ? "" : ", or restore again and resume before anything is written"
+        return "These changes of \(region) are NOT taken. Its values stay there as versions: read one by its id, with "
+            + "'aws secretsmanager get-secret-value --version-id'.\n"
             + lost.text(itemsMax: .max) + """
-                'deleted' means that only this cluster has it. Final deletions are never taken. Nor is an item that was also \
-                changed here, or any identity of an account whose identities were. Repeat those changes here, or restore \
-                again and resume before anything is written.
+                'deleted' means that only this cluster has it: keep it if it was created here. \
+                Final deletions are never taken. Nor is an item that was also \
+                changed here, or any identity of an account whose identities were. Repeat those changes here\(alternative).
 
                 """
     }

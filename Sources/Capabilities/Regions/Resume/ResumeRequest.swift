@@ -10,6 +10,10 @@ struct ResumeRequest: AdminRequest {
     var takesNewer: Bool
     /// The ID of the plan that the operator has confirmed; nil for a dry run.
     var plan: String?
+    /// Nil from a command of release 0.11.0, which does not show all that a reverted cluster loses.
+    var acceptsLoss: Bool?
+    /// False for an unattended job, and nil from a release that does not show a jump of the clocks in its plan.
+    var confirmsClockJump: Bool?
 
     static var jsonWrapperKey: String? { "resume" }
     /// Allows for large regions. The node itself gives up on one that makes no progress.
@@ -24,13 +28,23 @@ struct ResumeRequest: AdminRequest {
     func answer(on node: NodeContext, by handler: RegionHandler?) async throws -> AdminHandler.Response {
         guard let handler else { throw CommandFailure.notServingYet }
         let backups = try node.capability((any BackupResumer).self)
-        var result =
-            plan == nil
-            ? try await handler.resumePlan(takingNewer: takesNewer)
-            : try await handler.resume(takingNewer: takesNewer, plan: plan)
+        var result = try await handler.resumePlan(takingNewer: takesNewer)
+        let revert = try await RevertResumer(on: node, by: handler)
+        try await revert?.extend(&result)
+        if plan != nil {
+            guard acceptsLoss == true || !result.needsConsentToLoss else {
+                throw CommandFailure(
+                    "nothing was changed, because the plan loses changes; to go without them, pass --accept-data-loss"
+                        + (acceptsLoss == nil ? " to the command of this node's release" : ""))
+            }
+            result = try await handler.resume(result, takingNewer: takesNewer, approvedID: plan)
+            if result.failure == nil { try await revert?.accept(result) }
+        }
         result.plan = result.id
+        if confirmsClockJump != true { result.clockJump = nil }
         result.backupSchedule = try backups.droppedSchedule(on: node)
         if plan != nil {
+            try await result.clockJump?.confirm(on: node)
             try await backups.resumeSchedule(on: node)
             try await handler.waitForTakeoverChecks(after: result)
         }
@@ -41,6 +55,7 @@ struct ResumeRequest: AdminRequest {
 extension ReplicasCapability: SuccessionDeclarer {
     package func declareSuccession() async throws {
         guard let handler = listener.handler else { throw CommandFailure.notServingYet }
+        try handler.requireAcceptedRevert()
         try await handler.declareSuccession()
     }
 }

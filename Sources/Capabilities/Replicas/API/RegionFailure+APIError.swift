@@ -9,7 +9,7 @@ extension RegionFailure: APIRefusal {
         case .isReplica:
             APIError(
                 .invalidParameter,
-                "Operation not permitted on a replica secret. Call must be made in primary secret's region.")
+                "\(APIError.replicaWritePrefix) secret. Call must be made in primary secret's region.")
         case .notReplica: APIError(.invalidParameter, "Operation not permitted on a primary/standalone secret.")
         case .isPrimary:
             APIError(

@@ -103,6 +103,7 @@ enum RemoveRegionsFromReplication: SecretOperation {
 /// StopReplicationToReplica (behaviour 3.15). It is called in the replica's region or account.
 enum StopReplicationToReplica: SecretOperation {
     static let name = "StopReplicationToReplica"
+    static let worksOnOutdatedData = true
 
     struct Output: OutputStructure {
         let arn: String

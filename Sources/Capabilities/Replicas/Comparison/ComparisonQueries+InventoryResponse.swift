@@ -91,7 +91,7 @@ extension ComparisonQueries {
         -> Bool
     {
         guard let home = try store.sharedAccounts.home(in: txn), home.includes(region) else { return false }
-        return try home.region != region || home.isSuperseded
+        return try home.region != region || home.isTakenOver
             || store.sharedAccounts.syncState(of: account, in: txn) == .follows
     }
 

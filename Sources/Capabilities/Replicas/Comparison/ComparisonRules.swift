@@ -34,6 +34,7 @@ extension ComparisonRule {
         .exempt(SessionKeys.self, because: "a restore makes a new session key"),
         .exempt(RestorePause.self, because: "a restore sets it"),
         .exempt(RestorePauseEnd.self, because: "resuming sets it"),
+        .exempt(RevertRecord.self, because: "a restore drops it"),
         .exempt(TimelineRow.self, because: "a restore starts a new timeline"),
         .exempt("nodes", because: "a restore removes all nodes"),
         .exempt("joinTokens", because: "a restore revokes unused tokens"),

@@ -1,5 +1,6 @@
 package import ByteCodec
 internal import KMS
+internal import Keyring
 internal import LMDB
 package import State
 
@@ -51,7 +52,40 @@ extension ComparisonQueries {
         try store.environment.read { txn in try checkpoint(direction, of: region, in: txn) }
     }
 
-    /// Returns the first entry of a comparison after a rollback. It is a loss if the region follows KMS keys of this
+    /// Whether the region has received a checkpoint that this cluster has forgotten. A cluster on another timeline has
+    /// been compared by its resume.
+    package func isAhead(_ received: DeliveryCheckpoint, of region: String) throws -> Bool {
+        try received.number > checkpoint(.sent, of: region).number && received.timeline == store.timeline().id
+    }
+
+    /// Returns the log index of the last checkpoint or settled delivery, or 0. A cluster that is behind writes neither,
+    /// so this entry is from before its revert.
+    package func lastDeliveryIndex(to region: String) throws -> UInt64 {
+        let key = DeliveryCheckpoint.key(.sent, of: region).bytes
+        return try store.environment.read { txn in
+            guard let row = try store.tables.regions.raw.get(key.span.bytes, in: txn) else { return 0 }
+            return store.keyring.recordRevision(row) ?? 0
+        }
+    }
+
+    /// Whether each active region has passed this cluster's counter since the entry at `startIndex`.
+    package func revertStatus(since startIndex: UInt64) throws -> RevertChecks.Status {
+        var status = RevertChecks.Status.passed
+        for region in try store.replicas.regions().map(\.region.name)
+        where try store.replicas.deliveryPermission(to: region, isAhead: false).isAllowed {
+            if try hasRollbackNotice(from: region) { return .behind }
+            let index = try lastDeliveryIndex(to: region)
+            if index > 0, index <= startIndex { status = .unanswered }
+        }
+        return status
+    }
+
+    /// Whether the last verification has found a revert below ``FeatureLevel/v0_12``.
+    package func hasRollbackNotice(from region: String) throws -> Bool {
+        try firstUnrepairedDifferences(from: region).first?.effects.contains(.clusterRolledBack) == true
+    }
+
+    /// Returns the difference that stands for a revert itself. It is a loss if the region follows KMS keys of this
     /// one, since no comparison covers their policies and states.
     package func rollbackNotice(for region: String) throws -> Difference {
         var hasKeys = false
@@ -80,6 +114,13 @@ extension ComparisonQueries {
 }
 
 extension Transition {
+    /// Rewrites the sent checkpoint, whose revision is ``ComparisonQueries/lastDeliveryIndex(to:)``.
+    mutating func recordDelivery(to region: String, in txn: inout WriteTransaction) throws {
+        let key = DeliveryCheckpoint.key(.sent, of: region)
+        guard mutation.level >= .v0_12, let checkpoint = try store.get(key, in: txn) else { return }
+        try put(checkpoint, at: key, in: &txn)
+    }
+
     /// Ignores a late checkpoint, which would make the next session suspect a rollback, or miss one.
     mutating func save(
         _ checkpoint: DeliveryCheckpoint, _ direction: DeliveryCheckpoint.Direction, of region: String,

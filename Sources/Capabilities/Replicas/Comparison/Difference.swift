@@ -47,7 +47,7 @@ package struct Difference: Codable, Equatable, Sendable {
             case .valueLost: "Values that stop being current"
             case .passwordRotated: "Secrets whose password a rotation changed"
             case .deletionReverted: "Deletions that are reverted"
-            case .accessMayWiden: "Reverted changes that may have narrowed access"
+            case .accessMayWiden: "Reverted changes that may give somebody access back"
             case .accessKeyRevived: "Access keys that work again"
             case .accessKeyStaysRevoked: "Access keys that stay revoked"
             case .accessKeyLost: "Access keys that no longer work"
@@ -104,16 +104,19 @@ package struct Difference: Codable, Equatable, Sendable {
     /// Whether discarding the change needs the operator's consent.
     package var isLoss: Bool { !effects.allSatisfy(Effect.notes.contains) }
 
+    /// Equal for all differences about the same thing.
+    package var subject: [String] { [type, name] }
+
     package var isOrphan: Bool { effects == [.replicaOrphaned] }
 
     package var text: String {
-        let subject = "\(type.replacing("-", with: " ")) \(name)" + (owner.map { " of \($0)" } ?? "")
+        let title = "\(type.replacing("-", with: " ")) \(name)" + (owner.map { " of \($0)" } ?? "")
         var details = attributes ?? []
         if let versions, let newest = versions.last {
             details.append("version \(newest)" + (versions.count > 1 ? " and \(versions.count - 1) more" : ""))
         }
         let suffix = details.isEmpty ? "" : " (\(details.joined(separator: ", ")))"
-        return "\(subject): \(change.rawValue)\(suffix)".asOneLine
+        return "\(title): \(change.rawValue)\(suffix)".asOneLine
     }
 }
 

@@ -53,6 +53,7 @@ struct Inventory {
     /// The rows that one page reads, shared or not. It bounds a comparison's memory and its read transactions.
     static let pageRowCountMax = 1_000
     static let accessKeyIDBytesMax = 128
+    static let keyAttribute = "KMS key"
 
     private let store: StateStore
     private let peer: String
@@ -117,7 +118,9 @@ struct Inventory {
             if purpose == .rejoin { summary.attributes["rotation"] = nil }
             // Between running regions, the standby's key findings report this.
             if purpose != .verification {
-                summary.attributes["KMS key"] = try keyName(of: record, replication, in: txn).map { Array($0.utf8) }
+                summary.attributes[Self.keyAttribute] = try keyName(of: record, replication, in: txn).map {
+                    Array($0.utf8)
+                }
             }
             return (row(of: record.localResource.id, summary, replication), (record.number, replication))
         case .parameters:
@@ -137,9 +140,9 @@ struct Inventory {
     /// Returns nil unless one of the two regions is the account's home, and the other follows it or is about to.
     func home(of account: AccountID, in txn: borrowing ReadTransaction) throws -> String? {
         guard let home = try store.sharedAccounts.home(in: txn) else { return nil }
-        if purpose != .rejoin, home.isSuperseded { return nil }
+        if purpose != .rejoin, home.isTakenOver { return nil }
         if home.region == peer {
-            return try home.isSuperseded || store.sharedAccounts.syncState(of: account, in: txn) == .follows
+            return try home.isTakenOver || store.sharedAccounts.syncState(of: account, in: txn) == .follows
                 ? peer : nil
         }
         guard home.region == store.scope.region, home.sharedWithRegions.contains(peer) else { return nil }
@@ -152,7 +155,7 @@ struct Inventory {
     {
         let replica = replication.replicas.first { $0.region == peer }
         guard replication.primaryRegion == peer || replica != nil else { return .unshared }
-        // A resume overwrites no superseded primary. The plan of its rejoin names what that loses.
+        // A resume overwrites no former primary. The plan of its rejoin names what that loses.
         if purpose == .resume, replication.successor != nil { return .unshared }
         var entry = InventoryEntry(
             summary: summary, account: resource.account, primary: replication.primaryRegion ?? store.scope.region,
@@ -163,6 +166,16 @@ struct Inventory {
             entry.position = origin.position
         }
         return .shared(entry)
+    }
+
+    /// Whether the resource is a secret with a rule's replica in `peer`, and its KMS key is not enabled.
+    mutating func hasUnusableKey(
+        _ resource: ReplicatedResource?, _ replication: SecretReplication?, in txn: borrowing ReadTransaction
+    ) throws -> Bool {
+        guard replication?.replicas.first(where: { $0.region == peer })?.isRuleReplica == true,
+            case .secret(let key, _)? = resource, let record = try store.secrets.record(key, in: txn)
+        else { return false }
+        return try standbyKeys.key(of: record, in: txn).refusal == .primaryKeyUnusable
     }
 
     /// Returns the name of the key that the secret's replica has, or that a delivery would give it.

@@ -14,7 +14,7 @@ package struct RegionComparison: Sendable {
     package var isAfterRollback = false
     package private(set) var pageCount: UInt64 = 0
     package private(set) var isFinished = false
-    /// The numbers of this region's differing primaries, by ARN. Filled in for a verification, or after a rollback.
+    /// The numbers of this region's differing primaries, by ARN. Filled in for a verification.
     package private(set) var resourceNumbers: [String: UInt64] = [:]
 
     private let store: StateStore
@@ -90,7 +90,12 @@ package struct RegionComparison: Sendable {
             var queuedRemovals: Set<String>?
             for remote in response.rows {
                 let (row, role) = try inventory.row(at: remote.key, withHistory: true, in: txn)
-                let local = row.entry?.withDigestedAttributes(key: digestKey)
+                var local = row.entry?.withDigestedAttributes(key: digestKey)
+                // An unusable key has no name in the other region, so the two names say nothing.
+                if purpose == .resume, try inventory.hasUnusableKey(local?.resource, role?.replication, in: txn) {
+                    local?.summary.attributes[Inventory.keyAttribute] =
+                        remote.row.entry?.summary.attributes[Inventory.keyAttribute]
+                }
                 let isForeign = remote.isOtherItem && remote.row.entry?.primary != primary
                 guard let subject = isForeign ? local : remote.row.entry ?? local else { continue }
                 guard let resource = subject.resource else {
@@ -116,7 +121,7 @@ package struct RegionComparison: Sendable {
                     (difference.attributes, difference.versions, difference.effects) = ([name], nil, [.kmsKeyMissing])
                     rowDifferences.append(difference)
                 }
-                if purpose == .verification || isAfterRollback, local != nil { resourceNumbers[arn] = role?.number }
+                if purpose == .verification, local != nil { resourceNumbers[arn] = role?.number }
             }
         }
         pageCount += 1
@@ -191,7 +196,10 @@ package struct RegionComparison: Sendable {
         }
         guard let remote = item.remote.entry else { return mayHaveArrived ? difference : nil }
         difference.position = remote.position
-        let isAncestor = !isAfterRollback && remote.position.map(timeline.includes) == true
+        // A clone that has delivered used the same positions for other values.
+        let isAmbiguous =
+            try isAfterRollback || difference.versions != nil && item.local != nil && store.revert(in: txn) != nil
+        let isAncestor = !isAmbiguous && remote.position.map(timeline.includes) == true
         if item.isRemovalQueued {
             // This region's own deletion is no reason to take the item back.
             (difference.change, difference.attributes, difference.effects) = (.changed, ["deletion"], [.valueLost])
@@ -247,7 +255,7 @@ package struct RegionComparison: Sendable {
                 return
             }
         case .rejoin:
-            if try store.sharedAccounts.home(in: txn)?.isSuperseded != true { return }
+            if try store.sharedAccounts.home(in: txn)?.isTakenOver != true { return }
         }
         let (kept, discarded) = purpose == .rejoin ? (remote.row.entry, local) : (local, remote.row.entry)
         if request.section == .rootKeys {
@@ -326,7 +334,7 @@ package struct RegionComparison: Sendable {
             + all.filter { $0.change == .deleted && $0.effects == [.accessKeyRevived] }.compactMap(\.account)
         // A former home's revocations reach the new one before the rejoin, so they no longer differ.
         let rejoiningAccounts =
-            try purpose == .rejoin && store.sharedAccounts.home()?.isSuperseded == true
+            try purpose == .rejoin && store.sharedAccounts.home()?.isTakenOver == true
             ? store.sharedAccounts.syncStates().map(\.account) : []
         for account in Set(differences.compactMap(\.account) + rejoiningAccounts).subtracting(accountsWithKey).sorted()
         {

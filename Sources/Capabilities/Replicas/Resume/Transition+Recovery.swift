@@ -58,7 +58,7 @@ extension Transition {
         try setVersions(of: &record, to: content.versions, under: keyID, keeping: nextValueNumber, in: &txn)
         _ = try setPolicy(content.policy, of: record.number, in: &txn)
         try recoverRotation(content.rotation, of: &record, in: &txn)
-        record.touch(at: mutation.at)
+        record.touch(by: mutation)
         try save(&record, replacing: restored.map { SecretSortKeys($0) }, in: &txn)
         return .done
     }

@@ -51,6 +51,8 @@ extension Transition {
         let held = HeldResource(
             region: claim.origin.region, promotionEpoch: claim.origin.promotionEpoch, resource: resource)
         try put(held, at: held.key, in: &txn)
+        try expectClaims(from: held.region, in: &txn)
+        store.servingCache.invalidate(at: index)
     }
 
     /// Asks the region for the held resources.

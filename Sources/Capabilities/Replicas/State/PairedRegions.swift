@@ -14,6 +14,9 @@ struct PairedRegions: PairedClusterRegistry {
             try transition.markSharedAccountPending(in: &txn)
             try transition.recordRootKeyChange(in: &txn)
         case .refounded(let isRestored): try transition.resetRegionHistories(isRestored: isRestored, in: &txn)
+        case .reverted:
+            try transition.resetRegionHistories(isRestored: true, in: &txn)
+            try transition.moveAccountVersionsPastFork(in: &txn)
         case .restored: break
         case .unusedTokensRevoked:
             for token in try transition.store.rows(RegionTokenRecord.all, in: txn) where token.clusterID == nil {
@@ -62,6 +65,27 @@ struct PairedRegions: PairedClusterRegistry {
     func homeCluster(of account: AccountID, in store: StateStore) throws -> String? {
         let accounts = store.sharedAccounts
         return try accounts.syncStates().contains { $0 == (account, .follows) } ? accounts.home()?.region : nil
+    }
+
+    func failoverCAs(in store: StateStore) throws -> [(name: String, pem: String)] {
+        guard let home = try store.sharedAccounts.home() else { return [] }
+        return try store.standby.peers().filter(home.includes).compactMap { name in
+            try store.replicas.region(name).map { (name, $0.region.caPEM) }
+        }
+    }
+
+    func standbysThatTookOver(in store: StateStore) throws -> [String] { try store.standby.standbysThatTookOver() }
+
+    func hasLost(_ items: [ItemSelector], to standby: String, in store: StateStore) throws -> Bool {
+        try store.standby.hasLost(items, to: standby)
+    }
+
+    func failoverRegions(sharing account: AccountID?, in store: StateStore) throws -> [FailoverRegion] {
+        try store.standby.failoverRegions(sharing: account)
+    }
+
+    func failoverCoverage(of item: ItemSelector, for region: String, in store: StateStore) throws -> FailoverCoverage {
+        try store.standby.failoverCoverage(of: item, for: region)
     }
 
     func lag(of name: String, in store: StateStore, at now: Timestamp) throws -> (changeCount: Int, seconds: Double) {

@@ -129,7 +129,7 @@ extension ReplicaQueries {
     private func rejoiningAccounts(_ region: String, in txn: borrowing some Transaction & ~Copyable) throws
         -> [AccountID]
     {
-        guard let home = try store.sharedAccounts.home(in: txn), home.region == region, home.isSuperseded else {
+        guard let home = try store.sharedAccounts.home(in: txn), home.region == region, home.isTakenOver else {
             return []
         }
         return try store.sharedAccounts.syncStates(in: txn).filter { $0.syncState == .contested }.map(\.account)

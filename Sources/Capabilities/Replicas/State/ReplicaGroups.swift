@@ -6,7 +6,9 @@ package import State
 /// Indexes the replicated secrets that need an operator's attention. Entries have no meaningful timestamp.
 package enum ReplicationGroup: RowGroup {
     /// The region has taken over the secret, and the local secret has not rejoined yet.
-    case superseded(by: String, ReplicatedResource.Kind)
+    case takenOver(by: String, ReplicatedResource.Kind)
+    /// A former primary has rejoined the region, and still has its old contents.
+    case rejoining(String)
     /// A switch-over has demoted the primary, and the region has not delivered it since.
     case demoted(to: String, epoch: UInt32)
     /// The region had the primary, and has not rejoined this region yet.
@@ -28,12 +30,15 @@ package enum ReplicationGroup: RowGroup {
         throws -> [Self: Timestamp]
     {
         let row = try store.decode(ReplicationRow.self, stored: value, at: key.span.bytes)
-        var groups: [Self] = row.replication.successor.map { [.superseded(by: $0.region, row.resource.kind)] } ?? []
+        var groups: [Self] = row.replication.successor.map { [.takenOver(by: $0.region, row.resource.kind)] } ?? []
         if case .replica(let origin) = row.replication, origin.isOrphaned {
             groups.append(.orphaned(row.resource.account))
         }
         if case .replica(let origin) = row.replication, origin.isDemoted {
             groups.append(.demoted(to: origin.region, epoch: origin.promotionEpoch))
+        }
+        if row.replication.hasJustRejoined, let origin = row.replication.origin, !origin.isOrphaned {
+            groups.append(.rejoining(origin.region))
         }
         for replica in row.replication.replicas {
             guard case .failed(let result) = replica.status else { continue }
@@ -101,14 +106,14 @@ extension ReplicaQueries {
     package func takenOverCountByRegion() throws -> [String: [ReplicatedResource.Kind: Int]] {
         var counts = try store.withIndex(ReplicationGroup.self) { index, _ in
             index.entries.reduce(into: [String: [ReplicatedResource.Kind: Int]]()) { counts, group in
-                if case .superseded(let region, let kind) = group.key {
+                if case .takenOver(let region, let kind) = group.key {
                     counts[region, default: [:]][kind] = group.value.count
                 }
             }
         }
         counts.merge(try heldResourceCounts()) { $0.merging($1, uniquingKeysWith: +) }
         // Lists a region that took over the accounts even if it took over no secrets.
-        if let home = try store.sharedAccounts.home(), home.isSuperseded {
+        if let home = try store.sharedAccounts.home(), home.isTakenOver {
             counts[home.region] = counts[home.region] ?? [:]
         }
         return counts

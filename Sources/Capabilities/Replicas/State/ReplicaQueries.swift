@@ -42,7 +42,7 @@ package struct ReplicaQueries: Sendable {
     ) throws -> [PendingDelivery] {
         try store.environment.read { txn in
             // Read the pause flag in the same transaction as the changes, so that no change made after a pause is sent.
-            guard try self.region(region, in: txn)?.isPaused != true else { return [] }
+            guard try deliveryPermission(to: region, in: txn).isAllowed else { return [] }
             var deliveries: [PendingDelivery] = []
             var byteCount: Int = 0
             var buffer: [UInt8] = []

@@ -24,6 +24,7 @@ package struct ReplicasSecretObserver: SecretObserver {
     package func checkCreation(of record: SecretRecord, in transition: Transition, _ txn: borrowing WriteTransaction)
         throws
     {
+        try transition.checkNameNotTakenOver(record.localResource.id, in: txn)
         try transition.checkCreatable(record.localResource.id, in: txn)
     }
 

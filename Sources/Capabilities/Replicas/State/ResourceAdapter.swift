@@ -49,7 +49,7 @@ struct SecretAdapter: ResourceAdapter {
         guard let key = resource.id.secret?.key, var record = try transition.find(key, in: txn) else { return }
         let originalSortKeys = SecretSortKeys(record)
         record.areValuesWithheld = false
-        record.touch(at: transition.mutation.at)
+        record.touch(by: transition.mutation)
         try transition.stopRotation(of: record, in: &txn)
         try transition.save(&record, replacing: originalSortKeys, in: &txn)
     }

@@ -15,7 +15,7 @@ package enum SecretReplication: Equatable, Sendable {
     /// operator decides.
     ///
     /// - `promotionEpoch`: The epoch of that promotion, or a lower one until the region that took over reports it.
-    case superseded(by: Replica, promotion: UInt32)
+    case takenOver(by: Replica, promotion: UInt32)
 
     /// The primary's record of one replica.
     package struct Replica: Equatable, Sendable {
@@ -132,7 +132,7 @@ package enum SecretReplication: Equatable, Sendable {
         switch self {
         case .primary(_, let former): former?.promotionEpoch ?? 0
         case .replica(let origin): origin.promotionEpoch
-        case .superseded(_, let promotion): promotion
+        case .takenOver(_, let promotion): promotion
         }
     }
 
@@ -141,7 +141,7 @@ package enum SecretReplication: Equatable, Sendable {
         switch self {
         case .primary: nil
         case .replica(let origin): origin.region
-        case .superseded(let replica, _): replica.region
+        case .takenOver(let replica, _): replica.region
         }
     }
 
@@ -162,7 +162,7 @@ package enum SecretReplication: Equatable, Sendable {
 
     /// The replica that has taken over from a former primary.
     package var successor: Replica? {
-        guard case .superseded(let replica, _) = self else { return nil }
+        guard case .takenOver(let replica, _) = self else { return nil }
         return replica
     }
 
@@ -198,6 +198,7 @@ package enum DeliveryResult: UInt8, Error {
     /// replica.
     case detached = 6
     /// The region had the primary, and its operator has not run `rejoin` yet.
+    /// The name is fixed by audit records; the cluster itself is not superseded.
     case superseded = 7
     /// The region has taken over: its secret is the primary now.
     case takenOver = 8
@@ -262,7 +263,7 @@ extension SecretReplication {
             writer.write(UInt8(origin.retainedUpToValueNumber == nil ? 0 : 4))
             writer.write(origin)
             if let number = origin.retainedUpToValueNumber { writer.write(number) }
-        case .superseded(let replica, let promotion):
+        case .takenOver(let replica, let promotion):
             writer.write(UInt8(2))
             writer.write(replica)
             writer.write(promotion)
@@ -351,7 +352,7 @@ extension ByteReader {
                 return replica
             }
             return .primary(replicas, former: try optional { reader throws(DecodingFailure) in try reader.origin() })
-        case 2: return .superseded(by: try replica(), promotion: try number())
+        case 2: return .takenOver(by: try replica(), promotion: try number())
         case let tag where tag == 5 || tag == 6:
             var origin = try origin()
             origin.orphanState = tag == 6 ? .noPrimary : nil

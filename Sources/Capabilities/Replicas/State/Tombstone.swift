@@ -68,7 +68,7 @@ extension Transition {
     /// More than each removal adds, so that expired tombstones dwindle.
     private static let prunedCountMax = 2
 
-    private var currentPeriod: Int64 { mutation.at.millisecondsSince1970 / Self.periodMilliseconds }
+    private var currentPeriod: Int64 { mutation.latestTime.millisecondsSince1970 / Self.periodMilliseconds }
 
     /// Call this before the resource's replication row is deleted.
     mutating func saveTombstone(of resource: LocalResource, in txn: inout WriteTransaction) throws {
@@ -79,7 +79,7 @@ extension Transition {
         let rank = PromotionRank(promotionEpoch: replication.promotionEpoch, region: region)
         let key = Tombstone.key(of: resource.id, in: Tombstone.all(inPeriod: currentPeriod))
         try put(Tombstone(rank: rank, resourceNumber: resource.number), at: key, in: &txn)
-        try pruneTombstones(in: &txn)
+        if mutation.steadyTime == nil { try pruneTombstones(in: &txn) }
     }
 
     /// Whether the resource was once removed here under a primary with at least that epoch.

@@ -18,7 +18,7 @@ import State
 ///     a replica of R                         stored             stored               stored
 ///     the same, a replica of a third region  `nameTaken`        stored if R took over from that region,
 ///                                                               else `nameTaken`
-///     the same, superseded by R              `superseded`       stored               `superseded`
+///     the same, taken over by R              `superseded`       stored               `superseded`
 ///     the same, promoted from R's request    `detached`, or `takenOver` if this region took over
 ///     the same, primary of a replica in R    R's replica is forgotten; see below     the higher rank stays primary
 ///     another secret, a replica              `nameTaken`        `nameTaken`          `nameTaken`
@@ -107,7 +107,7 @@ extension Transition {
                     try remove(localRecord, in: &txn)
                 }
             } else if replication?.successor?.region == region {
-                try releaseSuperseded(localRecord.localResource, in: &txn)
+                try releaseTakenOver(localRecord.localResource, in: &txn)
             } else {
                 try verifyPrimary(of: localRecord.localResource, in: &txn)
             }
@@ -220,7 +220,7 @@ extension Transition {
         let isPolicyNew = try setContent(
             content, of: &record, under: keyID, keeping: origin.retainedUpToValueNumber, in: &txn)
         if existingReplica == nil || relation == .replicaOfFormerPrimary || record != previousRecord || isPolicyNew {
-            if existingReplica != nil { record.touch(at: mutation.at) }
+            if existingReplica != nil { record.touch(by: mutation) }
             try save(&record, replacing: existingReplica.map { SecretSortKeys($0) }, in: &txn)
         }
         if existingReplica == nil || replication != .replica(origin) {
@@ -312,7 +312,7 @@ extension Transition {
         guard try setPolicy(attributes.policy, of: record.number, in: &txn) || record != originalRecord else {
             return false
         }
-        record.touch(at: mutation.at)
+        record.touch(by: mutation)
         try save(&record, replacing: SecretSortKeys(originalRecord), in: &txn)
         return true
     }
@@ -335,7 +335,7 @@ extension Transition {
         guard var record = try find(key, in: txn), !record.areValuesWithheld else { return }
         let originalSortKeys = SecretSortKeys(record)
         record.areValuesWithheld = true
-        record.touch(at: mutation.at)
+        record.touch(by: mutation)
         try save(&record, replacing: originalSortKeys, in: &txn)
     }
 }

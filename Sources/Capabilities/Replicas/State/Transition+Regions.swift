@@ -151,6 +151,9 @@ extension Transition {
     {
         let promotion = Promotion(epoch: epoch, at: mutation.at)
         _ = try updateRegion(name, in: &txn) { $0.lastPromotion = promotion }
+        // Without a session to yield to, the former primary learns of the promotion as soon as it starts.
+        if mutation.level >= .v0_12 { try endSession(of: name, in: &txn) }
+        try stopExpectingClaims(from: name, in: &txn)
         try takeOverAccounts(from: name, promotionEpoch: epoch, in: &txn)
         try adoptStandbyRules(of: name, in: &txn)
         return .done

@@ -98,7 +98,7 @@ extension Transition {
                 try drop(replacedVersion, for: versions, keeping: retainedUpToValueNumber, in: &displaced, &txn)
             }
             // Readers now get a different value, so watchers must be notified.
-            if replacedVersion?.isLabelled == true, mutation.level >= .v0_9 { record.touch(at: mutation.at) }
+            if replacedVersion?.isLabelled == true, mutation.level >= .v0_9 { record.touch(by: mutation) }
             if record.versions.count >= StateLimits.versionsPerSecretMax,
                 let oldestIndex = record.versions.firstIndex(where: { !$0.isLabelled })
             {

@@ -131,7 +131,7 @@ extension Transition {
         case nil: throw RegionFailure.notReplica.asFailure
         case .primary(let replicas, _)?:
             throw (replicas.allSatisfy(\.isRuleReplica) ? RegionFailure.notReplica : .isPrimary).asFailure
-        case .superseded(let successor, _)?:
+        case .takenOver(let successor, _)?:
             if mutation.level >= .v0_11 { formerPrimary = .init(region: successor.region, requestIndex: 0) }
             guard try store.replicas.region(successor.region, in: txn) != nil else { break }
             try enqueueDelivery(
@@ -189,13 +189,14 @@ extension Transition {
         for adapter in ReplicasState.adapters where adapter.kind == resource.id.kind {
             try adapter.primaryWillMove(of: resource, to: replication, in: &self, &txn)
         }
+        if replication.successor != nil { store.servingCache.invalidate(at: index) }
         if let dormant { try markRotationDormant(of: dormant.record, as: dormant.role, in: &txn) }
         try save(replication, of: resource, in: &txn)
     }
 
     /// Handles a replica that took over while this region was lost. The local secret stays unchanged and read-only
     /// until the operator decides.
-    mutating func markSuperseded(
+    mutating func markTakenOver(
         _ resource: LocalResource, by successor: SecretReplication.Replica, promotionEpoch: UInt32,
         in txn: inout WriteTransaction
     ) throws {
@@ -206,7 +207,8 @@ extension Transition {
                 try announceRoleChange(of: resource, to: [replica.region], in: &txn)
             }
         }
-        try movePrimary(resource, to: .superseded(by: successor, promotion: promotionEpoch), in: &txn)
+        try movePrimary(resource, to: .takenOver(by: successor, promotion: promotionEpoch), in: &txn)
+        try expectClaims(from: successor.region, after: resource.number, in: &txn)
     }
 
     mutating func rejoin(_ region: String, as plan: Digest, keepingHistory: Bool, in txn: inout WriteTransaction) throws
@@ -219,7 +221,7 @@ extension Transition {
         return try rejoin(region, keepingHistory: keepingHistory, limit: limit, in: &txn)
     }
 
-    /// Rejoins the accounts, and the first `limit` superseded resources.
+    /// Rejoins the accounts, and the first `limit` resources that were taken over.
     mutating func rejoin(_ region: String, keepingHistory: Bool, limit: Int = .max, in txn: inout WriteTransaction)
         throws -> Outcome
     {
@@ -235,7 +237,7 @@ extension Transition {
         return .done
     }
 
-    /// Skips any resource that `region` has not superseded.
+    /// Skips any resource that `region` has not taken over.
     mutating func rejoin(
         _ region: String, resourceNumbers: [UInt64], keepingHistory: Bool, in txn: inout WriteTransaction
     ) throws {

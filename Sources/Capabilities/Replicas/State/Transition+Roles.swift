@@ -109,7 +109,7 @@ extension Transition {
     }
 
     /// Makes a former primary independent, since the region that took over has removed it from its replicas.
-    package mutating func releaseSuperseded(_ resource: LocalResource, in txn: inout WriteTransaction) throws {
+    package mutating func releaseTakenOver(_ resource: LocalResource, in txn: inout WriteTransaction) throws {
         try movePrimary(resource, to: .primary([], former: nil), in: &txn)
         try enroll(resource, in: &txn)
     }
@@ -130,7 +130,7 @@ extension Transition {
             if origin.region == region || remoteRank > origin.rank { try verifyPrimary(of: resource, in: &txn) }
             return .nameTaken
         }
-        if case .superseded(var successor, let promotion)? = replication {
+        if case .takenOver(var successor, let promotion)? = replication {
             if claim.isEstablished,
                 remoteRank > PromotionRank(promotionEpoch: promotion, region: successor.region)
             {
@@ -141,7 +141,7 @@ extension Transition {
                 }
                 successor.region = region
                 try movePrimary(
-                    resource, to: .superseded(by: successor, promotion: claim.origin.promotionEpoch), in: &txn)
+                    resource, to: .takenOver(by: successor, promotion: claim.origin.promotionEpoch), in: &txn)
             }
             return successor.region == region && claim.conflictPolicy != .replace ? .superseded : nil
         }
@@ -184,7 +184,7 @@ extension Transition {
             && (claim.isEstablished || replication?.replica(in: claim.origin.region)?.isEstablished == true)
     }
 
-    /// Supersedes the local primary, unless it has the higher rank.
+    /// Marks the local primary as taken over, unless it has the higher rank.
     private mutating func compareRanks(
         _ claim: PrimaryClaim, _ resource: LocalResource, _ replication: SecretReplication?,
         in txn: inout WriteTransaction
@@ -197,7 +197,7 @@ extension Transition {
                 region: claim.origin.region, conflictPolicy: .none, requestIndex: index, status: .inProgress,
                 isRuleReplica: claim.origin.isRuleReplica)
         let successor = try updatingDeliveredWatermark(replica, of: resource, in: txn)
-        try markSuperseded(resource, by: successor, promotionEpoch: claim.origin.promotionEpoch, in: &txn)
+        try markTakenOver(resource, by: successor, promotionEpoch: claim.origin.promotionEpoch, in: &txn)
         return .superseded
     }
 
@@ -264,7 +264,7 @@ extension Transition {
         /// A replica of the same resource, whose primary was in a third region until the sender took over.
         case replicaOfFormerPrimary
         /// The former primary, from which the sender took over.
-        case superseded
+        case takenOver
     }
 
     package func relation(
@@ -275,9 +275,9 @@ extension Transition {
         case .replica(let storedOrigin)? where storedOrigin.region == sender.region: return .replica
         case .replica(let storedOrigin)?:
             return isSameResource && accepts(claim, asReplicaOf: storedOrigin) ? .replicaOfFormerPrimary : .unrelated
-        case .superseded(let successor, _)?:
-            let isSuperseded = successor.region == sender.region && (mutation.level < .v0_9 || isSameResource)
-            return isSuperseded ? .superseded : .unrelated
+        case .takenOver(let successor, _)?:
+            let isTakenOver = successor.region == sender.region && (mutation.level < .v0_9 || isSameResource)
+            return isTakenOver ? .takenOver : .unrelated
         case .primary?, nil: return .unrelated
         }
     }

@@ -17,6 +17,7 @@ extension Transition {
                 try settle(settlement, region: region, in: &txn)
             }
         }
+        try recordDelivery(to: region, in: &txn)
         return .done
     }
 
@@ -109,7 +110,7 @@ extension Transition {
             // The answer has no epoch, so store the lowest with which that region can have won.
             let rank = PromotionRank(promotionEpoch: formerPrimary?.promotionEpoch ?? 0, region: store.scope.region)
             let mayBeTie = mutation.level < .v0_11 || rank.promotionEpoch > 0 && region > rank.region
-            return try markSuperseded(
+            return try markTakenOver(
                 resource, by: replicas[replicaIndex],
                 promotionEpoch: mayBeTie ? rank.promotionEpoch : rank.nextPromotionEpoch, in: &txn)
         }

@@ -1,3 +1,4 @@
+internal import LMDB
 internal import API
 internal import Access
 internal import Crypto
@@ -53,9 +54,9 @@ enum ReceiveInvocations: Operation {
         call.services.state.component(RunnerRegistry.self).recordPoll(runner, of: call.account)
         // While rotations are paused, return nothing, not even invocations that the original cluster had assigned to
         // this runner.
-        guard try !call.store.runQuery({ try $0.areRotationsPaused() }) else {
+        guard try call.store.runQuery({ try $0.permissions() }).rotate.isAllowed else {
             return try call.wait(until: .now() + .seconds(min(input.waitSeconds, waitSecondsMax))) {
-                try $0.areRotationsPaused() ? nil : true
+                try $0.permissions().rotate.isAllowed ? true : nil
             }
             .map { _ in Output() }
         }
@@ -105,7 +106,8 @@ enum ReceiveInvocations: Operation {
         return try store.functions.claimedInvocations(of: call.account).filter { invocation in
             guard invocation.claim?.receiptID == input.receiptID else { return false }
             guard let secret = invocation.secret else { return true }
-            return try hold?.awaitedRegion(for: SecretKey(account: call.account, name: secret.name), in: store) == nil
+            let key = SecretKey(account: call.account, name: secret.name)
+            return try store.environment.read { txn in try hold?.mayRotate(key, in: store, txn) != false }
         }.map { ($0, try store.functions.function(of: $0)) }
     }
 

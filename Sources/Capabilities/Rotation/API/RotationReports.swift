@@ -7,6 +7,7 @@ internal import State
 /// Returns the status of a secret's rotation, with the log of its steps.
 enum DescribeRotation: SecretOperation {
     static let name = "DescribeRotation"
+    static let worksOnOutdatedData = true
     static let isReadOnly = true
 
     static func run(_ input: SecretIDInput, on secret: SecretTarget, _ call: Call) throws(APIError) -> Reply<
@@ -23,6 +24,7 @@ enum DescribeRotation: SecretOperation {
 /// authorized per secret.
 enum ListRotations: Operation {
     static let name = "ListRotations"
+    static let worksOnOutdatedData = true
     static let cost = CostClass.query
     static let isReadOnly = true
 
@@ -43,7 +45,7 @@ enum ListRotations: Operation {
         guard !input.listsOnlyProblems else {
             guard input.nextToken == nil else { throw .invalidNextToken }
             return try call.readOffloaded {
-                try listRotationProblems(of: call.account, at: call.now, gate: gate, in: $0)
+                try listRotationProblems(for: call, gate: gate, in: $0)
             }
         }
         var query = ListQuery(account: call.account)
@@ -66,13 +68,16 @@ enum ListRotations: Operation {
     /// Returns one page of the rotations that have problems. Uses the index, so failing secrets are found without a
     /// scan.
     private static func listRotationProblems(
-        of account: AccountID, at now: Timestamp, gate: (any RotationGate)?, in store: StateStore
+        for call: Call, gate: (any RotationGate)?, in store: StateStore
     ) throws
         -> ClosureOutput
     {
+        let account = call.account
+        let now = call.now
         let (arns, hasMore) = try store.rotations.secretsWithProblems(
             of: account, at: now, limit: StateLimits.secretsPerPageMax)
-        let statuses = try arns.compactMap { arn in
+        let reachedARNs = try arns.filter { try call.reaches(ItemSelector(.secret, $0.secretKey.resource)) }
+        let statuses = try reachedARNs.compactMap { arn in
             try store.secrets.record(
                 at: SecretAddress(key: SecretKey(account: account, name: arn.name), suffix: arn.suffix)
             )

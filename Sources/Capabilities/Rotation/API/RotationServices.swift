@@ -18,5 +18,8 @@ extension Service {
         recordedParameters: RecordedParameters(
             "ClientRequestToken CodeSha256 FunctionName IsError MaxResults Runner SecretId"),
         secretMembers: Shapes.secretMembers,
-        requiredComponents: secretComponents + [FunctionSessions.self, RunnerRegistry.self])
+        requiredComponents: secretComponents + [FunctionSessions.self, RunnerRegistry.self]
+    ).servingFailover(except: [
+        ListRunners.self, ReceiveInvocations.self, GetFunctionCode.self, CompleteInvocation.self,
+    ])
 }

@@ -91,7 +91,7 @@ enum RotationRequest: AdminRequest {
         let store = node.store
         guard try store.level() >= .v0_10 else { return nil }
         let secrets = try await runBlocking {
-            try store.areRotationsPaused()
+            try !store.permissions().rotate.isAllowed
                 ? store.rotations.secretsWithRotatedLogins() : store.rotations.unverifiedLogins().map(\.arn)
         }
         guard await LoginChecks.request(for: secrets, with: node.member.stateHandle) else {
@@ -107,13 +107,13 @@ enum RotationRequest: AdminRequest {
         let store = node.store
         let member = node.member
         try await member.catchUp()
-        if try store.level() < .v0_10, let hold = try store.postRestoreDeletionHold(at: member.stateHandle.now),
+        if try store.level() < .v0_10, let hold = try store.deletionHold(at: member.stateHandle.now),
             try !store.deletions(heldBy: hold, limit: 1).isEmpty
         {
             throw CommandFailure(
                 "what is overdue would be deleted at once, because the upgrade is not finished; finish it first")
         }
-        if try store.areRotationsPaused() {
+        if try !store.permissions().rotate.isAllowed {
             try await node.capability((any SuccessionDeclarer).self).declareSuccession()
         }
         let unconfirmedRegions = try await gate?.waitForConfirmations() ?? []
@@ -125,7 +125,7 @@ enum RotationRequest: AdminRequest {
         let outcome = try await member.proposeAndWait(.function(.resumeAllRotations))
         guard outcome == .done else { return AdminHandler.Response(error: "rotations cannot be resumed: \(outcome)") }
         try await member.catchUp()
-        let hold = try store.postRestoreDeletionHold(at: member.stateHandle.now)
+        let hold = try store.deletionHold(at: member.stateHandle.now)
         let overdue = try await runBlocking { try hold.map { try store.deletions(heldBy: $0) } ?? [] }
         let deletionTime =
             overdue.isEmpty

@@ -128,7 +128,7 @@ struct RotationView: Encodable {
             + (login.map { ", login \($0)" } ?? "") + (lockedOut == nil ? "" : ", locked out")
     }
 
-    private var pauseNotice: String { clusterPaused == nil ? "" : "\n\(RotationCapability.pauseNotice())\n" }
+    private var pauseNotice: String { clusterPaused == nil ? "" : "\n\(RotationCapability.pauseNotice)\n" }
 
     var text: String {
         let lockout =

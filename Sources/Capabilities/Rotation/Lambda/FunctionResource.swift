@@ -10,6 +10,8 @@ final class FunctionResource: CapabilityResource {
 
     fileprivate init(_ arn: FunctionARN) { self.arn = arn }
 
+    func items(_ call: Call) -> [ItemSelector] { [] }
+
     /// A function's policy can only grant access, so it never restricts the root.
     func canRestrictRoot(_ call: Call) -> Bool { false }
 

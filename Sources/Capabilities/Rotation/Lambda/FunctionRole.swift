@@ -51,7 +51,9 @@ struct FunctionRole {
     func require(_ operations: [String], on secret: SecretAddress, stage: StagingLabel? = nil, _ call: Call)
         throws(APIError)
     {
-        let functionCall = try impersonating(call)
+        var functionCall = try impersonating(call)
+        // A function's own calls are local.
+        functionCall.failover = nil
         let identities = call.services.identities
         guard let attributes = try? call.services.state.store.secrets.accessAttributes(of: secret),
             let account = try identities.currentAccount(function.account),

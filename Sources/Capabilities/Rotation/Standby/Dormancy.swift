@@ -14,7 +14,7 @@ package struct Dormancy: Equatable, Sendable {
         /// The secret is a replica, which mirrors its primary's dormancy.
         case replica = 1
         /// Another region has taken the secret over. Records that it was rotated, in case its primary returns here.
-        case superseded = 2
+        case takenOver = 2
     }
 
     var account: AccountID
@@ -33,8 +33,8 @@ extension Dormancy {
 extension SecretRotation {
     package var isEnabledOrDormant: Bool { settings?.isEnabled == true || dormancy != nil }
 
-    /// False for a superseded secret, since its successor may have resumed the rotation.
-    var isDormant: Bool { dormancy != nil && dormancy?.role != .superseded }
+    /// False for a secret that was taken over, since its new primary may have resumed the rotation.
+    package var isDormant: Bool { dormancy != nil && dormancy?.role != .takenOver }
 }
 
 extension Transition {

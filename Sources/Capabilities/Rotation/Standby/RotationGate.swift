@@ -39,6 +39,12 @@ extension ReplicatedState {
 }
 
 extension RotationHold {
+    /// Whether a rotation that is due or running may go on. Such a rotation is never dormant.
+    func mayRotate(_ secret: SecretKey, in store: StateStore, _ txn: borrowing ReadTransaction) throws -> Bool {
+        let awaitsStandby = try awaitedRegion(for: secret, in: txn) != nil
+        return try store.workPermissions(in: txn).rotateSecret(isDormant: false, awaitsStandby: awaitsStandby).isAllowed
+    }
+
     func awaitedRegion(for secret: SecretKey, in store: StateStore) throws -> String? {
         try store.environment.read { txn in try awaitedRegion(for: secret, in: txn) }
     }

@@ -28,7 +28,7 @@ extension RotationQueries {
     package func activeOrHeld(in txn: borrowing some Transaction & ~Copyable) throws
         -> [(secretNumber: UInt64, activity: RotationActivity)]
     {
-        let isPaused = try store.areRotationsPaused(in: txn)
+        let isPaused = try !store.workPermissions(in: txn).rotate.isAllowed
         var rotations: [(secretNumber: UInt64, activity: RotationActivity)] = []
         try store.scan(SecretRotation.all, in: txn) { key, rotation in
             let isHeld = rotation.login?.holdsRotation == true || isPaused && rotation.settings?.isEnabled == true

@@ -79,14 +79,14 @@ extension RotationQueries {
     }
 
     /// Returns the commands that the leader should propose for due alarms, most overdue first. Rotation alarms are
-    /// skipped during the ``RestorePause``, and if `gate` holds their secret back.
+    /// skipped while the cluster may not rotate, and if `gate` holds their secret back.
     func dueCommands(by now: Timestamp, limit: Int, gate: (any RotationGate)? = nil) throws -> [(
         account: AccountID, command: Command
     )] {
         let hold = try gate?.currentHold()
         return try store.environment.read { txn in
             var commands: [(account: AccountID, command: Command)] = []
-            let isPaused = try store.areRotationsPaused(in: txn)
+            let permissions = try store.workPermissions(in: txn)
             try store.tables.alarms.raw.forEach(in: txn) { key, encodedTarget in
                 let (time, kind): (Timestamp, Alarm.Kind) = try ByteReader.decode(key) {
                     reader throws(DecodingFailure) in
@@ -94,12 +94,12 @@ extension RotationQueries {
                     return (try reader.timestamp(), try reader.enumCase())
                 }
                 guard commands.count < limit, time <= now else { return .stop }
-                if isPaused, kind == .rotation { return .continue }
+                if !permissions.rotate.isAllowed, kind == .rotation { return .continue }
                 if let gate, kind == .rotation {
                     let secret = try ByteReader.decode(encodedTarget) { reader throws(DecodingFailure) in
                         SecretKey(account: try reader.account(), name: try reader.reference().name)
                     }
-                    guard try hold?.awaitedRegion(for: secret, in: txn) == nil,
+                    guard try hold?.mayRotate(secret, in: store, txn) != false,
                         try !gate.isSwitchingOver(secret, in: txn)
                     else { return .continue }
                 }
@@ -107,6 +107,35 @@ extension RotationQueries {
                     try ByteReader.decode(encodedTarget) { reader throws(DecodingFailure) in
                         try reader.command(for: kind)
                     })
+                return .continue
+            }
+            return commands
+        }
+    }
+
+    /// Returns the commands that correct the alarms that a wrong clock has set too late. Reads every planned rotation.
+    func reschedulingCommands(at now: Timestamp) throws -> [(account: AccountID, command: Command)] {
+        try store.environment.read { txn in
+            var commands: [(account: AccountID, command: Command)] = []
+            try store.tables.alarms.raw.forEach(in: txn) { key, encodedTarget in
+                let (time, kind, number): (Timestamp, Alarm.Kind, UInt64) = try ByteReader.decode(key) {
+                    reader throws(DecodingFailure) in
+                    (try reader.timestamp(), try reader.enumCase(), try reader.number())
+                }
+                if kind == .invocation, Invocation.correctedDeadline(time, at: now) != nil {
+                    commands.append(
+                        try ByteReader.decode(encodedTarget) { reader throws(DecodingFailure) in
+                            try reader.command(for: kind)
+                        })
+                } else if kind == .rotation, time > now, let stored = try rotation(of: number, in: txn) {
+                    var corrected = stored
+                    corrected.reschedule(at: now)
+                    guard corrected != stored else { return .continue }
+                    commands.append(
+                        try ByteReader.decode(encodedTarget) { reader throws(DecodingFailure) in
+                            (try reader.account(), Command.rotation(try reader.reference(), .reschedule))
+                        })
+                }
                 return .continue
             }
             return commands

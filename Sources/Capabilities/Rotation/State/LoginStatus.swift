@@ -15,7 +15,7 @@ package struct LoginStatus: Equatable, Sendable {
         case unsupported
     }
 
-    private static let retryMilliseconds: Int64 = 300_000
+    static let retryMilliseconds: Int64 = 300_000
     /// Runners send errors only as text, so `conclave-database` writes one of these where the server's error code means
     /// a refusal. Older runners pass on the server's English. `apply` uses this list, so a change needs a feature level.
     private static let wrongPasswordPhrases = [

@@ -29,6 +29,7 @@ extension RotationCommand: ByteCodable {
         case 7: self = .beginCheck(function: try reader.functionNameOrARN(), version: try reader.read())
         case 8: self = .checkLogin
         case 9: self = .resumeDormant(checksLogin: try reader.flag(), prefersOwnFunction: try reader.flag())
+        case 10: self = .reschedule
         default: throw .unknownValue
         }
     }
@@ -61,6 +62,7 @@ extension RotationCommand: ByteCodable {
             bytes.write(UInt8(7))
             bytes.write(function)
             bytes.write(version)
+        case .reschedule: bytes.write(UInt8(10))
         case .checkLogin: bytes.write(UInt8(8))
         case .resumeDormant(let checksLogin, let prefersOwnFunction):
             bytes.write(UInt8(9))

@@ -23,6 +23,8 @@ package enum RotationCommand: Equatable, Sendable {
     case checkLogin
     /// Enables a dormant rotation with the function that ``FunctionChoice`` selects. Does nothing if there is none.
     case resumeDormant(checksLogin: Bool, prefersOwnFunction: Bool)
+    /// Proposed by the leader: plans a rotation or attempt again that a wrong clock has put beyond its schedule.
+    case reschedule
 
     package enum Start: Equatable, Sendable {
         case now(token: VersionID)

@@ -38,7 +38,7 @@ package struct RotationQueries: Sendable {
             }
             return RotationReport(
                 record: record, rotation: rotation, invocation: currentInvocation,
-                isClusterPaused: try store.areRotationsPaused(in: txn))
+                isClusterPaused: try !store.workPermissions(in: txn).rotate.isAllowed)
         }
     }
 

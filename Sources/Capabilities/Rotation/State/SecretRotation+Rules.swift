@@ -7,7 +7,7 @@ internal import State
 /// depends on a node's memory.
 extension SecretRotation {
     private static let backoffMillisecondsMin: Int64 = 2_000
-    private static let backoffMillisecondsMax: Int64 = 3_600_000
+    static let backoffMillisecondsMax: Int64 = 3_600_000
     /// The longest backoff while the database refuses the current password.
     private static let lockoutBackoffMillisecondsMax: Int64 = 30_000
 

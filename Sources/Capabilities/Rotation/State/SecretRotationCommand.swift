@@ -36,6 +36,7 @@ extension SecretRotationCommand: StateCommand {
         case .rotate, .cancel, .retry, .abandon, .startIfDue: .v0_5
         case .beginCheck: .v0_9
         case .checkLogin, .resumeDormant: .v0_10
+        case .reschedule: .v0_12
         }
     }
 
@@ -44,7 +45,7 @@ extension SecretRotationCommand: StateCommand {
             switch command {
             // Policy conditions can refer to the rotation function.
             case .rotate, .resumeDormant: .resourceAttributes
-            case .test, .cancel, .retry, .abandon, .startIfDue, .beginCheck, .checkLogin: .unchanged
+            case .test, .cancel, .retry, .abandon, .startIfDue, .beginCheck, .checkLogin, .reschedule: .unchanged
             }
         return CommandEffects(
             resource: secret.name.rawValue, otherResources: [], permissions: permissionChange, commit: .polled)
@@ -57,7 +58,9 @@ extension SecretRotationCommand: StateCommand {
         switch command {
         case .test(_, let copy): WrappedKey.dataKey(of: copy.value)
         case .rotate(_, _, .later(let copy)): WrappedKey.dataKey(of: copy?.value)
-        case .rotate(_, _, .now), .cancel, .retry, .abandon, .startIfDue, .beginCheck, .checkLogin, .resumeDormant: []
+        case .rotate(_, _, .now), .cancel, .retry, .abandon, .startIfDue, .beginCheck, .checkLogin, .resumeDormant,
+            .reschedule:
+            []
         }
     }
 

@@ -35,6 +35,7 @@ extension Transition {
             try resumeDormant(
                 &update.rotation, of: &update.record, checksLogin: checksLogin, prefersOwnFunction: prefersOwnFunction,
                 in: &txn)
+        case .reschedule: update.rotation.reschedule(at: mutation.latestTime)
         case .cancel: update.rotation.disable(at: mutation.at)
         case .retry:
             guard responseVersion != nil else { throw StoreFailure.rotation(.notInProgress) }
@@ -201,7 +202,7 @@ extension Transition {
             return
         }
         var updatedRecord = update.record
-        updatedRecord.touch(at: mutation.at)
+        updatedRecord.touch(by: mutation)
         try save(&updatedRecord, replacing: SecretSortKeys(record), in: &txn)
     }
 

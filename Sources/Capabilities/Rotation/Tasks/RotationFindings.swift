@@ -38,7 +38,9 @@ final class RotationFindings: Sendable {
         -> [Finding]
     {
         // While the cluster is paused no rotation can proceed, so findings about single rotations are irrelevant.
-        guard try !store.areRotationsPaused() else { return try [Self.pausedFinding] + awaitedStandbyFindings(hold) }
+        guard try store.permissions().rotate.isAllowed else {
+            return try [pausedFinding()] + awaitedStandbyFindings(hold)
+        }
         let rotatingAccounts = try store.withIndex(RotationGroup.self) { index, _ in
             Set(index.entries.keys.filter { $0.kind != .scheduled && $0.kind != .unscheduled }.map(\.account))
         }
@@ -67,15 +69,19 @@ final class RotationFindings: Sendable {
         }
     }
 
-    private static let pausedFinding = Finding(
-        RotationFindingCode.rotationPaused,
-        text:
-            "No secret is rotated, no function runs and no scheduled deletion happens, because this cluster was restored from a snapshot. "
-            + "Resume only when the original cluster is gone for good.",
-        advice: "conclave rotation resume --data-dir DIRECTORY")
+    private func pausedFinding() throws -> Finding {
+        let isReverted = try store.permissions().rotate.hold == .reverted
+        let cause = isReverted ? "has started from older disks" : "was restored from a snapshot"
+        return Finding(
+            RotationFindingCode.rotationPaused,
+            text:
+                "No secret is rotated, no function runs and no scheduled deletion happens, because this cluster \(cause). "
+                + "Resume only when the original cluster is gone for good.",
+            advice: "conclave rotation resume --data-dir DIRECTORY")
+    }
 
     private func overdueDeletionFindings(at now: Timestamp) throws -> [Finding] {
-        guard let hold = try store.postRestoreDeletionHold(at: now), let holdEnd = hold.endsAt,
+        guard let hold = try store.deletionHold(at: now), let holdEnd = hold.endsAt,
             try !store.deletions(heldBy: hold, limit: 1).isEmpty
         else {
             return []

@@ -16,15 +16,19 @@ package struct RotationScheduler: LeaderTask {
     }
 
     package func run(with state: StateHandle) async {
+        await state.waitForRevertChecks()
         let store = state.store
-        var isPaused = (try? store.areRotationsPaused()) == true
+        let hold = (try? store.permissions())?.rotate.hold
+        var isPaused = hold != nil
         if isPaused {
             logger.warning(
-                "rotations are paused, as this cluster was restored; when it replaces the original, run 'conclave rotation resume'"
+                hold == .copy
+                    ? "rotations are paused, as this cluster was restored; when it replaces the original, run 'conclave rotation resume'"
+                    : "rotations are paused; 'conclave status' says why, and how to resume them"
             )
         }
         await PeriodicTask("start the rotations that are due", state, logger).run {
-            if isPaused, try !store.areRotationsPaused() {
+            if isPaused, try store.permissions().rotate.isAllowed {
                 isPaused = false
                 logger.notice("rotations are resumed")
             }

@@ -41,7 +41,8 @@ extension AccountView {
 
     /// Returns a page of the account's secrets. The search runs off the event loop, since a hundred records can hold
     /// megabytes of tags.
-    func list(_ query: ListQuery, where isIncluded: @escaping @Sendable (SecretRecord) -> Bool) throws(StateFailure)
+    func list(_ query: ListQuery, where isIncluded: @escaping @Sendable (SecretRecord) throws -> Bool)
+        throws(StateFailure)
         -> Reply<ListPage>
     {
         let cluster = replicatedState

@@ -72,7 +72,7 @@ extension Call {
         do throws(APIError) {
             let writer = KMSKeyCache.Writer(
                 permissions: try services.authorizer.permissions(of: self), keyID: text, owner: secret.account)
-            if let key = services.keys.key(allowedTo: writer) { return (key, try key.material()) }
+            if failover == nil, let key = services.keys.key(allowedTo: writer) { return (key, try key.material()) }
             let name = try keyName(text, in: secret.account)
             guard let key = try services.keys.key(name) else { throw APIError(key: name.notFound(in: services.scope)) }
             let isCacheable = try requireKeyAccessViaSecret(

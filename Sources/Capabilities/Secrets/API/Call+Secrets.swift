@@ -29,7 +29,11 @@ extension Call {
     package func target(_ secretID: String) throws(APIError) -> SecretTarget {
         let identifier = SecretIdentifier(secretID, in: services.scope)
         guard identifier != .invalid else { throw .invalidName }
-        return identifier.address(for: account).map { .local($0) } ?? .otherRegion
+        if let address = identifier.address(for: account) { return .local(address) }
+        guard let failover, let address = SecretIdentifier(secretID, in: failover.scope).address(for: account) else {
+            return .otherRegion
+        }
+        return .local(address)
     }
 
     package func arn(of secret: SecretRecord) -> SecretARN { services.state.store.secrets.arn(of: secret) }

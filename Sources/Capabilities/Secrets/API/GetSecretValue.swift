@@ -63,7 +63,11 @@ extension Call {
         let request = AccessRequest(
             caller: permissions.caller, action: Action("secretsmanager:BatchGetSecretValue"),
             resource: .any(in: principal.account))
-        return permissions.policies.decide(request) { attributes.value($0) }.isAllowed
+        let decision = permissions.policies.decide(request) { attributes.value($0) }
+        guard let failover else { return decision.isAllowed }
+        return failover.restrict(decision) { variant in
+            permissions.policies.decide(request) { attributes.value($0, in: variant) }
+        }.isAllowed
     }
 }
 

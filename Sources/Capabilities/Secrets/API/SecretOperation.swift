@@ -19,6 +19,8 @@ package protocol SecretInput: InputStructure {
 }
 
 extension SecretIDOperation {
+    package static func itemID(of input: Input) -> String? { input.secretID }
+
     package static func resource(of input: Input, _ call: Call) throws(APIError) -> Resource {
         .secret(try call.target(input.secretID), id: input.secretID)
     }

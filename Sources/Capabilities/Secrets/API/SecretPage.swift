@@ -21,10 +21,14 @@ extension Call {
             }
             query.cursor = cursor
         }
+        let prefix = ResourceKey(account: account, name: query.namePrefix)
         return try withAPIErrors { () throws(StateFailure) in
-            try state.list(query, where: isIncluded)
-        }.map { page in
-            SecretPage(
+            try state.list(query) { try isIncluded($0) && reaches(ItemSelector(.secret, $0.key.resource)) }
+        }.map { page throws(APIError) in
+            if page.records.isEmpty, page.next == nil, token == nil, !prefix.name.isEmpty {
+                try requireReachable(ItemSelector(.secret, prefix, match: .prefix))
+            }
+            return SecretPage(
                 records: page.records,
                 nextToken: page.next.map { services.pageTokens.token(cursor: $0.bytes, scope, now: now) })
         }

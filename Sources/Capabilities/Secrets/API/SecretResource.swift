@@ -76,6 +76,8 @@ final class SecretResource: CapabilityResource {
         self.attributes = attributes
     }
 
+    func items(_ call: Call) -> [ItemSelector] { target.address.map { [ItemSelector(.secret, $0.key.resource)] } ?? [] }
+
     func canRestrictRoot(_ call: Call) -> Bool {
         guard case .local(let address) = target else { return false }
         let state = call.services.state
@@ -166,6 +168,10 @@ private final class NewSecretResource: CapabilityResource {
     private let name: String
 
     init(_ name: String) { self.name = name }
+
+    func items(_ call: Call) -> [ItemSelector] {
+        [ItemSelector(.secret, ResourceKey(account: call.account, name: name))]
+    }
 
     func canRestrictRoot(_ call: Call) -> Bool { false }
 

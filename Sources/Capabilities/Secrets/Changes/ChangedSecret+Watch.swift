@@ -8,7 +8,9 @@ package import State
 
 extension ChangedSecret: WatchableChange {
     package func filterReadable(by permissions: CallerPermissions, _ call: Call) throws(APIError) -> ChangedSecret? {
-        try call.filterReadable(self, by: permissions)
+        guard try call.reachesChange(of: ItemSelector(.secret, resource), primaryRegion: accessAttributes.primaryRegion)
+        else { return nil }
+        return try call.filterReadable(self, by: permissions)
     }
 
     package func addAuditFields(to fields: inout AuditFields, in _: ARNScope) { fields.add(secret: arn) }

@@ -15,6 +15,7 @@ extension Call {
                 try scan.step(within: allowedPrefixes, of: store) { record, txn in
                     let resource = try SecretNameIndex.resource(of: record, self, txn).resource
                     return try AccessCheck(self, permissions, on: resource) { _ in nil }.isAllowed(action)
+                        && reaches(ItemSelector(.secret, record.key.resource))
                 }
             }
             return scan.isDone ? scan : nil

@@ -39,7 +39,7 @@ package protocol SecretObserver: Sendable {
     /// Called after CreateSecret has stored a new record.
     func didCreate(_ record: SecretRecord, in transition: inout Transition, _ txn: inout WriteTransaction) throws
 
-    /// Called after the record was stored with a later `changedAt`.
+    /// Called after the record was stored with another `changedAt`.
     func didChange(_ record: SecretRecord, in transition: inout Transition, _ txn: inout WriteTransaction) throws
 
     /// Called when the secret was read for the first time on `day`.

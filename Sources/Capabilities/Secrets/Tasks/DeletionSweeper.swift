@@ -13,6 +13,7 @@ package struct DeletionSweeper: LeaderTask {
     init(logger: Logger) { self.logger = logger }
 
     package func run(with state: StateHandle) async {
+        await state.waitForRevertChecks()
         await PeriodicTask("delete the secrets whose recovery window has ended", state, logger).run {
             guard try await sweep(with: state) == Self.secretsPerSweepMax else {
                 try await pruneTombstones(with: state)
@@ -27,7 +28,7 @@ package struct DeletionSweeper: LeaderTask {
     /// - Returns: How many secrets were due. Refused removals are still due at the next sweep.
     func sweep(with state: StateHandle) async throws -> Int {
         let now = state.now
-        let heldThrough = try state.store.postRestoreDeletionHold(at: now)?.holdsDeletionsDueBy
+        let heldThrough = try state.store.deletionHold(at: now)?.holdsDeletionsDueBy
         let dueSecrets = try state.store.secrets.dueDeletions(
             after: heldThrough, by: now, limit: Self.secretsPerSweepMax)
         try await state.propose(all: dueSecrets.map { ($0.account, .purgeDeletedSecret($0.reference)) }, at: now)
@@ -39,6 +40,7 @@ package struct DeletionSweeper: LeaderTask {
     /// ``RemovalsHeader`` of its account.
     func pruneTombstones(with state: StateHandle) async throws {
         let now = state.now
+        guard try state.store.permissions(at: now).pruneByAge.isAllowed else { return }
         let tombstones = try state.store.secrets.expiredTombstones(by: now, limit: Self.secretsPerSweepMax)
         try await state.propose(all: tombstones.map { ($0.account, .purgeDeletedSecret($0.reference)) }, at: now)
             .throwIfAllRefused()

@@ -63,18 +63,26 @@ extension Call {
                 return error
             }
         }
+        let takeoverRefusal = try takeoverRefusal([ItemSelector(.secret, address.key.resource)])
         let lookup = try withAPIErrors { () throws(StateFailure) in
             try services.state.query { store in
                 try store.secrets.withValue(at: address, selector, isForOwner: isOwner, authorize: denial) {
                     stored, value in
-                    Result { () throws(APIError) in try decryptAndRecord(stored) { try decrypt(stored, value, $0) } }
+                    Result { () throws(APIError) in
+                        if let takeoverRefusal { throw takeoverRefusal }
+                        try requireReachable(ItemSelector(.secret, address.key.resource))
+                        return try decryptAndRecord(stored) { try decrypt(stored, value, $0) }
+                    }
                 }
             }
         }
         switch lookup {
         case .found(let output): return try output.get()
         case .denied(let error): throw error
-        case .failed(let failure): throw APIError(failure)
+        case .failed(let failure):
+            if let takeoverRefusal { throw takeoverRefusal }
+            try requireReachable(ItemSelector(.secret, address.key.resource))
+            throw APIError(failure)
         }
     }
 
@@ -104,7 +112,8 @@ extension Authorizer {
     package func value(ofSecret id: String, _ selector: VersionSelector, _ call: Call) throws(APIError) -> Reply<
         DecryptedValue
     > {
-        try read(try call.target(id).address?.key.resource, call) { call, permissions throws(APIError) in
+        let call = try call.addressing(id)
+        return try read(try call.target(id).address?.key.resource, call) { call, permissions throws(APIError) in
             try call.value(ofSecret: id, selector, permissions)
         }
     }

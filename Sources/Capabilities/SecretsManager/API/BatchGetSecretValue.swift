@@ -153,7 +153,7 @@ enum BatchGetSecretValue: Operation {
         query.limit = limit
         let scope = call.pageScope(filters.flatMap(\.tokenParameters))
         return try call.list(query, try FilterSet(filters), token: input.nextToken, scope).map { page in
-            (page.records.map { call.arn(of: $0).description }, page.nextToken)
+            (page.records.map { call.inSignedRegion(call.arn(of: $0).description) }, page.nextToken)
         }
     }
 
@@ -167,7 +167,15 @@ enum BatchGetSecretValue: Operation {
             var reply = Reply<[Item]>.now([])
             for id in ids {
                 reply = try reply.flatMap { [call] items throws(APIError) in
-                    readItem(id, call).map { item in items + [item] }
+                    try readItem(id, call).map { item throws(APIError) in
+                        // Clients try another endpoint only if the whole call fails.
+                        if let error = item.failure?.error, error.code == .serviceUnavailable,
+                            call.mayBeRefusedAsOutdated
+                        {
+                            throw error
+                        }
+                        return items + [item]
+                    }
                 }
             }
             return reply.map { items in

@@ -6,6 +6,7 @@ internal import JSON
 enum GetRandomPassword: Operation {
     static let name = "GetRandomPassword"
     static let cost = CostClass.light
+    static let worksOnOutdatedData = true
 
     /// The service's default, in characters.
     static let lengthDefault: Int64 = 32

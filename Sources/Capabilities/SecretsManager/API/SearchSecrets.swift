@@ -16,7 +16,8 @@ extension Service {
         writeMode: .afterBarrier,
         recordedParameters: RecordedParameters("Counts Folders IncludePlannedDeletion MaxResults Names Prefix"),
         secretMembers: Shapes.secretMembers,
-        requiredComponents: secretComponents)
+        requiredComponents: secretComponents
+    ).servingFailover()
 }
 
 /// Finds secrets by any part of their names. It needs no permission of its own, and returns only the secrets that the
@@ -87,6 +88,13 @@ package enum SearchSecrets: Operation {
             try call.searchSecrets(scan)
         }.flatMap { page throws(APIError) in
             let count = page.records.count + page.folders.count
+            let isFolderSearch = input.prefix.isEmpty && input.text.hasSuffix("/") && page.nextCursor == nil
+            let folder = isFolderSearch ? input.text : input.prefix
+            // Clients also send a prefix of parameters here, which no secret can have.
+            if count == 0, cursor == nil, SecretName(folder) != nil {
+                let prefix = ResourceKey(account: call.account, name: folder)
+                try call.requireReachable(ItemSelector(.secret, prefix, match: .prefix))
+            }
             if count > 0 { call.state.audit?.add { $0.add(.detail, foundDetailPrefix + "\(count)") } }
             let nextToken = page.nextCursor.map { tokens.token(cursor: $0, scope, now: call.now) }
             return try call.offload(extraByteCount: page.byteCount) {

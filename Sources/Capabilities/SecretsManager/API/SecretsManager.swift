@@ -38,5 +38,6 @@ extension Service {
             SortOrder TagKeys Tags Type Value VersionId VersionStage VersionStages
             """,
             policies: ["ResourcePolicy"]),
-        secretMembers: Shapes.secretMembers, requiredComponents: secretComponents)
+        secretMembers: Shapes.secretMembers, requiredComponents: secretComponents
+    ).servingFailover(except: replicaOperations)
 }

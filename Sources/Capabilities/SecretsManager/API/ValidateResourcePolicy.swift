@@ -65,6 +65,8 @@ package enum ValidateResourcePolicy: Operation {
         return .secret(try call.target(secretID), id: secretID)
     }
 
+    static func itemID(of input: Input) -> String? { input.secretID }
+
     static func additionalPermissions(_ input: Input, _ call: Call) -> [RequiredPermission] {
         [RequiredPermission(putPolicyAction)]
     }

@@ -5,6 +5,7 @@ internal import Encodings
 internal import HTTPServer
 internal import JSON
 internal import NIOCore
+internal import Operator
 internal import Policies
 internal import State
 
@@ -24,11 +25,11 @@ extension FlowStep {
     /// `GET /v1/sign-in/ca`: the cluster's CAs for `conclave login`, and the fingerprint for the console. Works without
     /// a quorum.
     func describeCA() throws -> HTTPResponse {
-        let record = try services.state.store.clusterRecord()
-        let fingerprint = try record?.caFingerprint()
+        let bundle = try ClientCABundle(services.state.store)
+        let fingerprint = try services.state.store.clusterRecord()?.caFingerprint()
         return Self.response(isUnauthenticated: true) { json in
-            guard let record, let fingerprint else { return }
-            json.member("certificates", record.trustedPEM)
+            guard let bundle, let fingerprint else { return }
+            json.member("certificates", bundle.pem)
             json.member("fingerprint", fingerprint)
         }
     }

@@ -9,7 +9,8 @@ extension Service {
     static let consoleSessions = Service(
         name: "conclave", format: .json(targetPrefix: "Conclave."),
         operations: [RenewConsoleSession.self, EndConsoleSession.self],
-        writeMode: .afterBarrier, recordedParameters: RecordedParameters(""), secretMembers: [], requiredComponents: [])
+        writeMode: .afterBarrier, recordedParameters: RecordedParameters(""), secretMembers: [], requiredComponents: []
+    ).servingFailover()
 }
 
 /// Issues new credentials for the calling session. They keep its access key ID and issue time, so that

@@ -8,7 +8,8 @@ extension Service {
     static let endSignInSessions = Service(
         name: "conclave", format: .json(targetPrefix: "Conclave."), operations: [EndSignInSessions.self],
         writeMode: .afterBarrier, answersWritesEarly: true,
-        recordedParameters: RecordedParameters("Person Subject"), secretMembers: [], requiredComponents: [])
+        recordedParameters: RecordedParameters("Person Subject"), secretMembers: [], requiredComponents: []
+    ).servingFailover()
 }
 
 /// Ends a person's sessions in the roles of the caller's account, and all sessions derived from them. Only an operator

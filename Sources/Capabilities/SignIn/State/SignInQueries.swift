@@ -54,8 +54,14 @@ package struct SignInQueries: Sendable {
     }
 
     /// The API addresses of the cluster's members, which people's profiles list for failover.
+    ///
+    /// Empty if the public URL can move to another region, since the list would lead clients back to this one.
     func memberEndpoints() throws -> [String] {
-        try store.nodes().filter { $0.state == .active }.map { "https://\($0.apiAddress)" }
+        let members = try store.nodes().filter { $0.state == .active }.map { "https://\($0.apiAddress)" }
+        guard try !store.failoverRegions().isEmpty,
+            let url = try store.get(StoredSignInSettings.key)?.settings.publicUrl
+        else { return members }
+        return members.contains(url) || members.contains("\(url):443") ? members : []
     }
 
     /// Whether the operator or the account has ended the person's sessions since the provider authenticated them.

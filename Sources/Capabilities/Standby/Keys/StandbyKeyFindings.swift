@@ -157,7 +157,7 @@ extension StandbyKeyQueries {
         let keyID = (try? store.kms.key(.alias(account, alias)))?.record.id.uuid ?? alias
         let getPolicy = [
             "kms", "get-key-policy", "--key-id", keyID, "--policy-name", "default", "--query", "Policy", "--output",
-            "text",
+            "text", "--region", store.scope.region,
         ]
         let names = [store.scope.region, region].sorted { $0.count > $1.count }
         let swap = "s/\(names[0])/@REGION@/g; s/\(names[1])/\(names[0])/g; s/@REGION@/\(names[1])/g"

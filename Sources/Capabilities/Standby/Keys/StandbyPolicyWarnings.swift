@@ -2,11 +2,19 @@ internal import ByteCodec
 internal import Identities
 internal import LMDB
 internal import Policies
-internal import Replicas
+package import Replicas
 internal import Rotation
 internal import RotationClient
 internal import Secrets
 internal import State
+
+/// A policy whose effect depends on the region.
+package struct RegionalPolicy: Sendable {
+    /// Names the policy at the start of a sentence.
+    var name: String
+    /// Nil for a policy in IAM.
+    var secretARN: String?
+}
 
 extension StandbyKeyQueries {
     private static let listedPoliciesMax = 20
@@ -38,9 +46,9 @@ extension StandbyKeyQueries {
             }
         }
         guard !rules.isEmpty else { return [] }
-        let policies = try regionalPolicies(distinguishing: region, under: rules)
+        let policies = try regionalPolicies(under: rules) { $0.distinguishes(region, from: store.scope.region) }
         warnings += policies.prefix(Self.listedPoliciesMax).map {
-            "\($0) treats \(store.scope.region) and \(region) differently."
+            "\($0.name) treats \(store.scope.region) and \(region) differently."
         }
         if policies.count > Self.listedPoliciesMax {
             warnings.append(
@@ -55,6 +63,20 @@ extension StandbyKeyQueries {
         return warnings
     }
 
+    /// Reads all policies, so call it off the event loop.
+    package func policies(allowingLessIn standby: String, than primary: String, under rules: [StandbyRule]) throws
+        -> [RegionalPolicy]
+    {
+        try regionalPolicies(under: rules) { $0.allowsLess(in: standby, than: primary) }
+    }
+
+    /// Reads all policies, so call it off the event loop.
+    package func policies(denyingLessIn standby: String, than primary: String, under rules: [StandbyRule]) throws
+        -> [RegionalPolicy]
+    {
+        try regionalPolicies(under: rules) { $0.deniesMore(in: primary, than: standby) }
+    }
+
     private func withheldReplicaCount(of region: String) throws -> Int {
         var count = 0
         try store.environment.read { txn in
@@ -67,26 +89,30 @@ extension StandbyKeyQueries {
         return count
     }
 
-    /// Names the identity policies, and the policies of covered secrets, that treat the regions differently.
+    /// Names the identity policies, and the policies of covered secrets, that `isIncluded` selects.
     /// Identities of all accounts count, since they may have access across accounts.
     ///
     /// Skips the policy that `conclave function create` generates. It always names its own region, and the finding
     /// `standby-function-role-denied` reports whether it works in the standby.
-    private func regionalPolicies(distinguishing region: String, under rules: [StandbyRule]) throws -> [String] {
-        var names: [String] = []
+    private func regionalPolicies(under rules: [StandbyRule], where isIncluded: (Policy) -> Bool) throws
+        -> [RegionalPolicy]
+    {
+        var policies: [RegionalPolicy] = []
         for account in try store.accounts() {
             for row in try store.identities(of: account, after: 0)?.changedRows ?? [] {
                 guard let holder = RowPolicies(key: row.key, content: row.content) else { continue }
-                for (label, policy) in holder.policies where policy.distinguishes(region, from: store.scope.region) {
+                for (label, policy) in holder.policies where isIncluded(policy) {
                     let isGenerated =
                         holder.resource.hasPrefix("role" + RotationRole.path)
                         && label == "the inline policy \(RotationRole.policyName)"
                     guard !isGenerated else { continue }
-                    names.append("In arn:\(store.scope.partition):iam::\(account):\(holder.resource), \(label)")
+                    policies.append(
+                        RegionalPolicy(
+                            name: "In arn:\(store.scope.partition):iam::\(account):\(holder.resource), \(label)"))
                 }
             }
         }
-        guard try store.secrets.hasResourcePolicies().exist else { return names }
+        guard try store.secrets.hasResourcePolicies().exist else { return policies }
         try store.environment.read { txn in
             try store.tables.secrets.raw.forEach(in: txn) { key, _ in
                 guard let record = try store.secrets.record(row: key.withUnsafeBytes { [UInt8]($0) }, in: txn),
@@ -94,12 +120,13 @@ extension StandbyKeyQueries {
                     let text = try store.open(
                         store.tables.policies, key: StateKeys.number(record.number).span.bytes, in: txn),
                     let policy = try? Policy(stored: String(decoding: text, as: UTF8.self), for: .resource),
-                    policy.distinguishes(region, from: store.scope.region)
+                    isIncluded(policy)
                 else { return .continue }
-                names.append("The policy of \(store.secrets.arn(of: record))")
+                let arn = "\(store.secrets.arn(of: record))"
+                policies.append(RegionalPolicy(name: "The policy of \(arn)", secretARN: arn))
                 return .continue
             }
         }
-        return names
+        return policies
     }
 }

@@ -65,7 +65,7 @@ struct ParameterChannel: DeliveryChannel {
         keys = StandbyKeyResolver(store: store)
         try store.environment.read { txn in
             // Read the pause flag in the same transaction as the changes, so that no change made after a pause is sent.
-            guard try store.replicas.region(region, in: txn)?.isPaused == false else { return }
+            guard try store.replicas.deliveryPermission(to: region, in: txn).isAllowed else { return }
             let headers = try CopyHeaderBuilder(to: region, of: store, in: txn)
             try store.replicas.forEachDelivery(to: region, of: .parameter, after: cursor, in: txn) { number, row in
                 guard !backoff.isBackingOff(number, at: row.logIndex),

@@ -13,9 +13,10 @@ package struct ReplacedParameterSweeper: LeaderTask {
     package init(logger: Logger) { self.logger = logger }
 
     func run(with state: StateHandle) async {
+        await state.waitForRevertChecks()
         await PeriodicTask("delete replaced parameters", state, logger).run {
             let now = state.now
-            let heldThrough = try state.store.postRestoreDeletionHold(at: now)?.holdsDeletionsDueBy
+            let heldThrough = try state.store.deletionHold(at: now)?.holdsDeletionsDueBy
             let keys = try state.store.replicas.expiredReplacedParameters(
                 after: heldThrough, by: now, limit: Self.batchSize
             )

@@ -58,7 +58,7 @@ extension Transition {
                 try retainReplaced(
                     matchingParameter.resource, replacedBy: region, days: days, isNameReused: false, in: &txn)
             } else if matchingParameter.replication.successor?.region == region {
-                try releaseSuperseded(matchingParameter.resource, in: &txn)
+                try releaseTakenOver(matchingParameter.resource, in: &txn)
             } else {
                 try verifyPrimary(of: matchingParameter.resource, in: &txn)
             }

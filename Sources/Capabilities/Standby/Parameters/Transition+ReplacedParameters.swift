@@ -20,7 +20,8 @@ extension Transition {
         else { return }
         guard days > 0 else { return try destroy(parameter, in: &txn) }
         let replaced = ReplacedParameter(
-            region: region, replacedAt: mutation.at, deletionDate: mutation.at.adding(days: days), parameter: parameter)
+            region: region, replacedAt: mutation.at, deletionDate: mutation.latestTime.adding(days: days),
+            parameter: parameter)
         try put(replaced, at: replaced.key.rowKey, in: &txn)
         auditEvent(.parameterReplaced, on: id, region: region, error: nil)
     }

@@ -5,12 +5,24 @@ package import Replicas
 
 /// The features that each region sets up for itself, and that therefore do not follow a promotion.
 package struct RegionFeatures: Codable, Equatable, Sendable {
+    package struct Receiver: Codable, Equatable, Sendable {
+        var name: String
+        var kind: String
+
+        package init(name: String, kind: String) {
+            self.name = name
+            self.kind = kind
+        }
+    }
+
     /// Nil while sign-in is disabled.
     package var signInIssuer: String?
     /// The identity providers whose keys the nodes may fetch.
     package var providerIssuers: [String] = []
     package var hasBackupSchedule = false
     package var forwardsAuditTrail = false
+    /// Releases before 0.12.0 omit the receivers.
+    package var receivers: [Receiver]?
 }
 
 /// A capability that contributes to ``RegionFeatures``.
@@ -71,6 +83,12 @@ package struct RegionFacts: Codable, Equatable, Sendable {
     /// The home of this region's accounts, if any. Release 0.10.0 omits it.
     package var accountsHome: String?
     package var primary: Primary?
+    /// Whether all nodes accept calls for the other region. Releases before 0.12.0 omit this and the next two.
+    package var supportsFailoverByName: Bool?
+    package var certificate: CertificateFacts?
+    package var keys: KeyFacts?
+    /// The nodes that cannot report on their certificates, such as "node 2". Nil if there are none.
+    package var unavailableNodes: [String]?
     /// Those of the other region's ``Primary/rotatingAccounts`` that have a runner here.
     package var accountsWithRunner: [String] = []
     /// The most severe of this region's findings that concern the other region.

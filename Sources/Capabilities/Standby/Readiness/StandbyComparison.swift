@@ -31,6 +31,10 @@ package struct StandbyComparison {
     package var contactFailure: String?
     /// Whether the standby also has rules towards the primary, as after a takeover.
     var hasReverseRules = false
+    /// The policies that allow less in the standby. Both regions have them, so they are not part of the facts.
+    package var refusingPolicies: [RegionalPolicy] = []
+    /// The policies with a Deny that applies only in the primary.
+    package var policiesDenyingLess: [RegionalPolicy] = []
 
     package init(primary: Side, standby: Side, rules: [StandbyRule], localRegion: String) {
         self.primary = primary
@@ -42,7 +46,8 @@ package struct StandbyComparison {
     package var report: StandbyReport {
         let sides = [primary, standby]
         let remote = primary.region == localRegion ? standby : primary
-        var items = gaps + sides.flatMap { $0.facts?.findings ?? [] }
+        var items =
+            gaps + sides.flatMap { $0.facts?.findings ?? [] }.filter { StandbyWarning(rawValue: $0.code) == nil }
         if let unreachable = unreachableStandbyItem,
             !items.contains(where: { $0.code == unreachable.code && $0.subject == unreachable.subject })
         {
@@ -56,7 +61,8 @@ package struct StandbyComparison {
             remoteRegion: remote.region,
             asOf: remote.storedAt.map { UTCTime(millisecondsSince1970: $0.millisecondsSince1970).text },
             pendingChanges: primary.facts?.primary?.pendingChanges, lagSeconds: primary.facts?.primary?.lagSeconds,
-            items: items.map { $0.seen(from: localRegion) }, omittedCount: omittedCount)
+            items: items.map { $0.seen(from: localRegion) },
+            warnings: clientWarnings.map { $0.seen(from: localRegion) }, omittedCount: omittedCount)
     }
 
     /// The items that neither region reports by itself, for `conclave status`.

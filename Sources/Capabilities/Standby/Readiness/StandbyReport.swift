@@ -9,7 +9,7 @@ package struct StandbyReport: Codable, Sendable {
     /// A finding of either region. ``RegionFacts`` stores and sends this form.
     package struct Item: Codable, Equatable, Sendable {
         /// The region in which to follow the advice.
-        var region: String
+        package var region: String
         package var code: String
         var severity: Finding.Severity
         package var subject: String
@@ -27,25 +27,28 @@ package struct StandbyReport: Codable, Sendable {
     package var isUnused: Bool?
     /// The one of the two that did not answer this query, and when it last reported; nil if it never has.
     var remoteRegion: String
-    var asOf: String?
+    package var asOf: String?
     /// The changes that the standby has not confirmed, and the age of the oldest. Nil if the primary has not reported.
     var pendingChanges: Int?
     var lagSeconds: Int?
     /// Ordered from most to least severe.
     package var items: [Item]
+    /// The ``StandbyWarning``s, which do not count for ``isReady``. Nodes before release 0.12.0 omit them.
+    package var warnings: [Item]?
     /// The findings that are too many to list, or that the caller may not see.
     package var omittedCount: Int
     var neverMoves = [
         "Sessions: people sign in again, and programs assume their roles again.",
         "Ciphertexts of KMS keys: only the region that encrypted them can decrypt them.",
-        "ARNs: they name their region, so programs should ask for secrets by name.",
+        "ARNs of KMS keys and functions: only their own region answers for them.",
         "The audit trail: each region has its own.",
         "Versions of a secret that have no label.",
     ]
 
     package var text: ColouredText {
         let verdict: ColouredText = isReady ? "\("ready", .good)" : "\("not ready", .warning)"
-        return "Region \(standby) is \(verdict) to take over from \(primary).\n\(details)"
+        let caveat = warnings?.isEmpty == false ? "A takeover may affect some clients; see the warnings below.\n" : ""
+        return "Region \(standby) is \(verdict) to take over from \(primary).\n\(caveat)\(details)"
     }
 
     package var details: ColouredText {
@@ -56,7 +59,7 @@ package struct StandbyReport: Codable, Sendable {
             let age = pendingChanges == 0 ? "" : ", the oldest for \(lagSeconds) s"
             text += "Changes waiting for \(standby)\(time): \(pendingChanges)\(age).\n"
         }
-        for item in items {
+        for item in items + (warnings ?? []) {
             let colour: ColouredText.Colour? = [.critical: .bad, .warning: .warning][item.severity]
             text += "\n\(item.severity.rawValue, colour) \(item.code.asOneLine): \(item.subject.asOneLine)\n"
             text += "    \(item.text.asOneLine)\n    Fix: \(item.advice.asOneLine)\n"
@@ -70,14 +73,18 @@ package struct StandbyReport: Codable, Sendable {
 
     /// Replaces the placeholders in the advice for this region, so that its commands can be pasted.
     package mutating func fillIn(dataDirectory: String?, endpoint: String?) {
-        for index in items.indices {
+        func filled(_ item: Item) -> Item {
+            var item = item
             if let dataDirectory {
-                items[index].advice.replace("--data-dir DIRECTORY", with: "--data-dir \(dataDirectory.shellQuoted)")
+                item.advice.replace("--data-dir DIRECTORY", with: "--data-dir \(dataDirectory.shellQuoted)")
             }
             if let endpoint {
-                items[index].advice = AWSCommand.fillingPlaceholder(items[index].advice, endpoint: endpoint)
+                item.advice = AWSCommand.fillingPlaceholder(item.advice, endpoint: endpoint)
             }
+            return item
         }
+        items = items.map(filled)
+        warnings = warnings?.map(filled)
     }
 }
 

@@ -19,6 +19,7 @@ package struct ResumeChanges: Equatable, Sendable {
     {
         try store.environment.read { txn in
             let removals = try store.recovery.queuedRemovals(for: region, in: txn)
+            let newIdentities = try store.recovery.identitiesCreatedSinceRevert(in: txn)
             func canTake(_ difference: Difference, in txn: borrowing ReadTransaction) throws -> Bool {
                 guard let resource = difference.resource else {
                     guard let account = difference.account, !difference.effects.contains(.noRootKey) else {
@@ -44,6 +45,10 @@ package struct ResumeChanges: Equatable, Sendable {
                     notes.append(difference)
                 } else if policy == .takeNewer, try canTake(difference, in: txn) {
                     taken.append(difference)
+                } else if difference.change == .deleted, newIdentities.contains(difference.name) {
+                    var note = difference
+                    note.effects = []
+                    notes.append(note)
                 } else {
                     lost.append(difference)
                 }

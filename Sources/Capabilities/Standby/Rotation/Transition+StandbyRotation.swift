@@ -18,13 +18,16 @@ extension Transition {
             var check = try store.standby.takeoverCheck(with: region, in: txn)
             guard confirmedIndex > check.confirmedIndex, confirmedIndex <= check.requestedIndex else { return }
             check.confirmedIndex = confirmedIndex
-            check.hasTakenOver = false
+            // An answer says nothing about a takeover that showed after its question.
+            if mutation.level < .v0_12 || confirmedIndex == check.requestedIndex { check.hasTakenOver = false }
             try put(check, at: TakeoverCheck.key(of: region), in: &txn)
         case .recordTakeover(let region):
             _ = try requireRegion(region, in: txn)
             var check = try store.standby.takeoverCheck(with: region, in: txn)
             check.hasTakenOver = true
+            store.servingCache.invalidate(at: index)
             try put(check, at: TakeoverCheck.key(of: region), in: &txn)
+            try expectClaims(from: region, in: &txn)
         case .beginUpload(let region, let session, let id):
             try requireCurrentSession(session: session, of: region, in: txn)
             try requireSharedAccount(mutation.account, with: region, in: txn)

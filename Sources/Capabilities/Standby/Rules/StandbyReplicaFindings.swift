@@ -28,7 +28,26 @@ extension Finding {
         return Finding(
             StandbyFindingCode.standbyReplicaFailed, subject: "region \(region): \(result)",
             text: "Secrets and parameters that region \(region) lacks, because \(reason): \(count).",
-            advice: "Fix the cause. The cluster then tries again within five minutes.", gracePeriod: .seconds(8))
+            advice: "\(remedy(for: result, in: region)). The cluster then tries again within five minutes.",
+            gracePeriod: .seconds(8))
+    }
+
+    private static func remedy(for result: DeliveryResult, in region: String) -> String {
+        switch result {
+        case .noAccount: "Run 'conclave region accounts share' in the accounts' home, and 'follow' in the other region"
+        case .tierFull: "Delete parameters of that tier in \(region)"
+        case .diskLow: "Free disk space in \(region)"
+        case .unreadable, .primaryKeyUnusable: "Enable their KMS keys here, or write the values again under another key"
+        case .keyNotFound: "Create a KMS key with that alias in \(region)"
+        case .mixedKeys: "Set their KMS key again with UpdateSecret, and remove your own labels from older versions"
+        case .keyWithoutAlias: "Give the keys an alias, or use keys of their own account"
+        case .keyDisabled: "Enable the key in \(region)"
+        case .keyPendingDeletion: "Cancel the key's deletion in \(region), and enable it"
+        case .keyDenied: "Allow the use of the keys in their policies"
+        case .nameTaken, .overwriteDenied, .overwriteUndecided: "Delete one of each pair with the same name"
+        case .superseded: "Run 'conclave region rejoin' in \(region)"
+        case .done, .incomplete, .detached, .takenOver: "Follow the fixes of 'conclave status' in \(region)"
+        }
     }
 
     /// Returns nil unless the row is an orphaned replica's.
@@ -39,7 +58,9 @@ extension Finding {
         let account = row.resource.account
         let command =
             switch row.resource {
-            case .secret: AWSCommand.text("secretsmanager", "stop-replication-to-replica", "--secret-id", arn)
+            case .secret:
+                AWSCommand.text(
+                    region: scope.region, "secretsmanager", "stop-replication-to-replica", "--secret-id", arn)
             case .parameter(let id, _):
                 "conclave region standby detach \(id.name.path) --account \(account) --data-dir DIRECTORY"
             }
@@ -92,12 +113,13 @@ extension StandbyQueries {
             // Only the other secret's primary can be overwritten, and any of these regions may have it.
             let overwriteCommand = regions.map { region in
                 AWSCommand.text(
-                    "secretsmanager", "replicate-secret-to-regions", "--secret-id", arn, "--add-replica-regions",
+                    region: store.scope.region, "secretsmanager", "replicate-secret-to-regions", "--secret-id", arn,
+                    "--add-replica-regions",
                     "Region=\(region)\(keyOption)", "--force-overwrite-replica-secret")
             }.joined(separator: " && ")
             let returnCommand = regions.map { region in
                 AWSCommand.text(
-                    "secretsmanager", "remove-regions-from-replication", "--secret-id", arn,
+                    region: store.scope.region, "secretsmanager", "remove-regions-from-replication", "--secret-id", arn,
                     "--remove-replica-regions", region)
             }.joined(separator: " && ")
             advice =

@@ -60,7 +60,7 @@ struct SwitchOverChannel: DeliveryChannel {
             if try store.switchOver.hasPrimariesOrHome(toMoveTo: region) {
                 return try await nextPrepareMessage(of: current)
             }
-            // A promotion in the target has superseded everything that the fence was guarding.
+            // A promotion in the target has taken over everything that the fence was guarding.
             try await propose(.abort(id: current.id))
             return nil
         }

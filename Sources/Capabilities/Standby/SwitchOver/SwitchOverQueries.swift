@@ -113,9 +113,9 @@ package struct SwitchOverQueries: Sendable {
         let text: String
         if try store.replicas.level(ofRegion: target, in: txn) ?? .v0_1 < .v0_10 {
             text = "region \(target) has not reported that it runs release 0.10.0; finish its upgrade"
-        } else if try store.replicas.region(target, in: txn)?.isPaused != false {
+        } else if try !store.replicas.deliveryPermission(to: target, in: txn).isAllowed {
             text = "region \(target) is paused; run: conclave region resume \(target)"
-        } else if let home = try store.sharedAccounts.home(in: txn), home.isSuperseded {
+        } else if let home = try store.sharedAccounts.home(in: txn), home.isTakenOver {
             text = "region \(home.region) has taken over; run: conclave region rejoin \(home.region)"
         } else if try !store.standby.sharesAccounts(with: target, in: txn) {
             text = "the regions do not share their accounts; see 'conclave region accounts show'"
@@ -133,7 +133,7 @@ package struct SwitchOverQueries: Sendable {
         let historyID = try store.replicas.region(target, in: txn)?.remoteHistoryID ?? 0
         if switchOver.hasBegunHandover {
             guard try isTargetRestored(during: switchOver, in: txn) else {
-                return try store.replicas.region(target, in: txn)?.isPaused == true
+                return try !store.replicas.deliveryPermission(to: target, in: txn).isAllowed
                     ? try pairingBlocker(to: target, in: txn) : nil
             }
             return SwitchOverBlocker(

@@ -8,6 +8,7 @@ package import NIOHTTP1
 /// Calls in each service's protocol.
 extension APIClient {
     static let callerIdentityForm = [(name: "Action", value: "GetCallerIdentity"), ("Version", "2011-06-15")]
+    private static let staleReadHeaders = [(name: "x-conclave-consistency", value: "stale")]
     /// How late the response to a long poll may be, unless ``responseTimeout`` is set. Outlasts an election.
     private static let longPollGracePeriod = TimeAmount.seconds(3)
 
@@ -30,13 +31,31 @@ extension APIClient {
         _ write: (inout JSONWriter) -> Void
     ) async throws(ClientFailure) -> SecretsAnswer {
         let name = HTTPSConnection.signingName(of: service)
-        let response = try await send(to: name, isIdempotent: isIdempotent || Self.isAlwaysIdempotent(operation)) {
-            connection, credentials async throws(ClientFailure) in
-            try await connection.post(
-                target: "\(service).\(operation)", service: name, body: HTTPSConnection.body(write), as: credentials,
-                region: settings.region)
+        let isIdempotent = isIdempotent || Self.isAlwaysIdempotent(operation)
+        func send(by client: APIClient, headers: [(name: String, value: String)] = []) async throws(ClientFailure)
+            -> SecretsAnswer
+        {
+            let response = try await client.send(to: name, isIdempotent: isIdempotent) {
+                connection, credentials async throws(ClientFailure) in
+                try await connection.post(
+                    target: "\(service).\(operation)", service: name, headers: headers,
+                    body: HTTPSConnection.body(write), as: credentials,
+                    region: settings.region)
+            }
+            return SecretsAnswer(response, to: operation, of: service)
         }
-        return SecretsAnswer(response, to: operation, of: service)
+        guard let onOutdatedRead, isIdempotent else { return try await send(by: self) }
+        // Asks each node once first, since retries cannot outlast this refusal.
+        var singleRound = self
+        singleRound.retryPolicy = .once
+        do throws(ClientFailure) { return try await send(by: singleRound) } catch {
+            guard let busy = error.busy, ErrorPhrase.outdatedData.occurs(in: SecretsAnswer(busy.response).message)
+            else {
+                return try await send(by: self)
+            }
+            onOutdatedRead()
+            return try await send(by: self, headers: Self.staleReadHeaders)
+        }
     }
 
     /// Calls an operation of the Conclave service whose members are all text, and throws its refusal.
@@ -88,7 +107,7 @@ extension APIClient {
             }
         }
         var response = try await send([])
-        if response.status == 503, allowsStaleRead { response = try await send([("x-conclave-consistency", "stale")]) }
+        if response.status == 503, allowsStaleRead { response = try await send(Self.staleReadHeaders) }
         if response.status != 200 { _ = try successBody(of: SecretsAnswer(response), to: operation, release: release) }
         return response.body
     }

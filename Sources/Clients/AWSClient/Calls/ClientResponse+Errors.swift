@@ -30,3 +30,11 @@ extension ClientResponse {
     var rejectsSession: Bool { status < 500 && Self.unknownKeyCodes.contains(errorCode) }
     var rejectsCredentials: Bool { rejectsSession || Self.unusableKeyCodes.contains(errorCode) }
 }
+
+extension ClientFailure {
+    /// Whether no node can serve the call now, as opposed to a refusal, throttling or a wrong setting.
+    package var isOutage: Bool {
+        isRetryable && certificateError == nil && !isResponseTooLong && busy?.response.isThrottled != true
+            && code?.hasPrefix("Throttling") != true
+    }
+}

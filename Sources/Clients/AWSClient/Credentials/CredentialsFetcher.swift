@@ -82,12 +82,18 @@ package struct CredentialsFetcher: Sendable {
         let endpoints = try settings.endpointsToCall(for: "sts")
         return try await failover.tryEach(of: endpoints) { endpoint async throws(ClientFailure) in
             let tls = ClientTLS(caPath: settings.caFile, unknownCAAdvice: unknownCAAdvice)
-            let connection = try await HTTPSConnection.open(endpoint, tls: tls, responseTimeout: responseTimeout)
+            var connection = try await failover.connect(to: endpoint, tls: tls)
+            connection.responseTimeout = responseTimeout
             let result: Result<AccessCredentials, ClientFailure>
             do throws(ClientFailure) {
                 result = .success(try await assumeRole(connection, form, as: sourceCredentials))
             } catch { result = .failure(error) }
-            await connection.close()
+            // The session is valid where this connection leads, even if the name has moved meanwhile.
+            if failover.followsDNS, case .success = result {
+                failover.keepForReuse(connection)
+            } else {
+                await connection.close()
+            }
             return try result.get()
         }
     }

@@ -44,7 +44,7 @@ extension AccessDenial {
             return notes.isEmpty ? "Ask an administrator to check the role's trust policy." : nil
         }
         if ErrorPhrase.sessionPolicy.occurs(in: cause) { return "Use a session whose policy allows it." }
-        if ErrorPhrase.explicitDeny.occurs(in: cause) { return "Ask an administrator to lift the Deny." }
+        if ErrorPhrase.explicitDeny.occurs(in: cause) { return "Ask an administrator to remove the Deny." }
         if ErrorPhrase.permissionsBoundary.occurs(in: cause) {
             return "Ask an administrator to widen your permissions boundary."
         }

@@ -1,4 +1,5 @@
 internal import CommandLine
+internal import Encodings
 internal import HTTPClient
 internal import NIOCore
 internal import Telemetry
@@ -21,7 +22,7 @@ extension LoginProfile {
         calling endpoints: [APIEndpoint], caFile: String?, responseTimeout: TimeAmount
     ) async throws(ClientFailure) -> AccessCredentials {
         let profileDescription = "the profile \(name.asOneLine)"
-        guard let cache, var token = try await cache.read(advice: signInAdvice) else {
+        guard let cache = currentCache, var token = try await cache.read(advice: signInAdvice) else {
             throw ClientFailure(refusal: "\(profileDescription) is not signed in; \(signInAdvice)")
         }
         if !token.credentials.isValid(at: WallClock.seconds + Self.renewalLeadSeconds) {
@@ -53,6 +54,17 @@ extension LoginProfile {
         credentials.rejectionMessage =
             "the session of \(profileDescription) has ended, or belongs to another cluster or region; \(signInAdvice)"
         return credentials
+    }
+
+    /// The cache of the profile's latest sign-in to the same role. A session's ARN names its region, so a sign-in after
+    /// a failover writes another file than the one that a running client started with.
+    private var currentCache: LoginCache? {
+        guard let first = self["login_session"].flatMap({ ARN($0) }),
+            let values = try? SharedConfig.read(configFile).values(in: SharedConfig.section(ofProfile: name)),
+            values["endpoint_url"] == self["endpoint_url"], let session = values["login_session"],
+            let latest = ARN(session), latest.account == first.account, latest.resource == first.resource
+        else { return cache }
+        return LoginCache(sessionARN: session, directory: cacheDirectory)
     }
 
     /// - Returns: Nil if the session or all endpoints belong to AWS. An AWS refresh token is never sent to a cluster,

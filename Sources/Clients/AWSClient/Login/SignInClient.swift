@@ -12,8 +12,8 @@ package struct SignInClient: Sendable {
     /// The result of a sign-in.
     package struct Grant: Sendable {
         package let token: LoginToken
-        /// The cluster's nodes; empty if the node is of release 0.9.0.
-        package let nodes: [APIEndpoint]
+        /// The cluster's nodes; empty if clients must use only the public URL, and nil from release 0.9.0.
+        package let nodes: [APIEndpoint]?
     }
 
     private static let attemptsMax = 3
@@ -85,7 +85,7 @@ package struct SignInClient: Sendable {
         guard let token = LoginToken(answer: answer, clientID: clientID, key: key, at: now) else {
             throw noCredentialsError
         }
-        guard case .array(let nodes)? = answer["endpoints"] else { return Grant(token: token, nodes: []) }
+        guard case .array(let nodes)? = answer["endpoints"] else { return Grant(token: token, nodes: nil) }
         return Grant(token: token, nodes: nodes.compactMap { try? APIEndpoint.parse($0.text ?? "") })
     }
 
@@ -98,6 +98,14 @@ package struct SignInClient: Sendable {
         }
         guard let renewed = token.renewed(by: answer, at: now) else { throw noCredentialsError }
         return renewed
+    }
+
+    /// Whether the cluster accepts the session's calls for a region, as a standby does for its primary.
+    package func accepts(_ token: LoginToken, region: String) async -> Bool {
+        let response = try? await sendWithRetry { connection async throws(ClientFailure) in
+            try await connection.query(APIClient.callerIdentityForm, of: "sts", as: token.credentials, region: region)
+        }
+        return response?.status == 200
     }
 
     /// Ends the session and revokes all credentials issued for it.

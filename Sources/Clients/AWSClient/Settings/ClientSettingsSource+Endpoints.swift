@@ -68,10 +68,17 @@ extension ClientSettingsSource {
 
     /// The selected profile or else the fallback, if it names the cluster that is being called.
     var profileWithEndpoint: SharedProfiles.Profile? {
+        [profile, profiles.profile(named: Self.fallbackProfileName)].compactMap(\.self).first(where: namesCluster)
+    }
+
+    /// Whether the profile is the selected one, or has an address of the same cluster.
+    package func isProfileOfCluster(_ name: String) -> Bool {
+        name == profileName || profiles.profile(named: name).map(namesCluster) == true
+    }
+
+    private func namesCluster(_ profile: SharedProfiles.Profile) -> Bool {
         let nodes = (try? endpoints()) ?? []
-        return [profile, profiles.profile(named: Self.fallbackProfileName)].compactMap(\.self).first {
-            (try? $0["endpoint_url"]?.endpoints())?.contains(where: nodes.contains) == true
-        }
+        return (try? profile["endpoint_url"]?.endpoints())?.contains(where: nodes.contains) == true
     }
 
     /// Whether a nested command that inherits no endpoint could switch to the fallback profile, and so to another cluster.

@@ -24,9 +24,12 @@ extension ClientSettingsSource {
             let names = variablesThatOverride(profile, resolved)
             if !names.isEmpty {
                 let (verb, pronoun) = names.count == 1 ? ("overrides", "it") : ("override", "them")
+                // A profile without an endpoint is for AWS, so selecting it would not help.
+                let isForAWS = (try? profileEndpointSetting(for: .secretsManager)) == nil
+                let advised = (isForAWS ? profiles.profile(named: Self.fallbackProfileName) : nil) ?? profile
                 warnings.append(
                     "\(names.joined(separator: ", ")) \(verb) \(profile.displayName) of \(selection.origin); "
-                        + "unset \(pronoun), or give --profile \(profile.quotedName)")
+                        + "unset \(pronoun), or give --profile \(advised.quotedName)")
             }
         }
         if case .role = resolved.identity, !isProfileFromFlag, variable("AWS_ROLE_ARN") != nil,

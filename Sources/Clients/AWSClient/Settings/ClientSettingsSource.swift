@@ -145,7 +145,12 @@ package struct ClientSettingsSource {
         }
         let key = name.map { $0 == "-" ? "_" : String($0) }.joined()
         do throws(CommandFailure) { try profile?.checkSyntax() } catch { return error }
-        if ownProfile != nil, let profile {
+        if let ownProfile, let profile {
+            if name == "endpoint-url", ownProfile.origin == EnvironmentVariables.profile {
+                return CommandFailure(
+                    "no \(what): \(profile.displayName) has no \(key); name a cluster's profile in \(ownProfile.origin), or unset it"
+                )
+            }
             return CommandFailure("no \(what): give --\(name), or \(key) in \(profile.displayName)")
         }
         return profileFailure

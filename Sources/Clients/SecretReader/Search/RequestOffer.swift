@@ -21,6 +21,12 @@ package struct RequestOffer: Sendable {
             + (patterns.count > Self.patternsShown ? "; 'conclave whoami' shows more" : "")
     }
 
+    /// A warning for a command that works on only the readable part of a folder; nil if nothing can be requested.
+    package var omissionWarning: String? {
+        let omission = names.first.map { ", such as '\($0.asOneLine)', are" } ?? " may be"
+        return advice.map { "secrets on request\(omission) left out. \($0)" }
+    }
+
     /// A wildcard can stand for any text, so this prefers the patterns that contain the text or begin like it. If there
     /// are none, a text with a slash is taken for another folder.
     fileprivate mutating func keepPatterns(relatedTo text: String) {

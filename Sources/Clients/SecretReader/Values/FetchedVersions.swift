@@ -51,6 +51,10 @@ package struct FetchedVersions: Sendable {
         return references.compactMap { try? version(of: $0) }.filter { seen.insert([$0.arn, $0.versionID]).inserted }
     }
 
+    fileprivate var denials: [AccessDenial] {
+        results.values.compactMap { if case .failure(let error) = $0 { AccessDenial(error.description) } else { nil } }
+    }
+
     func contains(_ source: ValueReference.Source) -> Bool { results[source] != nil }
 
     /// - Parameter answer: The response to GetSecretValue or GetParameter.
@@ -128,6 +132,17 @@ extension APIClient {
             if stopsAtFailure, answer.status != 200 { break }
         }
         return versions
+    }
+
+    /// Returns one message for all denied reads, so that one request is enough. Nil unless `failure` is one of several.
+    ///
+    /// - Parameter width: The terminal's width; nil for one line.
+    package func summary(of failure: ClientFailure, among versions: FetchedVersions, width: Int?) async
+        -> ClientFailure?
+    {
+        let denials = versions.denials
+        guard denials.count > 1, AccessDenial(failure.description) != nil else { return nil }
+        return ClientFailure(await summaries(of: denials, width: width).joined(separator: width == nil ? " " : "\n"))
     }
 
     /// Adds all parameters below a path to `versions`, fetching ten per call.

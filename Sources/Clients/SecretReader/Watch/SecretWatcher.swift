@@ -61,7 +61,7 @@ package struct SecretWatcher: Sendable {
         } catch {
             if !Task.isCancelled, lastFailure == nil || lastFailure?.code != error.code { logFailure(error) }
             lastFailure = error
-            retrySchedule.recordFailure(at: .now, jitter: .random(in: 0...1))
+            retrySchedule.recordFailure(at: .now, isOutage: error.isOutage, jitter: .random(in: 0...1))
             pollSchedule = RetrySchedule(nextRunAt: min(pollSchedule.nextRunAt, .now + pollInterval))
             return nil
         }

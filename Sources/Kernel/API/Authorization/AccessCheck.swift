@@ -1,6 +1,7 @@
 internal import Access
 internal import Identities
 package import Policies
+internal import State
 
 /// Evaluates policies for one caller and one resource, for any number of actions.
 package struct AccessCheck {
@@ -110,6 +111,8 @@ package struct AccessCheck {
         }
         if let primaryRegion, decide(action, in: nil).isAllowed {
             refusal += " (evaluated for the primary of this standby replica, in \(primaryRegion))"
+        } else if let failover = attributes.call.failover, customDecision == nil, decide(action, in: nil).isAllowed {
+            refusal += " (evaluated for \(failover.region.name), for which \(attributes.call.region) answers)"
         }
         return refusal
     }
@@ -121,7 +124,8 @@ package struct AccessCheck {
 
     private func decide(_ action: Action) throws(APIError) -> Decision {
         if let customDecision { return try customDecision(action) }
-        let decision = decide(action, in: nil)
+        var decision = decide(action, in: nil)
+        if let failover = attributes.call.failover { decision = failover.restrict(decision) { decide(action, as: $0) } }
         guard let primaryRegion else { return decision }
         let primaryDecision = decide(action, in: primaryRegion)
         return primaryDecision.isStricter(than: decision) ? primaryDecision : decision
@@ -133,6 +137,12 @@ package struct AccessCheck {
         let request = AccessRequest(
             caller: attributes.permissions.caller, action: action, resource: region.map(name.inRegion) ?? name)
         return attributes.decide(request, resourcePolicy: policy) { attributes.value($0) }
+    }
+
+    private func decide(_ action: Action, as variant: FailoverContext.Variant) -> Decision {
+        let request = AccessRequest(
+            caller: attributes.permissions.caller, action: action, resource: name.inRegion(variant.resourceRegion))
+        return attributes.decide(request, resourcePolicy: policy) { attributes.value($0, in: variant) }
     }
 
     private func isLockoutExemption(_ action: Action) -> Bool {

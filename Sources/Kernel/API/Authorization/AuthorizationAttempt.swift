@@ -63,7 +63,7 @@ struct AuthorizationAttempt<Value: Sendable>: Sendable {
             try Reply.result { () throws(APIError) in try authorize(call) }.flatMap { decision throws(APIError) in
                 switch decision {
                 case .success(let authorizedCall):
-                    return try Reply.result { () throws(APIError) in try body(authorizedCall) }.flatMap {
+                    return try Reply.result { () throws(APIError) in try runBody(authorizedCall) }.flatMap {
                         result throws(APIError) in
                         try revalidate(result, authorizedCall, since: permissionChangeIndex)
                     }
@@ -94,11 +94,28 @@ struct AuthorizationAttempt<Value: Sendable>: Sendable {
         do throws(APIError) {
             let (call, permissions) = try withPermit(call)
             let reply =
-                isRoot ? try body(call) : try require(optimisticRequirement, of: permissions, call).flatMap(body)
+                isRoot ? try runBody(call) : try require(optimisticRequirement, of: permissions, call).flatMap(runBody)
             return reply.recover { try fallBack(after: APIError($0)) }
         } catch {
             return try fallBack(after: error)
         }
+    }
+
+    /// Runs the operation of an authorized call, unless another cluster has replaced its data, or it is a failover
+    /// call that does not reach its items.
+    private func runBody(_ call: Call) throws(APIError) -> Reply<Value> {
+        if call.mayBeRefusedAsOutdated {
+            try call.requireClusterNotSuperseded()
+            if case .capability(let resource) = call.resource { try call.requireNotTakenOver(resource.items(call)) }
+        }
+        guard call.failover != nil, case .capability(let resource) = call.resource else { return try body(call) }
+        var checks = Reply.now(())
+        for item in resource.items(call) {
+            checks = try checks.flatMap { _ throws(APIError) in
+                try call.waitUntilVisible(item.key).map { _ throws(APIError) in try call.requireReachable(item) }
+            }
+        }
+        return try checks.flatMap { _ throws(APIError) in try body(call) }
     }
 
     /// Returns the operation's result if its authorization still holds; otherwise retries the call.

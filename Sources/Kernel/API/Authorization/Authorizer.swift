@@ -60,7 +60,8 @@ package struct Authorizer: Sendable {
     private func path(of call: Call) -> Path {
         let operation = call.endpoint.operation
         if operation.isSelfAuthorizing { return .byOperation }
-        if operation.isReadOnly { return .afterBarrier }
+        // No permit covers what a failover call reaches.
+        if operation.isReadOnly || call.failover != nil { return .afterBarrier }
         if call.endpoint.service.writeMode == .optimistic, isUnrestrictedRoot(call) {
             return .optimistic(isUnrestrictedRoot: true)
         }
@@ -103,7 +104,8 @@ package struct Authorizer: Sendable {
 
     /// Whether the caller is its account's root, and no policy of the call's resource could deny it anything.
     func isUnrestrictedRoot(_ call: Call) -> Bool {
-        guard call.principal.isSignedWithRootKey else { return false }
+        // A failover call must stay bound to the item that it was found to reach.
+        guard call.principal.isSignedWithRootKey, call.failover == nil else { return false }
         guard case .capability(let resource) = call.resource else { return true }
         return !resource.canRestrictRoot(call)
     }

@@ -16,10 +16,13 @@ package protocol RequestOrigin {
     var referer: String? { get }
     /// Nil for a hypothetical request, and while calls are not recorded.
     var auditRecord: AuditRecordBuilder? { get }
+    /// Nil for a local request.
+    var failover: FailoverContext? { get }
 }
 
 extension RequestOrigin {
     package var auditRecord: AuditRecordBuilder? { nil }
+    package var failover: FailoverContext? { nil }
 }
 
 extension Call: RequestOrigin {
@@ -54,6 +57,18 @@ package struct RequestAttributes<Origin: RequestOrigin> {
         var attributes = self
         attributes.regionOverride = region
         return attributes
+    }
+
+    /// Returns a condition value for a variant of a failover call.
+    package func value(_ key: ConditionKey, in variant: FailoverContext.Variant) -> ContextValue? {
+        switch key {
+        case .known(.requestedRegion): .text(variant.requestedRegion)
+        // A Deny that names the former primary's region outlasts the promotion.
+        case .known(.secretPrimaryRegion)
+        where call.failover?.region.isPromoted == true && value(key) == .text(call.region):
+            .text(variant.resourceRegion)
+        default: inRegion(variant.resourceRegion).value(key)
+        }
     }
 
     package func value(_ key: ConditionKey) -> ContextValue? {

@@ -32,6 +32,9 @@ package protocol CapabilityResource: AnyObject, Sendable {
     /// skip policy evaluation.
     func canRestrictRoot(_ call: Call) -> Bool
 
+    /// The secrets or parameters that this resource stands for, which a standby may have taken over.
+    func items(_ call: Call) -> [ItemSelector]
+
     /// Looks up the resource, then calls ``AccessRequirement/require(of:_:)``. Called after the read barrier, and again
     /// if permissions change during the call.
     ///

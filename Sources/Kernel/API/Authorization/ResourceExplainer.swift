@@ -43,6 +43,8 @@ package struct ResourceAccessDetails {
     package var conditions: ConditionValues = { _ in nil }
     /// For a standby replica, the region of its primary, for which policies must also allow the call.
     package var primaryRegion: String?
+    /// The item, or the path, that a failover call must reach.
+    package var item: ItemSelector?
     package var encryptionKey: EncryptionKey?
     /// A permission that the same call needs on another resource.
     package var dependentPermission: (action: String, resource: String)?

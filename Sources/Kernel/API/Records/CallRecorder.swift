@@ -75,6 +75,9 @@ package final class CallRecorder: Component {
         fields.add(caller: caller, in: services.scope)
         fields.add(.address, exchange.remoteAddress?.addressText)
         fields.add(.detail, "beganBeforeRecording=true")
+        if let region = exchange.signedRegion ?? exchange.failover?.region.name {
+            fields.add(signedRegion: exchange.signedRegion ?? services.scope.region, failoverRegion: region)
+        }
         let request = AuditID(high: exchange.id.high, low: exchange.id.low)
         return AuditRecordBuilder(AuditRecord(fields, at: services.now().millisecondsSince1970, requestID: request))
     }

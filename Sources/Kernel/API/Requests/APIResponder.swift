@@ -27,6 +27,7 @@ package final class APIResponder: Responder {
     private let store: StateStore
     private let counters: RequestCounters
     private let mismatchLogger: SignatureMismatchLogger
+    private let failoverVerifiers = FailoverVerifiers()
     private let droppedUploads = DroppedUploads()
     private let hiddenCauseLogLimiter = Mutex(RateLimiter())
     private let logger: Logger
@@ -57,7 +58,7 @@ package final class APIResponder: Responder {
         do throws(Refusal) {
             let endpoint = try router.route(request)
             exchange.endpoint = endpoint
-            var call = try authenticate(request, for: endpoint, on: eventLoop)
+            var call = try authenticate(request, for: endpoint, exchange, on: eventLoop)
             exchange.caller = call.principal
             exchange.staleRead = call.staleRead
             if let recorder = services.recorder, recorder.trail.recording.isRecordingCalls {
@@ -73,6 +74,9 @@ package final class APIResponder: Responder {
             if request.connection.isOverLimit, !endpoint.isRead { throw .refused(.throttled) }
             if endpoint.pausesPipeline { request.connection.pausePipeline() }
             services.lastUseRecorder.record(call)
+            if let region = exchange.signedRegion {
+                do throws(APIError) { try call.beginFailover(signedFor: region) } catch { throw .refused(error) }
+            }
             if let upload = request.upload { return parseUpload(upload, of: request, &call, exchange) }
             if let rest = endpoint.restOperation {
                 return parseAndRun(&call, exchange) { service throws(APIError) in
@@ -112,7 +116,9 @@ package final class APIResponder: Responder {
 
     /// Verifies the request's signature. From here on the request is trusted to come from its principal, unless the
     /// operation is unsigned.
-    private func authenticate(_ request: borrowing HTTPRequest, for endpoint: Endpoint, on eventLoop: any EventLoop)
+    private func authenticate(
+        _ request: borrowing HTTPRequest, for endpoint: Endpoint, _ exchange: Exchange, on eventLoop: any EventLoop
+    )
         throws(Refusal) -> Call
     {
         let now = services.now()
@@ -123,15 +129,18 @@ package final class APIResponder: Responder {
             }
             return Call(request, from: .anonymous, to: endpoint, at: now, on: eventLoop, services)
         }
+        var principal: Principal
         do throws(AuthenticationFailure) {
-            let principal = try request.withBytes { bytes throws(AuthenticationFailure) in
+            principal = try request.withBytes { bytes throws(AuthenticationFailure) in
                 try endpoint.verifier.verify(request.layout, in: bytes, now: now.millisecondsSince1970)
             }
-            if request.connection.caller == nil { request.connection.setCaller(CallerShare(of: principal)) }
-            return Call(request, from: principal, to: endpoint, at: now, on: eventLoop, services)
         } catch {
-            throw .unauthenticated(error)
+            let signer = try failoverVerifiers.verify(request, for: endpoint, after: error, at: now, in: store)
+            principal = signer.principal
+            exchange.signedRegion = signer.region
         }
+        if request.connection.caller == nil { request.connection.setCaller(CallerShare(of: principal)) }
+        return Call(request, from: principal, to: endpoint, at: now, on: eventLoop, services, exchange: exchange)
     }
 
     /// Parses the body of a JSON or Query request, and continues with ``parseAndRun(_:_:input:)``.
@@ -181,7 +190,7 @@ package final class APIResponder: Responder {
         -> PendingResponse
     {
         do throws(APIError) {
-            let task = try call.endpoint.operation.parseInput(try input(call.endpoint.service), call)
+            let task = try call.endpoint.operation.parseInput(try input(call.endpoint.service), &call)
             call.resource = task.resource
             exchange.resource = task.resource
             guard call.endpoint.isSynchronousRead, !call.state.isCurrent else { return run(task, call, exchange) }
@@ -203,6 +212,7 @@ package final class APIResponder: Responder {
     /// Authorizes and runs the call, and continues with ``finish(_:_:on:)``.
     private func run(_ task: PreparedCall, _ call: Call, _ exchange: Exchange) -> PendingResponse {
         do throws(APIError) {
+            try call.requireClusterNotSuperseded()
             switch try services.schedule(task, call) {
             case .now(let body): return finish(.success(body), exchange, on: call.eventLoop)
             case .later(let future):
@@ -222,6 +232,9 @@ package final class APIResponder: Responder {
         -> PendingResponse
     {
         var result = store.isTrusted ? result : replacedWithDamageError(result)
+        if let failover = exchange.failover, case .json = exchange.format {
+            result = result.map(failover.rewritingARNs).mapError(failover.explainingReplicaWrite)
+        }
         if case .success(let body) = result, !exchange.reserveMemory(forResponse: body, in: services.admission) {
             HTTPResponse(status: 200, body: body).wipe()
             result = .failure(APIError.throttled)
@@ -269,18 +282,32 @@ package final class APIResponder: Responder {
                 exchange.endpoint?.restOperation?.response(body)
                 ?? HTTPResponse(status: 200, contentType: exchange.format.contentType, body: body)
         case .failure(let failure):
-            let refusal = Refusal(failure)
+            let isForSuccessor = mayHaveSuccessorsCredentials(Refusal(failure), exchange)
+            let refusal = isForSuccessor ? .refused(.clusterSuperseded) : Refusal(failure)
             response = ErrorResponses.response(to: refusal, in: exchange.format, id: exchange.id)
+            if isForSuccessor { response.isUnauthenticated = true }
             error = refusal.type
             // Failed unsigned calls count toward the connection's throttle delay.
             if exchange.caller == .anonymous, response.status < 500 { response.isUnauthenticated = true }
             if case .refused(let error) = refusal { report(error, of: exchange) }
         }
         response.owner = exchange
+        if let failover = exchange.failover {
+            response.headers += failover.responseHeaders(isFromReplica: exchange.isFromReplica)
+        }
         if let staleRead = exchange.staleRead { response.headers.append(staleRead.header) }
         updateMetrics(exchange, status: response.status, error: error)
         if logger.logLevel <= .debug { logRequest(exchange, status: response.status, error: error) }
         return response
+    }
+
+    /// A superseded cluster knows neither the new keys nor the sessions of its successor. Their holders must try the
+    /// next endpoint, and not give up their credentials.
+    private func mayHaveSuccessorsCredentials(_ refusal: Refusal, _ exchange: Exchange) -> Bool {
+        guard case .unauthenticated = refusal, !store.servingCache.isKnownToServe,
+            exchange.endpoint?.operation.worksOnOutdatedData == false
+        else { return false }
+        return (try? store.permissions())?.serve.hold == .superseded
     }
 
     // MARK: Metrics and logs

@@ -13,9 +13,10 @@ package struct Call: Sendable {
     init(
         _ request: borrowing HTTPRequest, from principal: Principal, to endpoint: Endpoint, at now: Timestamp,
         on eventLoop: any EventLoop,
-        _ services: Services
+        _ services: Services, exchange: Exchange? = nil
     ) {
-        storage = CallStorage(request, from: principal, to: endpoint, at: now, on: eventLoop, services)
+        storage = CallStorage(
+            request, from: principal, to: endpoint, at: now, on: eventLoop, services, exchange: exchange)
     }
 
     package var endpoint: Endpoint { storage.endpoint }
@@ -60,6 +61,15 @@ package struct Call: Sendable {
         set { uniqueStorage().uploadedMember = newValue }
     }
 
+    /// Nil for a local call.
+    package var failover: FailoverContext? {
+        get { storage.failover }
+        set { uniqueStorage().failover = newValue }
+    }
+
+    /// Collects what the response to a failover call must say.
+    var exchange: Exchange? { storage.exchange }
+
     /// The caller's account.
     package var account: AccountID { storage.state.account }
     /// The node's wall-clock time when the call arrived.
@@ -81,6 +91,7 @@ private final class CallStorage: @unchecked Sendable {
     let endpoint: Endpoint
     let requestID: RequestID
     let services: Services
+    let exchange: Exchange?
     let staleRead: StaleRead?
     let remoteAddress: SocketAddress?
     let userAgent: String?
@@ -92,12 +103,13 @@ private final class CallStorage: @unchecked Sendable {
     @exclusivity(unchecked) var principal: Principal
     @exclusivity(unchecked) var state: AccountView
     @exclusivity(unchecked) var resource = Resource.any
+    @exclusivity(unchecked) var failover: FailoverContext?
     @exclusivity(unchecked) var uploadedMember: (any UploadedMember)?
 
     init(
         _ request: borrowing HTTPRequest, from principal: Principal, to endpoint: Endpoint, at now: Timestamp,
         on eventLoop: any EventLoop,
-        _ services: Services
+        _ services: Services, exchange: Exchange?
     ) {
         guard let account = AccountID(principal.account) else {
             preconditionFailure("access keys belong to accounts of twelve digits")
@@ -105,6 +117,7 @@ private final class CallStorage: @unchecked Sendable {
         self.principal = principal
         self.endpoint = endpoint
         self.services = services
+        self.exchange = exchange
         requestID = request.id
         remoteAddress = request.remoteAddress
         client = request.client
@@ -123,6 +136,8 @@ private final class CallStorage: @unchecked Sendable {
         endpoint = other.endpoint
         requestID = other.requestID
         services = other.services
+        exchange = other.exchange
+        failover = other.failover
         client = other.client
         staleRead = other.staleRead
         remoteAddress = other.remoteAddress

@@ -27,6 +27,12 @@ final class Exchange: @unchecked Sendable {
     @exclusivity(unchecked) var audit: AuditRecordBuilder?
     /// Whether the call is a poll that found no work. Such a call is counted, but neither timed nor audited.
     @exclusivity(unchecked) var isEmptyPoll = false
+    /// The region of the signature, unless it is this cluster's.
+    @exclusivity(unchecked) var signedRegion: String?
+    /// Set if the call, or an item of its batch, is a failover call.
+    @exclusivity(unchecked) var failover: FailoverContext?
+    /// Whether any item of a failover call is a replica; nil until it has reached one.
+    @exclusivity(unchecked) var isFromReplica: Bool?
 
     init(_ request: borrowing HTTPRequest) {
         id = request.id

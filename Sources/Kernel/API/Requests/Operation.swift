@@ -23,6 +23,10 @@ package protocol Operation: SendableMetatype {
     /// - Throws: The API error for a malformed identifier.
     static func resource(of input: Input, _ call: Call) throws(APIError) -> Resource
 
+    /// Returns the input's name or ARN of the one secret or parameter that the call is about. Without it, the operation
+    /// accepts a failover region's ARN only in a call that is signed for that region.
+    static func itemID(of input: Input) -> String?
+
     /// Returns a policy condition value from the input: an operation-specific key (iam.md section 7), or a request tag.
     /// Returns nil if the caller omitted it.
     static func condition(_ key: ConditionKey, of input: Input) -> ContextValue?
@@ -53,6 +57,10 @@ package protocol Operation: SendableMetatype {
 
     /// Whether the operation changes nothing, so that its callers may ask for a ``StaleRead``.
     static var isReadOnly: Bool { get }
+
+    /// Whether the operation works in a superseded cluster, and on an item that a standby has taken over. Only for what
+    /// reads no data, or what no other cluster can do in this one's place.
+    static var worksOnOutdatedData: Bool { get }
 
     /// Whether the operation succeeds only through the outcome of a single proposal, and changes nothing when refused.
     /// `apply` then checks the ``Permit`` of every success, so the call needs no read barrier; see
@@ -89,6 +97,7 @@ extension Operation {
     package static var isSelfAuthorizing: Bool { false }
     package static var isUnsigned: Bool { false }
     package static var isReadOnly: Bool { false }
+    package static var worksOnOutdatedData: Bool { false }
     package static var isOneProposal: Bool { false }
     package static var canBePresigned: Bool { false }
     package static var isAuditedAsRead: Bool {
@@ -98,6 +107,7 @@ extension Operation {
     package static func finalizeAuditRecord(_ record: inout AuditFields) {}
     package static func countsAgainstRefusalAuditQuota(_ record: AuditFields) -> Bool { false }
     package static func isEmptyPoll(_ answer: ByteBuffer) -> Bool { false }
+    package static func itemID(of input: Input) -> String? { nil }
     package static func condition(_ key: ConditionKey, of input: Input) -> ContextValue? { nil }
     package static func additionalPermissions(_ input: Input, _ call: Call) -> [RequiredPermission] { [] }
 
@@ -119,12 +129,13 @@ struct PreparedCall: Sendable {
 
 extension Operation {
     /// Parses a request's members and validates them against their shapes.
-    static func parseInput(_ body: JSONValue, _ call: Call) throws(APIError) -> PreparedCall {
+    static func parseInput(_ body: JSONValue, _ call: inout Call) throws(APIError) -> PreparedCall {
         var members = Members(body)
         if call.endpoint.service.quotesWholeValues { members.adopt(Problems(quotesWholeValues: true)) }
         if call.state.audit != nil { members.keepTaken() }
         let input = Input(reading: &members)
         if let error = members.problems.error { throw error }
+        if let id = itemID(of: input), id.mayBeARN(outside: call) { call = try call.addressing(id) }
         let resource = try resource(of: input, call)
         call.state.audit?.add { call.services.recordedParameters.add(members.taken ?? [], to: &$0) }
         // Unlike other resources, an identity is not added to the pending record by the command that changes it.

@@ -25,6 +25,7 @@ package final class Endpoint: Sendable {
     let answersEarly: Bool
     let pausesPipeline: Bool
     let cost: CostClass
+    let servesFailover: Bool
 
     init(_ service: Service, _ operation: any Operation.Type, _ verifier: RequestVerifier, _ counts: RequestCounts) {
         isSynchronousRead = operation is any ReadOperation.Type
@@ -32,6 +33,7 @@ package final class Endpoint: Sendable {
         answersEarly = service.answersEarly(operation)
         pausesPipeline = operation.pausesPipeline
         cost = operation.cost
+        servesFailover = service.failoverOperations.contains(operation.name)
         self.service = service
         self.operation = operation
         self.verifier = verifier

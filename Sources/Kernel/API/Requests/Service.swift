@@ -36,6 +36,8 @@ package struct Service: Sendable {
     let alternateTargetPrefix: String?
     /// Whether validation errors quote long values in full; see ``Problems/wholeCharactersMax``.
     let quotesWholeValues: Bool
+    /// The names of the operations that accept failover calls; see ``FailoverContext``. All others are regional.
+    package private(set) var failoverOperations: Set<String> = []
 
     package init(
         name: String, format: ServiceProtocol, operations: [any Operation.Type], writeMode: WriteMode,
@@ -52,6 +54,14 @@ package struct Service: Sendable {
         self.requiredComponents = requiredComponents
         self.alternateTargetPrefix = alternateTargetPrefix
         self.quotesWholeValues = quotesWholeValues
+    }
+
+    /// Returns the service with its operations open to failover calls. One that reads a secret or parameter other than
+    /// its ``Call/resource``, or authorizes itself, must ask `Call.requireReachable` or `Call.reaches`.
+    package func servingFailover(except regional: [any Operation.Type] = []) -> Service {
+        var service = self
+        service.failoverOperations = Set(operations.map { $0.name }).subtracting(regional.map { $0.name })
+        return service
     }
 
     func answersEarly(_ operation: any Operation.Type) -> Bool {

@@ -11,6 +11,8 @@ package protocol WatchKind: InputStructure {
     static var requiredComponents: [any Component.Type] { get }
 
     var isEmpty: Bool { get }
+    /// The names and ARNs of the single items to watch.
+    var itemIDs: [String] { get }
     /// - Throws: InvalidParameterException if an entry cannot name a resource of this kind.
     func resources(for call: Call) throws(APIError) -> any WatchableResources
 }

@@ -4,7 +4,8 @@ package import State
 
 package import struct Raft.NodeID
 
-/// When a certificate is renewed: once two thirds of its time are over. The old key is used until all nodes know the new one.
+/// When a certificate is renewed: once two thirds of its time are over, or if it is not valid yet.
+/// The old key is used until all nodes know the new one.
 package enum CertificateRenewal {
     /// Seconds since 1970 from which a renewal is due.
     package static func time(for certificate: Certificate) -> Int64 {
@@ -12,11 +13,14 @@ package enum CertificateRenewal {
     }
 
     /// - Parameter now: Seconds since 1970.
-    package static func isDue(_ certificate: Certificate, now: Int64) -> Bool { now >= time(for: certificate) }
+    package static func isDue(_ certificate: Certificate, now: Int64) -> Bool {
+        now >= time(for: certificate) || now < certificate.notBefore
+    }
 
-    /// Whether at most five days are left, so that the node extends the certificate instead of waiting for the renewal.
+    /// Whether the certificate is not valid yet, or has at most five days left, so that the node extends it
+    /// instead of waiting for the renewal.
     package static func isUrgent(_ certificate: Certificate, now: Int64) -> Bool {
-        certificate.notAfter - now <= ClusterAuthority.nodeValiditySeconds / 6
+        certificate.notAfter - now <= ClusterAuthority.nodeValiditySeconds / 6 || now < certificate.notBefore
     }
 }
 

@@ -6,7 +6,8 @@ package import State
 
 /// The certificate authority of a cluster. Every node can use it: its key is replicated, sealed by the keyring.
 ///
-/// Names and ids in what it issues come from the registry, never from a request. Safe from any thread; reads no clock.
+/// Names and ids in what it issues come from the registry, never from a request. Its own dates do not limit
+/// what it issues (crypto.md section 7.3). Safe from any thread; reads no clock.
 package struct ClusterAuthority: Sendable {
     /// How long the authority holds, in days. Clients keep its certificate, so it outlives the hardware.
     package static let validityDays = 3_650
@@ -49,18 +50,32 @@ package struct ClusterAuthority: Sendable {
     ///
     /// - Parameter now: Seconds since 1970.
     package func nodeCertificate(for node: NodeID, request: CertificateRequest, now: Int64) throws(CertificateError) -> Certificate {
-        try authority.issue(template(for: node, validitySeconds: Self.nodeValiditySeconds), publicKeyPEM: request.publicKeyPEM, now: now)
+        try authority.extended(from: now, to: now + Self.nodeValiditySeconds)
+            .issue(template(for: node, validitySeconds: Self.nodeValiditySeconds), publicKeyPEM: request.publicKeyPEM, now: now)
     }
 
-    /// The node's own certificate with a later end: the same key and beginning, and valid for 30 days from `now`. It needs no majority, since
+    /// The node's own certificate with the same key, valid for its whole time and for 30 days from `now`. It needs no majority, since
     /// peers admit a member by the key that their registry has, and refuse a removed node whatever it shows.
     ///
     /// - Parameter now: Seconds since 1970.
     package func extendedCertificate(of identity: NodeIdentity, now: Int64) throws(CertificateError) -> Certificate {
         let issuedAt = Self.issueTime(of: try Certificate(pem: identity.certificatePEM))
         let request = try CertificateRequest(verifying: try CertificateRequest.make(for: try PrivateKey(pem: identity.privateKeyPEM)))
-        let extended = template(for: identity.node, validitySeconds: max(now - issuedAt, 0) + Self.nodeValiditySeconds)
-        return try authority.issue(extended, publicKeyPEM: request.publicKeyPEM, now: issuedAt)
+        let start = min(issuedAt, now)
+        let end = max(issuedAt, now) + Self.nodeValiditySeconds
+        return try authority.extended(from: start, to: end).issue(
+            template(for: identity.node, validitySeconds: end - start), publicKeyPEM: request.publicKeyPEM, now: start)
+    }
+
+    /// Returns a bundle for clients, in which this authority's certificate is signed again if it is not valid at `now`.
+    package func renewingCertificate(in bundlePEM: String, now: Int64) throws(CertificateError) -> String {
+        let certificates = try Certificate.bundle(pem: bundlePEM)
+        func needsRenewal(_ certificate: Certificate) -> Bool {
+            certificate.publicKeySHA256 == authority.certificate.publicKeySHA256 && !certificate.isValid(at: now)
+        }
+        guard certificates.contains(where: needsRenewal) else { return bundlePEM }
+        let renewed = try authority.extended(from: now, to: now + Int64(Self.validityDays) * 86_400)
+        return certificates.map { needsRenewal($0) ? renewed.certificatePEM : $0.pem }.joined()
     }
 
     private func template(for node: NodeID, validitySeconds: Int64) -> CertificateTemplate {
@@ -72,7 +87,7 @@ package struct ClusterAuthority: Sendable {
             validitySeconds: validitySeconds)
     }
 
-    /// When a node certificate was issued, in seconds since 1970. An extension does not move it, or a forgotten node would pass for a new one.
+    /// When a node certificate was issued, in seconds since 1970. An extension never makes it later, or a forgotten node would pass for a new one.
     package static func issueTime(of certificate: Certificate) -> Int64 {
         min(certificate.notAfter - nodeValiditySeconds, certificate.notBefore + CertificateAuthority.clockSkewSeconds)
     }
@@ -83,9 +98,14 @@ package struct ClusterAuthority: Sendable {
     /// - Parameters:
     ///   - names: DNS names and IP addresses that clients use.
     ///   - now: Seconds since 1970.
-    package func apiCredential(names: [SubjectAlternativeName], now: Int64) throws(CertificateError) -> Credential {
+    ///   - otherTime: A second time that the certificate must cover, while it is unknown which of the two is right.
+    package func apiCredential(names: [SubjectAlternativeName], now: Int64, otherTime: Int64? = nil)
+        throws(CertificateError) -> Credential
+    {
+        let start = min(now, otherTime ?? now)
+        let end = max(now, otherTime ?? now) + Self.apiValiditySeconds
         let template = CertificateTemplate(
-            commonName: "conclave", names: names, purposes: [.serverAuthentication], validitySeconds: Self.apiValiditySeconds)
-        return try authority.issue(template, now: now)
+            commonName: "conclave", names: names, purposes: [.serverAuthentication], validitySeconds: end - start)
+        return try authority.extended(from: start, to: end).issue(template, now: start)
     }
 }

@@ -149,7 +149,8 @@ package struct JoinClient: Sendable {
             let certificate = try Certificate(pem: grant.certificatePEM)
             for purpose in [CertificatePurpose.serverAuthentication, .clientAuthentication] {
                 try certificate.verify(
-                    against: authorities, for: purpose, name: .uri(identity.uri), now: now.millisecondsSince1970 / 1_000)
+                    against: authorities, for: purpose, name: .uri(identity.uri), now: now.millisecondsSince1970 / 1_000,
+                    ignoresAuthorityDates: true)
             }
             let publicKey = try key.publicKeySHA256()
             return !pass.authorities.isDisjoint(with: authorities.map(\.sha256)) && certificate.publicKeySHA256 == publicKey

@@ -17,17 +17,18 @@ extension PeerDesk {
     /// A clock skew above this many milliseconds is logged as a warning.
     private static let skewWarningThreshold: Int64 = 10_000
 
-    /// - Parameters:
-    ///   - milliseconds: The peer's wall-clock time, from its status.
-    ///   - requestedAt: When this node requested that status.
-    func recordPeerClock(_ milliseconds: Int64?, of peer: NodeID, requestedAt: Instant) {
+    /// - Parameter requestedAt: When this node requested the status.
+    func recordPeerClock(from status: NodeStatus, of peer: NodeID, requestedAt: Instant) {
         // Ignore a delayed response, whose time is outdated. This happens, for example, when this process was
         // suspended.
-        guard let milliseconds,
+        guard let milliseconds = status.clock,
             BootClock.now.elapsed(since: requestedAt).nanoseconds <= UInt64(Self.requestTimeout.nanoseconds)
         else { return }
         let time = Timestamp(millisecondsSince1970: milliseconds)
+        // The steady clock comes first, so that no peer confirms a time without telling that it has jumped.
+        if let report = status.steadyClock { store.steadyClock.merge(report) }
         node.clock.recordPeerTime(time, of: peer)
+        updateSteadyClock()
         let difference = time.millisecondsSince1970 - WallClock.milliseconds
         guard abs(difference) > Self.skewWarningThreshold else {
             clocks.skewedPeers.remove(peer)
@@ -43,6 +44,7 @@ extension PeerDesk {
     func checkClock() {
         node.clock.updateMembership(node.board.facts.membership.membership)
         logVerdictChange(node.clock.verdict)
+        updateSteadyClock()
     }
 
     /// Whether this sent or received message would make this node campaign although its clock is wrong. Such a message

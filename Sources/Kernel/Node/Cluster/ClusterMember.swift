@@ -27,6 +27,8 @@ package final class ClusterMember: Sendable {
         package var knownNodesFile: String
         /// The file that stores the ``UpgradeHold`` across restarts.
         package var upgradeHoldFile: String
+        /// The path of the ``ClockJumpFile``. Nil makes the node accept every jump of the clocks.
+        package var clockJumpFile: String?
         /// The file that stores a ``LogConflict`` across restarts.
         package var logConflictFile: String?
         /// A marker file that exists while this node's state differs from the majority's
@@ -175,7 +177,7 @@ package final class ClusterMember: Sendable {
 
     /// Returns the TLS credential that this node currently presents to others.
     package func credential() async throws -> Credential {
-        try await node.eventLoop.submit { [peerService] in peerService.value.shownCredential }.get()
+        try await node.eventLoop.submit { [peerService] in peerService.value.shownIdentity.credential }.get()
     }
 
     /// Returns the issue time for a certificate that cannot wait, in seconds since 1970. Until a majority agrees on the

@@ -11,6 +11,8 @@ package struct ClusterView: Sendable {
     package var waitingReadCount = 0
     /// The clocks of this node and of the peers that respond.
     package var clocks: [NodeID: ClockReport] = [:]
+    /// The peers whose requests have reached this node in the last few seconds.
+    var callers: [NodeID] = []
 
     package var allStatuses: [NodeStatus] { [localStatus] + peerStatuses }
 
@@ -36,10 +38,12 @@ package struct ClusterView: Sendable {
     /// a node that lags more.
     package func hasCaughtUp(_ status: NodeStatus) -> Bool { (lag(of: status) ?? 0) <= Limits().catchUpEntriesMax }
 
-    /// Returns how many more responding voters can fail without losing quorum; nil if quorum is already lost.
+    /// Returns how many more voters can fail without losing quorum; nil if quorum is already lost. Only voters that pass
+    /// the read barrier count. A single one proves a quorum, even while the others cannot apply what they store.
     package func failureTolerance(of voters: [NodeID]) -> Int? {
-        let spareVoterCount = voters.count(where: isInConsensus) - (voters.count / 2 + 1)
-        return spareVoterCount < 0 ? nil : spareVoterCount
+        let passingCount = voters.count { status(of: $0)?.passesBarrier == true }
+        guard hasMajority(of: voters), passingCount > 0 else { return nil }
+        return max(0, passingCount - (voters.count / 2 + 1))
     }
 
     /// Returns the failed nodes if removing `node` would leave no majority of working voters. Empty if the removal is
@@ -48,8 +52,7 @@ package struct ClusterView: Sendable {
     /// - Parameter activeNodes: The nodes that no operator has removed. Non-voters count only if they work, since only
     ///   then are they promoted.
     package func failedNodes(blockingRemovalOf node: NodeID, activeNodes: [NodeID], voters: [NodeID]) -> [NodeID] {
-        let isReachableFromOthers =
-            status(of: node) == nil && peerStatuses.contains { $0.heard?.contains(node.raw) == true }
+        let isReachableFromOthers = status(of: node) == nil && isRunning(node)
         // Removing a dead node never costs a vote.
         guard isInConsensus(node) || isReachableFromOthers, activeNodes.contains(node) else { return [] }
         let remainingNodes = activeNodes.filter { $0 != node }
@@ -58,7 +61,7 @@ package struct ClusterView: Sendable {
             ? [] : remainingNodes.filter { !isWorking($0) }
     }
 
-    private func status(of node: NodeID) -> NodeStatus? { allStatuses.first { $0.id == node.raw } }
+    func status(of node: NodeID) -> NodeStatus? { allStatuses.first { $0.id == node.raw } }
 
     private func isInConsensus(_ node: NodeID) -> Bool { status(of: node)?.isInConsensus == true }
 
@@ -72,5 +75,5 @@ package struct ClusterView: Sendable {
     }
 
     /// Whether more than half of the voters respond.
-    package func hasMajority(of voters: [NodeID]) -> Bool { failureTolerance(of: voters) != nil }
+    package func hasMajority(of voters: [NodeID]) -> Bool { voters.count(where: isInConsensus) > voters.count / 2 }
 }

@@ -42,6 +42,9 @@ struct IdentityClaims {
     /// After this without a word the process that made a claim may be gone.
     static let silence = TimeAmount.seconds(3)
 
+    /// The nodes whose claims keep arriving, over connections that they have opened.
+    func claimants(at now: NIODeadline) -> [NodeID] { claims.filter { now - $0.value.at < Self.silence }.map(\.key) }
+
     /// The link to a node broke: the process that spoke for it may be gone, and a restarted one need not wait.
     mutating func release(_ node: NodeID) {
         if let known = claims[node] { claims[node] = (known.claim, known.kept, known.at - Self.silence) }

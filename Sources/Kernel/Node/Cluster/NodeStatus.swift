@@ -1,5 +1,6 @@
 internal import FoundationEssentials
 internal import Raft
+internal import State
 internal import Telemetry
 
 /// What a node says of itself, to its peers once a second and to operators.
@@ -49,10 +50,12 @@ package struct NodeStatus: Codable, Sendable {
     package var voters: [UInt64]
     /// The node's wall clock, in milliseconds since 1970; versions before this member do not tell.
     package var clock: Int64?
+    /// Releases before 0.12.0 do not send it.
+    var steadyClock: SteadyClock.Report?
     /// The highest ``FeatureLevel`` that the node's program knows; the first release does not tell, and nothing of what follows.
     package var levelMax: UInt16?
     package var upgradeHold: UpgradeHold?
-    /// The nodes that it has heard of within the last seconds; releases before 0.5.0 do not tell.
+    /// The nodes that have answered it within the last seconds, over connections that it has opened; releases before 0.5.0 do not tell.
     package var heard: [UInt64]?
     /// ``Rekeying/phaseStartIndex`` of the phase in which the node is, once it has done its part of it.
     package var rekeyedThrough: UInt64?
@@ -72,12 +75,22 @@ package struct NodeStatus: Codable, Sendable {
     package var visible: UInt64?
     /// Only from a leader that ships the log to a backup.
     package var backup: BackupProgress?
+    /// ``Node/passesBarrier``. Releases before 0.12.0 do not tell.
+    var hasPassedProbe: Bool?
 
     /// False for a node that answers questions, but neither votes nor stores entries.
     var isInConsensus: Bool { conflictIndex == nil && integrity?.damage == nil }
 
+    /// Whether reads pass the node's barrier. For a release that does not probe, a connection to its leader stands in (`spec/raft.md` C15).
+    package var passesBarrier: Bool {
+        guard isInConsensus else { return false }
+        if let hasPassedProbe { return hasPassedProbe }
+        guard let heard else { return true }
+        return leader.map { $0 == id || heard.contains($0) } ?? false
+    }
+
     /// Whether the node can acknowledge a write now.
-    var isWorking: Bool { isInConsensus && isDiskHanging != true && role != .recovering }
+    var isWorking: Bool { passesBarrier && isDiskHanging != true && role != .recovering }
 
     func encode() -> [UInt8] {
         // Numbers, texts and arrays of them always encode.

@@ -35,10 +35,10 @@ extension PeerDesk {
     }
 
     /// What this node shows to others.
-    var shownCredential: Credential {
+    var shownIdentity: NodeIdentity {
         var shown = identity
         if let extendedCertificate { shown.certificatePEM = extendedCertificate.pem }
-        return shown.credential
+        return shown
     }
 
     /// Called at the start, and once a second. It does not wait for a confirmed clock, since the links that confirm it need the certificate.
@@ -48,16 +48,13 @@ extension PeerDesk {
         guard let certificate, node.clock.verdict != .wrong else { return }
         do {
             guard CertificateRenewal.isUrgent(certificate, now: now) else {
-                // The clock was set back.
+                // The clock was corrected.
                 if extendedCertificate != nil { try show(extension: nil) }
                 return
             }
             let shown = extendedCertificate ?? certificate
             guard CertificateRenewal.isUrgent(shown, now: now), let record = try store.clusterRecord() else { return }
             let extended = try ClusterAuthority(record, keyring: store.keyring).extendedCertificate(of: identity, now: now)
-            guard extended.notAfter > shown.notAfter else {
-                throw NodeProblem(description: "the cluster's authority expires; replace it with: conclave operator rotate-authority")
-            }
             try show(extension: extended)
             logger.notice("the node certificate is extended until every member has heard of a new key")
         } catch {
@@ -70,7 +67,7 @@ extension PeerDesk {
     private func show(extension certificate: Certificate?) throws {
         extendedCertificate = certificate
         extensionFailure = nil
-        try transport.update(credential: shownCredential, authoritiesPEM: identity.authorityPEM)
+        try transport.update(credential: shownIdentity.credential, authoritiesPEM: identity.authorityPEM)
     }
 
     private func publishNextKey(after certificate: Certificate) {

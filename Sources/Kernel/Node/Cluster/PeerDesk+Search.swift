@@ -33,7 +33,7 @@ extension PeerDesk {
         var quietLogger = logger
         quietLogger.logLevel = .error
         let probeResult = node.eventLoop.makeFutureWithTask {
-            [identity, quietLogger, version = configuration.version] in
+            [identity = shownIdentity, quietLogger, version = configuration.version] in
             try await PeerProbe.answering(
                 at: peers.map { ($0, address) }, identity: identity, version: version, logger: quietLogger)
         }

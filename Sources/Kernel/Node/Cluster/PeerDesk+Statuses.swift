@@ -27,10 +27,12 @@ extension PeerDesk {
         status.visible = node.applier.clientVisibleIndex
         status.backup = node.board.backupProgress
         status.levelMax = configuration.node.raft.featureLevelMax
+        status.steadyClock = store.steadyClock.report
         status.upgradeHold = hold.latest
         status.rekeyedThrough = completedRekeyPhaseIndex
         status.authorityThrough = authority.completedPhaseIndex
         status.heard = freshStatuses().map(\.id)
+        status.hasPassedProbe = node.passesBarrier
         let trail = configuration.node.trail
         // In this order: the index says that the rest follows already.
         status.auditSwitchIndex = trail.flatMap { $0.recording.isForcedOn ? nil : $0.recording.appliedSwitchIndex }
@@ -41,7 +43,8 @@ extension PeerDesk {
     func view() -> ClusterView {
         ClusterView(
             localStatus: status(), peerStatuses: freshStatuses(), links: transport.statistics().filter { linked[$0.key] != nil },
-            waitingReadCount: node.waitingReadCount, clocks: node.clock.reports)
+            waitingReadCount: node.waitingReadCount, clocks: node.clock.reports,
+            callers: claims.claimants(at: .now()).filter { linked[$0] != nil })
     }
 
     /// What the peers said of themselves within the last seconds.
@@ -84,7 +87,7 @@ extension PeerDesk {
         guard let status = NodeStatus(decoding: Array(reply.body.readableBytesView)), status.id == peer.raw else { return }
         statuses[peer] = (status, NIODeadline.now())
         mergeUpgradeHold(status.upgradeHold)
-        recordPeerClock(status.clock, of: peer, requestedAt: askedAt)
+        recordPeerClock(from: status, of: peer, requestedAt: askedAt)
         compareState(with: status)
     }
 

@@ -27,7 +27,7 @@ final class PeerDesk: PeerSender {
     var identity: NodeIdentity { didSet { certificate = try? Certificate(pem: identity.certificatePEM) } }
     /// That of ``identity``, parsed once: each status and each check for a renewal needs it.
     private(set) var certificate: Certificate?
-    /// Shown in place of ``certificate`` while that is about to expire, or has.
+    /// Shown in place of ``certificate`` while that is about to expire, or is not valid.
     var extendedCertificate: Certificate?
     /// Why the last extension of the certificate failed, so that each cause is logged once.
     var extensionFailure: String?
@@ -45,6 +45,7 @@ final class PeerDesk: PeerSender {
     /// Nil until this node asks for it.
     var confirmation: IdentityConfirmation?
     var clocks = ClockLogState()
+    var clockJumpFile: ClockJumpFile?
     let startedAt = NIODeadline.now()
     private var beat: RepeatedTask?
     private var beats = 0
@@ -133,6 +134,7 @@ final class PeerDesk: PeerSender {
             ]) { $1 }, guests: configuration.crossClusterProtocol, eventLoop: node.eventLoop, logger: logger, handler: handler)
         handler.desk = self
         node.clock.updateMembership(.none)
+        startSteadyClock()
     }
 
     private var takesPart: Bool { confirmation?.isGiven ?? false }
@@ -164,6 +166,7 @@ final class PeerDesk: PeerSender {
 
     func end() {
         beat?.cancel()
+        updateSteadyClock()
         node.clock.close()
     }
 
@@ -179,6 +182,7 @@ final class PeerDesk: PeerSender {
         advanceRekeying()
         guard beats % Self.beatsPerSecond == 0 else { return }
         exchangeStatuses()
+        node.probeBarrier()
         extendCertificateIfDue()
         if beats % Self.beatsPerSearch == Self.beatsPerSecond { discoverPeers() }
         guard conflict == nil else { return }

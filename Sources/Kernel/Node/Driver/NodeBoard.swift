@@ -17,6 +17,7 @@ package final class NodeBoard: Sendable {
     }
 
     package let commitTimes = CommitTimeRecorder()
+    let barrierProbe = BarrierProbe()
 
     private let state = Mutex(Facts())
     private let shipping = Mutex<BackupProgress?>(nil)

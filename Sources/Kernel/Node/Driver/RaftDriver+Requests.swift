@@ -33,6 +33,20 @@ extension RaftDriver {
         step(.read([ticket]))
     }
 
+    /// Starts a ``BarrierProbe``, unless one is pending. It bypasses the inbox, which clients can fill.
+    func probeBarrier() {
+        let probe = board.barrierProbe
+        guard !isStopped, core.leader != nil, probe.begin() else { return }
+        let now = BootClock.now
+        if core.isReadable { return probe.end(passedAt: now) }
+        let completion: RequestInbox.ReadCompletion = { result in
+            if case .success = result { probe.end(passedAt: BootClock.now) } else { probe.end(passedAt: nil) }
+        }
+        submitReads([ClientRead(deadline: now + requestTimeout, client: completion)])
+        // A healthy node leaves retries to the idle sweep, which saves it a wake-up each second.
+        if !probe.hasPassed(at: now) { scheduleSweep() }
+    }
+
     // MARK: Results
 
     func handleResult(_ result: ProposalResult) {

@@ -117,6 +117,7 @@ final class RaftDriver {
         timer?.cancel()
         sweep?.cancel()
         for read in reads.takeAll() { read.client(.failure(.stopping)) }
+        board.barrierProbe.end(passedAt: nil)
         for promise in commands.values { promise.succeed(.unknown) }
         commands = [:]
         book.failAll(.stopping, inFlight: attempts.inFlight)
@@ -179,7 +180,10 @@ final class RaftDriver {
         guard standing.leader != nil else { return }
         // Not within a step.
         let bound = NIOLoopBound(self, eventLoop: eventLoop)
-        eventLoop.execute { bound.value.retryRefusedRequests() }
+        eventLoop.execute {
+            bound.value.retryRefusedRequests()
+            bound.value.probeBarrier()
+        }
     }
 
     private func planTimer() {

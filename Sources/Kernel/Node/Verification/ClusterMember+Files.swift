@@ -54,6 +54,8 @@ extension ClusterMember {
         }
     }
 
+    package func repairClockJumpFile() throws -> Bool { try withPeerDesk { try $0.clockJumpFile?.repair() ?? false } }
+
     /// Runs on the node's event loop, as the other writers of these files do.
     private func withPeerDesk(_ body: @escaping @Sendable (PeerDesk) throws -> Bool) throws -> Bool {
         try node.eventLoop.submit { [peerService] in try body(peerService.value) }.wait()

@@ -1,6 +1,6 @@
-internal import CommandLine
 internal import Crypto
 package import HTTPServer
+package import Keyring
 internal import NIOCore
 package import State
 internal import Synchronization
@@ -13,12 +13,12 @@ package final class ClientTrust: Sendable {
         let server: HTTPServer
         /// Nil if the operator supplies the certificate.
         let certificate: ServedCertificate?
-        /// Issues a certificate from the record's CA, for use by new connections.
-        let reissue: @Sendable (ClusterRecord) throws -> Void
+        /// Issues a certificate from the signing CA, for use by new connections.
+        let reissue: @Sendable () throws -> Void
 
         package init(
             server: HTTPServer, certificate: ServedCertificate?,
-            reissue: @escaping @Sendable (ClusterRecord) throws -> Void
+            reissue: @escaping @Sendable () throws -> Void
         ) {
             self.server = server
             self.certificate = certificate
@@ -38,11 +38,11 @@ package final class ClientTrust: Sendable {
     /// Updates the trust bundle, the certificate and the connections to match `record`.
     ///
     /// - Returns: False if the node does not serve clients yet.
-    package func apply(_ record: ClusterRecord, in directory: DataDirectory) async throws -> Bool {
+    package func apply(_ record: ClusterRecord, in directory: DataDirectory, keyring: Keyring) async throws -> Bool {
         guard let listener = listener.withLock({ $0 }) else { return false }
-        try TextFile.write(record.trustedPEM, to: directory.caFile)
+        try directory.writeCAFile(of: record, keyring: keyring)
         guard let certificate = listener.certificate else { return true }
-        if !certificate.isIssued(by: try Certificate(pem: record.authorityPEM)) { try listener.reissue(record) }
+        if !certificate.isIssued(by: try Certificate(pem: record.authorityPEM)) { try listener.reissue() }
         if record.rotation?.phase == .dropping { await listener.server.retireConnections(idleGrace: Self.idleGrace) }
         return true
     }

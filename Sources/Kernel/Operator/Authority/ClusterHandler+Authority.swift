@@ -7,6 +7,15 @@ internal import Telemetry
 
 internal import struct Raft.NodeID
 
+extension ClusterHandler {
+    /// Answers from this node's state if no majority answers in time, since clients also need the CAs in an outage.
+    func caAdditions() async throws -> Response {
+        _ = await NodeContext.withTimeout(.seconds(2)) { try await member.stateHandle.catchUpUnlessStalled() }
+        guard let bundle = try ClientCABundle(node.store) else { throw CommandFailure.notServingYet }
+        return Response(json: AuthorityCommand.Additions(pem: bundle.additionsPEM))
+    }
+}
+
 /// The operator's two steps of a ``CARotation``. Each request is safe to repeat.
 extension ClusterHandler {
     func rotateAuthority(finishing: Bool) async throws -> Response {

@@ -45,7 +45,7 @@ package struct RotateAuthority: AsyncParsableCommand {
         """
     private static let secondStepMessage = """
         No node and no paired region trusts the old authority any more, and unused tokens for nodes and regions are void. Next:
-        1. Give every client, and pods that join, the new authority alone: conclave cluster authority
+        1. Give every client, and pods that join, the bundle without it: conclave cluster authority
         2. Save a snapshot, here and in each paired region: an older one brings the old authority back.
         """
 

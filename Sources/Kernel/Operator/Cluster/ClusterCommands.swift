@@ -8,7 +8,7 @@ internal import Glibc
 package enum ClusterCommands {
     package static func all<Main: Program>(of program: Main.Type) -> [any ParsableCommand.Type] {
         [
-            Status<Main>.self, Members.self, Authority.self, Token.self, Add.self, Remove.self, Replace.self,
+            Status<Main>.self, Members.self, AuthorityCommand.self, Token.self, Add.self, Remove.self, Replace.self,
             TransferLeader.self,
             Upgrade.self, ClusterVerify.self, Account.self,
         ]
@@ -22,7 +22,7 @@ extension ClusterCommands {
                 commandName: "status", abstract: "Show the health of the cluster and of each node.",
                 discussion: """
                     Exit status 0: all nodes are healthy. 1: the cluster serves, but needs attention. 2: no majority of the \
-                    nodes answers, so nothing can be written. 3: the node that you asked does not answer.
+                    nodes works, so nothing can be written. 3: the node that you asked does not answer.
 
                     Example:
                       conclave cluster status --data-dir /var/lib/conclave
@@ -72,20 +72,6 @@ extension ClusterCommands {
                     "\(row.id)  \(row.voter ? "voter  " : "joining")  peers \(row.peerAddress)  clients \(row.apiAddress)\n"
                 )
             }
-        }
-    }
-
-    /// Prints the cluster's CA certificate. The container image has no other program that could print the file.
-    struct Authority: ParsableCommand {
-        static let configuration = CommandConfiguration(
-            commandName: "authority",
-            abstract: "Show the certificate of the cluster's authority, for clients to trust.",
-            discussion: "Example:\n  conclave cluster authority --data-dir /var/lib/conclave > ca.pem")
-        @Option(help: "Directory of a node on this machine. (or CONCLAVE_DATA_DIR)")
-        var dataDir: String?
-
-        func run() throws {
-            FileHandles.print(try TextFile.read(try DataDirectory(flag: dataDir).caFile))
         }
     }
 

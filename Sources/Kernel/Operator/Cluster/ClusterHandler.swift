@@ -23,6 +23,7 @@ struct ClusterHandler: Sendable {
         switch request {
         case .status: Response(json: try await node.status())
         case .findings: Response(json: try await node.statusReport())
+        case .caAdditions: try await caAdditions()
         case .createToken(let seconds): try await createToken(validSeconds: seconds)
         case .rotateKeys: try await rotateKeys(endsSessions: false)
         case .rotateKeysAndEndSessions: try await rotateKeys(endsSessions: true)
@@ -80,7 +81,7 @@ struct ClusterHandler: Sendable {
     /// Removes a node. Returns once it has left the membership, or cannot leave until more nodes respond. If it is this
     /// node, returns as soon as the removal is committed.
     private func removeNode(_ id: NodeID) async throws -> Response {
-        let view = try await currentView()
+        let view = try await settledView(forRemovalOf: id)
         if let refusal = try refusal(toRemove: id, by: view) { return Response(error: refusal) }
         var report = RemovalReport()
         if view.peerStatuses.contains(where: { $0.id == id.raw && $0.conflictIndex != nil }) {
@@ -113,16 +114,37 @@ struct ClusterHandler: Sendable {
         return try await member.refreshView()
     }
 
+    /// Gives the running nodes that block a removal a few seconds, since they may have just started or joined.
+    private func settledView(forRemovalOf id: NodeID) async throws -> ClusterView {
+        let deadline = ContinuousClock.now + .seconds(5)
+        while true {
+            let view = try await currentView()
+            guard .now < deadline, try failedNodes(blockingRemovalOf: id, by: view).contains(where: view.isRunning)
+            else { return view }
+            try await Task.sleep(for: .milliseconds(250))
+        }
+    }
+
+    private func failedNodes(blockingRemovalOf id: NodeID, by view: ClusterView) throws -> [NodeID] {
+        let activeNodes = try node.store.nodes().filter { $0.state == .active }.map(\.id)
+        let voters = member.node.board.facts.membership.membership.allVoters
+        return view.failedNodes(blockingRemovalOf: id, activeNodes: activeNodes, voters: voters)
+    }
+
     /// Returns a refusal if the removal would lose quorum; otherwise nil. The Raft core checks this too, but by then
     /// the registry has already removed the node permanently.
     private func refusal(toRemove id: NodeID, by view: ClusterView) throws -> String? {
-        let activeNodes = try node.store.nodes().filter { $0.state == .active }.map(\.id)
-        let voters = member.node.board.facts.membership.membership.allVoters
-        let failedNodes = view.failedNodes(blockingRemovalOf: id, activeNodes: activeNodes, voters: voters)
+        let failedNodes = try failedNodes(blockingRemovalOf: id, by: view)
         guard !failedNodes.isEmpty else { return nil }
-        let names = ClusterFindings.describeNodes(failedNodes.map(\.raw))
-        return
-            "node \(id) is not removed: it answers, and the cluster would have no majority without it; first bring back or remove \(names)"
+        let silent = failedNodes.filter { !view.isRunning($0) }.map(\.raw)
+        let running = failedNodes.filter(view.isRunning).map(\.raw)
+        var steps: [String] = []
+        if !silent.isEmpty { steps.append("bring back or remove \(ClusterFindings.describeNodes(silent))") }
+        if !running.isEmpty {
+            steps.append("repair \(ClusterFindings.describeNodes(running)) as 'conclave status' says")
+        }
+        return "node \(id) is not removed: it answers, and the cluster would have no majority without it; first "
+            + steps.joined(separator: ", and ")
     }
 }
 

@@ -7,6 +7,8 @@ package enum ClusterRequest: AdminRequest {
     case status
     /// The response body is a ``StatusReport``.
     case findings
+    /// The response body is an ``AuthorityCommand/Additions``.
+    case caAdditions
     case createToken(validSeconds: Int64)
     case removeNode(UInt64)
     case transferLeadership(to: UInt64?)
@@ -34,7 +36,7 @@ package enum ClusterRequest: AdminRequest {
 
     package var timeoutSeconds: Int {
         switch self {
-        case .status, .findings: 10
+        case .status, .findings, .caAdditions: 10
         case .verify, .compact: 3_600
         default: 60
         }
@@ -42,7 +44,7 @@ package enum ClusterRequest: AdminRequest {
 
     package var auditFields: AuditFields? {
         switch self {
-        case .status, .findings, .verify, .repairStates(_, false): nil
+        case .status, .findings, .caAdditions, .verify, .repairStates(_, false): nil
         case .repairStates(let source, true):
             AuditFields(.write, KernelAuditAction.repairStates, ["source": "\(source)"])
         case .compact: AuditFields(.write, KernelAuditAction.compactState)

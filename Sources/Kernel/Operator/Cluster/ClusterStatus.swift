@@ -4,9 +4,10 @@ package import Node
 package struct ClusterStatus: Sendable {
     package enum Health: String, Codable, Sendable {
         case healthy
-        /// Something needs attention: a node is unreachable, is low on disk space, has a wrong clock or cannot write
-        /// its audit trail; or no leader is elected yet.
+        /// Something needs attention: a node is unreachable, serves no reads, is low on disk space, has a wrong clock
+        /// or cannot write its audit trail; or an election is under way.
         case degraded
+        /// No majority of the voters answers, or reads pass through none of them.
         case noQuorum = "no quorum"
     }
 
@@ -55,8 +56,18 @@ package struct ClusterStatus: Sendable {
         var conflictIndex: UInt64?
         /// Nil if the node does not respond, or runs a release before 0.10.0.
         var verification: NodeVerification?
+        /// Whether a read has passed the node's barrier in the last five seconds. Nil if the node does not respond, or
+        /// the reporting node runs a release before 0.12.0.
+        var passesBarrier: Bool?
+        /// The peers that connect to the node, and to which it cannot connect; nil if there are none.
+        var cannotConnectTo: [UInt64]?
+        /// True if an `unreachable` node answers other nodes, or calls the reporting one; otherwise nil.
+        var running: Bool?
 
         package var isReachable: Bool { role != .unreachable }
+        /// Only for such a node may advice suggest a removal.
+        var mayBeLost: Bool { !isReachable && running != true }
+        var isInConsensus: Bool { conflictIndex == nil && verification?.damage == nil }
     }
 
     var clusterID: String
@@ -83,6 +94,9 @@ package struct ClusterStatus: Sendable {
     var authorityRotation: CARotationReport?
     /// The value of each ``StatusFlag``, by name. A node with an older release may report fewer flags.
     var flags: [String: Bool] = [:]
+
+    var answeringVoterCount: Int { nodes.count { $0.voter && $0.isReachable && $0.isInConsensus } }
+    var hasAnsweringMajority: Bool { answeringVoterCount > nodes.count(where: \.voter) / 2 }
 }
 
 /// In JSON, the flags are top-level members alongside the other properties.

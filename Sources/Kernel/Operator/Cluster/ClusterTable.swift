@@ -41,7 +41,8 @@ enum ClusterTable {
     private static func colour(of row: ClusterStatus.NodeRow, in column: Column) -> ColouredText.Colour? {
         switch column {
         case .role:
-            !row.isReachable ? .bad : row.leader != nil && row.voter && row.state == .active ? .good : .warning
+            !row.isReachable || row.passesBarrier == false
+                ? .bad : row.leader != nil && row.voter && row.state == .active ? .good : .warning
         case .diskFree: row.diskLow == true ? .bad : nil
         default: nil
         }
@@ -52,7 +53,13 @@ enum ClusterTable {
             + faultToleranceNotice(status) + (status.keys?.progressMessage.map { $0 + "\n" } ?? "")
             + auditNotices(status.nodes) + clockNotices(status.nodes)
             + sealedNotices(status.nodes) + hungDiskNotices(status.nodes) + flagNotices(flags, status)
-            + (status.authorityRotation.map { $0.summary + "\n" } ?? "")
+            + connectionNotices(status.nodes) + (status.authorityRotation.map { $0.summary + "\n" } ?? "")
+    }
+
+    private static func connectionNotices(_ rows: [ClusterStatus.NodeRow]) -> String {
+        rows.compactMap { row in
+            row.cannotConnectTo.map { "Node \(row.id) cannot connect to \(ClusterFindings.describeNodes($0)).\n" }
+        }.joined()
     }
 
     private static func sealedNotices(_ rows: [ClusterStatus.NodeRow]) -> String {
@@ -104,6 +111,7 @@ enum ClusterTable {
         case _ where row.conflictIndex != nil: "log conflict"
         // This covers candidates, pre-candidates, and followers that have lost their leader.
         case _ where row.leader == nil: "looks for a leader"
+        case _ where row.passesBarrier == false: "serves no reads"
         default: row.role.rawValue
         }
     }
@@ -111,6 +119,8 @@ enum ClusterTable {
     /// Describes how many more node failures the cluster can tolerate.
     private static func faultToleranceNotice(_ status: ClusterStatus) -> String {
         switch (status.health, status.toleratedLosses) {
+        case (.noQuorum, _) where status.hasAnsweringMajority:
+            "It serves again when more than half of the voting nodes reach each other and have a leader.\n"
         case (.noQuorum, _): "It serves again when more than half of the voting nodes answer.\n"
         case (_, 0?): "No further node may be lost, or the cluster stops serving.\n"
         case (_, 1?): "One more node may be lost.\n"

@@ -20,6 +20,7 @@ extension NodeContext {
         let rows = (registry?.nodes ?? []).filter { $0.state == .active || voters.contains($0.id) }.map { record in
             let status = statuses[record.id.raw]
             let hash = status?.stateHashes.last
+            let blockedPeers = status.map(view.blockedPeers) ?? []
             return ClusterStatus.NodeRow(
                 id: record.id.raw, peerAddress: record.peerAddress.description,
                 apiAddress: record.apiAddress.description,
@@ -36,7 +37,9 @@ extension NodeContext {
                 clock: view.clocks[record.id]?.verdict.rawValue,
                 sealed: status == nil && view.links[record.id]?.isSealed == true ? true : nil,
                 diskHangs: status?.isDiskHanging, conflictIndex: status?.conflictIndex,
-                verification: status?.integrity.map(NodeVerification.init))
+                verification: status?.integrity.map(NodeVerification.init), passesBarrier: status?.passesBarrier,
+                cannotConnectTo: blockedPeers.isEmpty ? nil : blockedPeers,
+                running: status == nil && view.isRunning(record.id) ? true : nil)
         }
         let health = Self.health(view, voters, rows)
         let keys = try KeysReport(member, store: store, view)
@@ -54,13 +57,13 @@ extension NodeContext {
 
     static func health(_ view: ClusterView, _ voters: [NodeID], _ rows: [ClusterStatus.NodeRow]) -> ClusterStatus.Health
     {
-        guard view.hasMajority(of: voters) else { return .noQuorum }
-        guard let leader = view.leader else { return .degraded }
+        guard view.failureTolerance(of: voters) != nil else { return .noQuorum }
+        guard let leader = view.leader, view.isFullyConnected else { return .degraded }
         let areNodesHealthy = rows.allSatisfy { row in
             row.leader == leader.id && row.diskLow != true && row.voter && row.state == .active
                 && (row.certificateDays ?? 99) >= 3
                 && row.audit != .failing && row.clockVerdict?.isContradicted != true && row.diskHangs != true
-                && row.verification?.isHealthy != false
+                && row.verification?.isHealthy != false && row.passesBarrier != false
         }
         return areNodesHealthy && view.allStatuses.allSatisfy(view.hasCaughtUp) ? .healthy : .degraded
     }

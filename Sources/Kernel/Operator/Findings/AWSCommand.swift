@@ -12,6 +12,11 @@ package enum AWSCommand {
     /// - Parameter arguments: The arguments after `aws`. Each is quoted if necessary.
     package static func text(_ arguments: String...) -> String { text(arguments) }
 
+    /// Formats a regional command. After a failover, the client's default region may be the other one.
+    package static func text(region: String, _ arguments: String...) -> String {
+        text(["--region", region] + arguments)
+    }
+
     /// Formats a command that names its resource without the account. A guard makes it do nothing if run with another
     /// account's key.
     package static func text(in account: AccountID, _ arguments: [String]) -> String {

@@ -6,12 +6,15 @@ package enum ClusterFindingCode: String, FindingCode {
     case callerThrottled = "caller-throttled"
     case connectionsDropped = "connections-dropped"
     case clocksDisputed = "clocks-disputed"
+    case clockJumped = "clock-jumped"
+    case authorityExpiring = "authority-expiring"
     case keyRotationStuck = "key-rotation-stuck"
     case authorityRotationStuck = "authority-rotation-stuck"
     case authorityRotationUnfinished = "authority-rotation-unfinished"
     case upgradeUnfinished = "upgrade-unfinished"
     case upgradeHeld = "upgrade-held"
     case clusterIsCopy = "cluster-is-copy"
+    case clusterReverted = "cluster-reverted"
     case clusterSuperseded = "cluster-superseded"
 
     package static let topic = "The cluster"
@@ -57,6 +60,22 @@ package enum ClusterFindingCode: String, FindingCode {
                 .critical,
                 meaning: "No majority agrees on the time.",
                 fix: "Set all clocks.")
+        case .clockJumped:
+            FindingEntry(
+                .warning,
+                meaning: """
+                    The clocks have [jumped by more than a day](docs/run/operate.md#when-all-clocks-jump), so \
+                    scheduled deletions and pruning by age wait.
+                    """,
+                fix: "Set the clocks. If they are right, run `conclave operator resume`.")
+        case .authorityExpiring:
+            FindingEntry(
+                .warning,
+                meaning: """
+                    The cluster's certificate authority [ends within a year](docs/run/keys.md#when-the-authority-ends), \
+                    or is not valid yet. It is critical in the last 30 days, and after the end.
+                    """,
+                fix: "[Replace the authority](docs/run/keys.md#replace-the-certificate-authority).")
         case .keyRotationStuck:
             FindingEntry(
                 .warning,
@@ -102,10 +121,19 @@ package enum ClusterFindingCode: String, FindingCode {
                     would affect the original show this fix instead.
                     """,
                 fix: "In a rehearsal, nothing. If the original is gone for good, run `conclave operator resume`.")
+        case .clusterReverted:
+            FindingEntry(
+                .critical,
+                meaning: """
+                    The cluster has [started from older disks](docs/run/succession.md#reverted-or-cloned-machines), \
+                    and lacks changes that its backup or a region has. Or it is a clone of a running cluster.
+                    """,
+                fix: "Stop a clone. Otherwise run `conclave operator resume`.")
         case .clusterSuperseded:
             FindingEntry(
                 .critical,
-                meaning: "A paired region has accepted a successor of this cluster, which therefore refuses writes.",
+                meaning:
+                    "A paired region has accepted a successor of this cluster, which therefore fails `/health` and refuses clients.",
                 fix: "[Save its last writes](docs/run/succession.md#when-the-original-returns), and stop it.")
         }
     }

@@ -10,6 +10,9 @@ struct ClusterFindings {
     /// failing that, extends it five days before.
     private static let certificateDaysMin = 3
 
+    static let lagAdvice =
+        "Check its disk and its network. A node that has just joined or returned catches up by itself."
+
     private let status: ClusterStatus
     private let expectedIndex: UInt64
 
@@ -27,8 +30,9 @@ struct ClusterFindings {
     /// The findings which mean that the cluster's condition is not fully known. `conclave status` shows them without
     /// waiting for their grace period.
     var immediateFindings: [Finding] {
-        ([quorumFinding, upgradeFinding] + status.nodes.map(unreachableFinding) + status.nodes.map(logConflictFinding))
-            .compactMap { $0 } + Self.stateFindings(status.nodes)
+        let findings = [quorumFinding, upgradeFinding] + status.nodes.map(logConflictFinding)
+        return findings.compactMap { $0 } + ReachabilityFindings(status: status).findings
+            + Self.stateFindings(status.nodes)
     }
 
     private var quorumFinding: Finding? {
@@ -36,12 +40,13 @@ struct ClusterFindings {
         // A leader steps down without a quorum, so a node that follows a leader can serve even if it cannot reach every
         // voter.
         let nodesWithLeader = status.nodes.filter { $0.leader != nil }
-        if status.health == .noQuorum, !nodesWithLeader.contains(where: { $0.id == status.node }) {
-            let reachableVoterCount = voters.count { $0.isReachable && $0.isInConsensus }
+        if status.health == .noQuorum, !status.hasAnsweringMajority,
+            !nodesWithLeader.contains(where: { $0.id == status.node })
+        {
             return Finding(
                 ClusterFindingCode.noMajority,
                 text:
-                    "Node \(status.node) reaches \(reachableVoterCount) of \(voters.count) voting nodes, so it refuses reads and writes.",
+                    "Node \(status.node) reaches \(status.answeringVoterCount) of \(voters.count) voting nodes, so it refuses reads and writes.",
                 advice:
                     "Start the other nodes, or repair the network. If their addresses have changed, restart this node with their new peer "
                     + "addresses: --join HOST:PORT,HOST:PORT. If they are lost for good: conclave cluster recover --help",
@@ -60,32 +65,16 @@ struct ClusterFindings {
             ClusterFindingCode.noSpareNode,
             text: voters.count == 1
                 ? "The cluster has only one node." : "The cluster stops serving if it loses one more node.",
-            advice: !voters.allSatisfy(\.isReachable)
+            advice: voters.contains(where: \.mayBeLost)
                 ? "Bring back the nodes that do not answer."
-                : voters.allSatisfy(\.isInConsensus)
+                : voters.allSatisfy({ $0.isReachable && $0.isInConsensus && $0.passesBarrier != false })
                     ? "conclave cluster add --data-dir DIRECTORY" : "Fix the other findings on nodes.")
-    }
-
-    private func unreachableFinding(_ row: ClusterStatus.NodeRow) -> Finding? {
-        guard !row.isReachable, row.state == .active else { return nil }
-        if row.sealed == true {
-            return Finding(
-                NodeFindingCode.nodeSealed, subject: "node \(row.id)",
-                text: "Node \(row.id) (\(row.peerAddress)) waits for its keys.",
-                advice: "conclave operator open --data-dir ITS_DIRECTORY", gracePeriod: Self.gracePeriod)
-        }
-        return Finding(
-            NodeFindingCode.nodeUnreachable, subject: "node \(row.id)",
-            text: "Node \(row.id) (\(row.peerAddress)) does not answer node \(status.node).",
-            advice:
-                "Start it, or check its disk and network. If it is lost: conclave cluster remove --node \(row.id) --data-dir DIRECTORY",
-            gracePeriod: Self.gracePeriod)
     }
 
     private func logConflictFinding(_ row: ClusterStatus.NodeRow) -> Finding? {
         guard let index = row.conflictIndex else { return nil }
         let recoveryAdvice =
-            status.health == .noQuorum
+            !status.hasAnsweringMajority
             ? "If no majority is left, then choose the node whose writes shall count, and run conclave cluster recover on it."
             : "On another node, find the secrets with conclave audit search, and bring each back with conclave operator snapshot restore-secret. "
                 + "Then replace the node."
@@ -115,11 +104,11 @@ struct ClusterFindings {
                 advice: "Start the nodes that do not answer, or remove those that are lost.", gracePeriod: .seconds(15))
             return nodeFindings
         }
-        if let applied = row.applied, applied < expectedIndex, row.isInConsensus {
+        if let applied = row.applied, applied < expectedIndex, row.isInConsensus, row.cannotConnectTo == nil {
             add(
                 .nodeLagging,
                 "Node \(row.id) is more than \(CommitHistory.lagMax.components.seconds) seconds behind the leader.",
-                advice: "Check its disk and its network. A node that has just joined or returned catches up by itself.",
+                advice: Self.lagAdvice,
                 gracePeriod: .seconds(4))
         }
         if row.diskLow == true {
@@ -217,17 +206,13 @@ struct ClusterFindings {
             advice: "Start every node with the new release.")
     }
 
-    /// Describes which of the given nodes are unreachable, such as "nodes 2, 3"; nil if all respond.
+    /// Describes which of the given nodes nobody hears from, such as "nodes 2, 3"; nil if all are running.
     private func describeUnreachable(among ids: [UInt64]) -> String? {
-        let unreachableIDs = ids.filter { id in !status.nodes.contains { $0.id == id && $0.isReachable } }
+        let unreachableIDs = ids.filter { id in !status.nodes.contains { $0.id == id && !$0.mayBeLost } }
         return unreachableIDs.isEmpty ? nil : Self.describeNodes(unreachableIDs)
     }
 
     static func describeNodes(_ ids: [UInt64]) -> String {
         (ids.count == 1 ? "node " : "nodes ") + ids.map { "\($0)" }.joined(separator: ", ")
     }
-}
-
-extension ClusterStatus.NodeRow {
-    fileprivate var isInConsensus: Bool { conflictIndex == nil && verification?.damage == nil }
 }

@@ -72,6 +72,16 @@ extension ServedCertificate {
     private func expiryFindings(of node: UInt64, at now: Timestamp) -> [Finding] {
         guard let (notBefore, notAfter) = validity else { return [] }
         let seconds = now.millisecondsSince1970 / 1_000
+        guard seconds >= notBefore else {
+            let startText = UTCTime(millisecondsSince1970: notBefore * 1_000).text
+            return [
+                Finding(
+                    NodeFindingCode.apiCertificateExpiring, severity: .critical, subject: "node \(node)",
+                    text: "The certificate that node \(node) shows to clients is not valid before \(startText).",
+                    advice: "Check the clocks. If the certificate is your own, replace its files, and send SIGHUP to "
+                        + "node \(node): systemctl reload conclave", gracePeriod: .seconds(4))
+            ]
+        }
         let warningStart = notAfter - min(Self.warningSecondsMax, (notAfter - notBefore) / 4)
         guard seconds >= warningStart else { return [] }
         let isExpired = seconds > notAfter

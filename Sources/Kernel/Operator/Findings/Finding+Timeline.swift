@@ -10,7 +10,7 @@ extension Finding {
     static func doesFixReachProduction(code: String) -> Bool {
         let prefixes = [
             "region-", "replica-", "standby-", "switch-over-", "authority-rotation-stuck", "rotation-",
-            "deletions-overdue", "value-", "backup-unscheduled",
+            "deletions-overdue", "value-", "backup-unscheduled", "clock-jumped",
         ]
         return prefixes.contains { code.hasPrefix($0) }
     }
@@ -18,12 +18,13 @@ extension Finding {
     /// Returns the finding of a copy or a superseded cluster.
     ///
     /// - Parameter region: This cluster's region.
-    static func inactiveRole(of timeline: ClusterTimeline, in region: String) -> [Finding] {
+    static func inactiveRole(of timeline: ClusterTimeline, _ permissions: ClusterPermissions, in region: String)
+        -> [Finding]
+    {
         let override = timeline.rejectedBy.map {
             "run 'conclave region resume \(region) --accept-timeline \(timeline.id)' in \($0)"
         }
-        switch timeline.role {
-        case .original, .successor: return []
+        switch permissions.holds.first {
         case .copy:
             let refusal = override.map {
                 " A paired region has refused it as the successor, since the original may still run. To "
@@ -43,13 +44,16 @@ extension Finding {
             return [
                 Finding(
                     ClusterFindingCode.clusterSuperseded,
-                    text: "A successor has replaced this cluster, which refuses writes, and still serves old values to "
-                        + "old access keys. The successor may lack its last writes." + (wayBack ?? ""),
+                    text:
+                        "A successor has replaced this cluster, which fails /health and refuses clients. Old access keys still work "
+                        + "for KMS and stale reads, but it issues no sessions. The successor may lack its last writes."
+                        + (wayBack ?? ""),
                     advice: "Point the clients at the successor. List the writes here since the time that it was "
                         + "restored to, with 'conclave audit export --since TIME | grep readOnly.:false'. "
-                        + "Copy what it lacks, as with 'conclave secret copy', and repeat there what was revoked here. "
+                        + "Copy what it lacks, as with 'conclave secret copy' and an access key, or from a snapshot, and repeat there what was revoked here. "
                         + "Then stop this cluster.")
             ]
+        default: return []
         }
     }
 }
@@ -57,17 +61,15 @@ extension Finding {
 extension [Finding] {
     /// Keeps an inactive cluster from advising what would harm the active one. A copy advises resuming it instead. A
     /// superseded cluster omits such findings, since they concern its successor.
-    package func withSafeAdvice(for role: @autoclosure () throws -> ClusterTimeline.Role) rethrows -> [Finding] {
+    package func withSafeAdvice(for permissions: @autoclosure () throws -> ClusterPermissions) rethrows -> [Finding] {
         try compactMap { finding in
             guard Finding.doesFixReachProduction(code: finding.code) else { return finding }
-            switch try role() {
-            case .original, .successor: return finding
-            case .superseded: return nil
-            case .copy:
-                var finding = finding
-                finding.advice = Finding.resumeAdvice
-                return finding
-            }
+            let holds = try permissions().holds
+            guard !holds.contains(.superseded) else { return nil }
+            var finding = finding
+            if holds.contains(.copy) { finding.advice = Finding.resumeAdvice }
+            if holds.contains(.reverted) { finding.advice = Finding.revertAdvice }
+            return finding
         }
     }
 }

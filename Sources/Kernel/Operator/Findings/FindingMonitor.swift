@@ -56,8 +56,10 @@ package final class FindingMonitor: Sendable {
             Check(name: "Nodes") { try await node.clusterFindings(commitHistory) },
             Check(name: "State") { try await node.stateFindings() },
             Check(name: "Timeline") {
-                Finding.inactiveRole(of: try node.store.timeline(), in: node.store.scope.region)
+                Finding.inactiveRole(
+                    of: try node.store.timeline(), try node.store.permissions(), in: node.store.scope.region)
             },
+            Check(name: "Revert") { try Finding.revert(in: node.store) },
             Check(name: "Throttling") {
                 try node.services().admission.throttledCallers.persistentlyThrottled().map(Finding.throttled)
             },
@@ -66,12 +68,18 @@ package final class FindingMonitor: Sendable {
             },
             Check(name: "Connections") { Finding.droppedConnections(onNode: probe.id) },
             Check(name: "Certificate") { certificate.findings(of: probe.id, at: probe.now()) },
+            Check(name: "Clock") { node.store.steadyClock.findings(at: member.node.clock.trustedNow) },
+            Check(name: "Authority") {
+                let now = probe.now()
+                let hasClockJumped = node.store.steadyClock.steadyTime(ifJumpedTo: now) != nil
+                return try node.store.clusterRecord()?.authorityFindings(at: now, hasClockJumped: hasClockJumped) ?? []
+            },
         ]
         let capabilityChecks = capabilities.map { capability in
             Check(name: Self.name(of: capability)) { try await capability.findings() }
         }
         let checks = (kernelChecks + capabilityChecks).map { check in
-            Check(name: check.name) { try await check.run().withSafeAdvice(for: node.store.timeline().role) }
+            Check(name: check.name) { try await check.run().withSafeAdvice(for: node.store.permissions()) }
         }
         self.init(probe, checks: checks, registry: node.findings, checkTimeout: .seconds(10))
     }

@@ -17,7 +17,8 @@ struct GetStatus: AdminQuery {
         ClusterFindingCode.clocksDisputed.rawValue, NodeFindingCode.diskLow.rawValue,
     ]
     /// Codes for callers who may list the nodes, and so can already see which are down.
-    private static let nodeFaultCodes = Set([NodeFindingCode.nodeUnreachable, .nodeSealed].map(\.rawValue))
+    private static let nodeFaultCodes = Set(
+        [NodeFindingCode.nodeUnreachable, .nodeCannotConnect, .nodeSealed].map(\.rawValue))
 
     func answer(for viewer: Viewer, on node: NodeContext) async throws -> StatusReport {
         let report = try await node.statusReport()

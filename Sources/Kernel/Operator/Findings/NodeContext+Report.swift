@@ -60,21 +60,26 @@ extension NodeContext {
             )
         }
         var view = queriedView
-        var reportedFindings: [Finding] = findings.activeFindings
+        if let answers { view.peerStatuses.removeAll { answers[$0.id] == nil } }
+        let status = try status(by: view)
+        let reachability = ReachabilityFindings(status: status)
+        var reportedFindings = reachability.corrected(findings.activeFindings, reportedBy: localNodeID)
         var incompleteReasons: [Finding] = []
         if let answers {
-            view.peerStatuses.removeAll { answers[$0.id] == nil }
             for (id, answer) in answers.sorted(by: { $0.key < $1.key }) {
                 do {
                     let list = try JSONDecoder().decode([Finding]?.self, from: Data(answer.readableBytesView))
-                    if let list { reportedFindings += list } else { incompleteReasons.append(.nodeStarting(id)) }
+                    if let list {
+                        reportedFindings += reachability.corrected(list, reportedBy: id)
+                    } else {
+                        incompleteReasons.append(.nodeStarting(id))
+                    }
                 } catch {
                     incompleteReasons.append(
                         .checkFailed("Nodes", on: localNodeID, reason: "the findings of node \(id) cannot be read"))
                 }
             }
         }
-        let status = try status(by: view)
         return (
             StatusReport.Summary(status, backupLag: view.backupLag), reportedFindings,
             incompleteReasons + ClusterFindings(status).immediateFindings

@@ -1,6 +1,7 @@
 /// The codes of the kernel's findings about one node.
 package enum NodeFindingCode: String, FindingCode {
     case nodeUnreachable = "node-unreachable"
+    case nodeCannotConnect = "node-cannot-connect"
     case nodeSealed = "node-sealed"
     case nodeStarting = "node-starting"
     case nodeLagging = "node-lagging"
@@ -26,6 +27,14 @@ package enum NodeFindingCode: String, FindingCode {
                 .warning,
                 meaning: "A node does not answer another.",
                 fix: "Start it, or repair the network. If it is lost, run `conclave cluster remove`.")
+        case .nodeCannotConnect:
+            FindingEntry(
+                .warning,
+                meaning: """
+                    A node cannot connect to others that connect to it. If the leader is among them, the node fails \
+                    `/health`, and does not count towards a majority.
+                    """,
+                fix: "Let it connect to their peer addresses: check firewalls, routes and DNS. Stop no other node.")
         case .nodeSealed:
             FindingEntry(
                 .warning,
@@ -39,7 +48,11 @@ package enum NodeFindingCode: String, FindingCode {
         case .nodeLagging:
             FindingEntry(
                 .warning,
-                meaning: "A node has not applied what was committed 10 seconds ago.",
+                meaning:
+                    """
+                    A node has not applied what was committed 10 seconds ago, or has a leader and completes no read. \
+                    It is critical if no node completes one.
+                    """,
                 fix: "Check its disk and its network.")
         case .nodeLeaving:
             FindingEntry(
@@ -99,7 +112,7 @@ package enum NodeFindingCode: String, FindingCode {
                 .warning,
                 meaning: """
                     The certificate for clients is in its last 14 days, or in the last quarter of a shorter life. It \
-                    is critical once the certificate has expired.
+                    is critical if the certificate has expired, or is not valid yet.
                     """,
                 fix: "Replace the files of your own certificate, and send SIGHUP.")
         case .apiCertificateNameMissing:

@@ -83,7 +83,9 @@ package struct StatusReport: Codable, Sendable {
             ? "\(attentionCountText).\n"
             : "\(notice == nil ? "Nothing is wrong" : "Nothing that you may see is wrong", .good).\n"
         if let verification = cluster?.verification { text += "\(LineWrapping.wrap(verification.summaryLine))\n" }
-        if let lag = cluster?.backupLag { text += "\(lag.text)\n" }
+        // A reverted cluster's new backup series lacks the lost changes.
+        let isReverted = findings.contains { $0.code == ClusterFindingCode.clusterReverted.rawValue }
+        if let lag = cluster?.backupLag, lag.seconds > 0 || !isReverted { text += "\(lag.text)\n" }
         for finding in findings {
             let since =
                 finding.since.map {

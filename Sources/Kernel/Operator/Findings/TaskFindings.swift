@@ -10,7 +10,7 @@ struct TaskFindings {
     ]
     /// The faults that make tasks fail on the node that has them.
     private static let nodeFaults: [NodeFindingCode] = [
-        .diskHangs, .clockWrong, .logConflict, .nodeLagging, .nodeLeaving,
+        .diskHangs, .clockWrong, .logConflict, .nodeLagging, .nodeLeaving, .nodeCannotConnect,
     ]
     private static let reasonCharacterCountMax = 300
 

@@ -25,6 +25,7 @@ extension AdminQuery {
 private enum AdminQueryOperation<Query: AdminQuery>: Operation {
     static var name: String { Query.name }
     static var isReadOnly: Bool { !Query.requiresQuorum }
+    static var worksOnOutdatedData: Bool { true }
     static var isAuditedAsRead: Bool { true }
     static var cost: CostClass { Query.cost }
 

@@ -23,6 +23,7 @@ package enum KernelAuditAction: String, AuditAction {
     case nodeKeyChanged = "NodeKeyChanged"
     case clusterRestored = "ClusterRestored"
     case clusterRecovered = "ClusterRecovered"
+    case clusterReverted = "ClusterReverted"
     case successionDeclared = "SuccessionDeclared"
     case successionRefused = "SuccessionRefused"
     case clusterSuperseded = "ClusterSuperseded"

@@ -133,7 +133,9 @@ package struct StateHandle: Sendable {
         }
     }
 
-    private func passReadBarrier() async throws(ProposalFailure) {
+    /// Returns when this node has applied everything that the cluster had acknowledged before this call. Queries may not
+    /// see it yet.
+    package func passReadBarrier() async throws(ProposalFailure) {
         try await withCheckedContinuation { continuation in log.readBarrier { continuation.resume(returning: $0) } }
             .get()
     }

@@ -40,6 +40,19 @@ package protocol PairedClusterRegistry: StateObserver {
     /// Returns the paired cluster from which this one copies the account, if any.
     func homeCluster(of account: AccountID, in store: StateStore) throws -> String?
 
+    /// Returns the CAs of the paired clusters to which this one's clients may be moved, sorted by name.
+    func failoverCAs(in store: StateStore) throws -> [(name: String, pem: String)]
+
+    /// Returns the standbys that have taken over from this cluster, and that it has not rejoined, sorted by name.
+    func standbysThatTookOver(in store: StateStore) throws -> [String]
+
+    /// Whether any of the items now belongs to `standby`, which has taken over.
+    func hasLost(_ items: [ItemSelector], to standby: String, in store: StateStore) throws -> Bool
+
+    func failoverRegions(sharing account: AccountID?, in store: StateStore) throws -> [FailoverRegion]
+
+    func failoverCoverage(of item: ItemSelector, for region: String, in store: StateStore) throws -> FailoverCoverage
+
     /// Returns how many changes a paired cluster has not confirmed, and the age of the oldest.
     func lag(of name: String, in store: StateStore, at now: Timestamp) throws -> (changeCount: Int, seconds: Double)
 }

@@ -23,6 +23,9 @@ package struct Mutation: Equatable, Sendable {
     package var account: AccountID
     /// The proposer's wall clock time. Clocks differ, so the times of consecutive mutations need not ascend.
     package var at: Timestamp
+    /// The time of the proposer's ``SteadyClock``, if the clocks have jumped. `apply` then prunes nothing by age. Since
+    /// ``FeatureLevel/v0_12``.
+    package var steadyTime: Timestamp?
     /// The term of the domain key that seals the mutation's log entry. Once that key is retired, the entry has no
     /// effect.
     package var keyTerm: UInt32
@@ -59,6 +62,9 @@ package struct Mutation: Equatable, Sendable {
         self.permit = permit
         self.command = command
     }
+
+    /// The start of a recovery window: ``at``, unless the clocks have jumped backward.
+    package var latestTime: Timestamp { max(at, steadyTime ?? at) }
 
     /// The mutation's time, which a majority of the clocks must confirm. Nil for a command that concludes long-running
     /// work and carries its start time.

@@ -2,7 +2,8 @@ package import ByteCodec
 import Requests
 
 /// The encoding of mutations in the replicated log: `format | id | account | time | key term | basis | level | permit |
-/// command tag | members`. A mutation with an origin is prefixed with `6 | origin`.
+/// command tag | members`. A mutation with an origin is prefixed with `6 | origin`. During a jump of the
+/// clocks, `7 | steady time` comes before all that.
 ///
 /// Format 5 has all fields. Format 4 omits the permit's resource fingerprint, and format 3 the whole permit, which is
 /// then nil. In release 0.1, format 2 also omits the level, and format 1 the basis, which is then 0. Every value has
@@ -15,10 +16,15 @@ extension Mutation {
     private static let formatWithAccounts: UInt8 = 4
     private static let formatWithPermit: UInt8 = 5
     private static let originPrefix: UInt8 = 6
+    private static let steadyTimePrefix: UInt8 = 7
 
     /// Returns the plaintext that the log encrypts.
     package func encode() -> [UInt8] {
         var writer = [UInt8](capacity: origin == nil ? 768 : 2_560)
+        if let steadyTime, level >= .v0_12 {
+            writer.write(Self.steadyTimePrefix)
+            writer.write(steadyTime)
+        }
         if let origin, level >= .v0_5 {
             writer.write(Self.originPrefix)
             origin.write(to: &writer)
@@ -50,6 +56,8 @@ extension Mutation {
     package init(decoding bytes: RawSpan, schema: Schema) throws(DecodingFailure) {
         self = try ByteReader.decode(bytes) { reader throws(DecodingFailure) in
             var format = try reader.number(UInt8.self)
+            let steadyTime = format == Self.steadyTimePrefix ? try reader.timestamp() : nil
+            if steadyTime != nil { format = try reader.number() }
             let origin = format == Self.originPrefix ? try MutationOrigin.read(from: &reader) : nil
             if origin != nil { format = try reader.number() }
             guard (Self.formatWithoutBasis...Self.formatWithPermit).contains(format) else { throw .unknownValue }
@@ -66,7 +74,9 @@ extension Mutation {
             default: break
             }
             guard origin == nil || mutation.level >= .v0_5 else { throw .unknownValue }
+            guard steadyTime == nil || mutation.level >= .v0_12 else { throw .unknownValue }
             mutation.origin = origin
+            mutation.steadyTime = steadyTime
             mutation.command = Command(
                 try schema.commandDecoders.read(Int(try reader.number(UInt8.self)), from: &reader))
             return mutation

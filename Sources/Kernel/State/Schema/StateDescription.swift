@@ -15,7 +15,7 @@ package struct StateDescription: Sendable {
     /// - Parameter context: What the capability's rules need from the running program; see ``Schema/context(_:)``.
     /// - Parameter salvage: Makes the capability's rows consistent again when some are lost.
     /// - Parameter listOverdueDeletions: Needed by a capability that schedules deletions. The capability's leader task
-    ///   must respect ``StateStore/postRestoreDeletionHold(at:)``.
+    ///   must respect ``StateStore/deletionHold(at:)``.
     /// - Parameter comparisonRules: How a restore lists the changes of the capability's rows that it reverts.
     package init(
         commands: [any StateCommand.Type] = [], answers: [any StateAnswer.Type] = [],
@@ -54,7 +54,7 @@ package struct StateDescription: Sendable {
         ],
         rows: [
             ClusterRecord.self, ClusterAccountRow.self, AuditSwitch.self, Rekeying.self, SessionKeys.self,
-            TimelineRow.self, RestorePause.self, RestorePauseEnd.self,
+            TimelineRow.self, RestorePause.self, RestorePauseEnd.self, RevertRecord.self,
         ],
         salvage: { try $0.salvageKernel() })
 }

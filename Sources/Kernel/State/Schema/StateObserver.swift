@@ -14,6 +14,8 @@ package enum StateEvent: Sendable {
     case restored
     /// The cluster now consists of a single node, after a restore or the loss of a quorum.
     case refounded(isRestored: Bool)
+    /// The cluster has found that it started from older disks, and has become a copy. See ``RevertRecord``.
+    case reverted
 }
 
 /// Keeps a capability's rows consistent with the kernel's.

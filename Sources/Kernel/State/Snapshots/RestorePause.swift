@@ -29,20 +29,8 @@ package struct RestorePauseEnd: SingleRow {
     package func write(to bytes: inout [UInt8]) { bytes.write(time) }
 }
 
-extension FileReader {
-    /// Reads the pause from a state file that cannot be opened.
-    ///
-    /// - Throws: `FileDamage` if the pause's table is damaged.
-    package func areRotationsPaused() throws -> Bool {
-        var isPaused = false
-        try forEachRow(of: RestorePause.table.name) { key, _ in
-            if key.array == RestorePause.prefix { isPaused = true }
-        }
-        return isPaused
-    }
-}
-
-/// The scheduled deletions that must wait after a restore.
+/// The scheduled deletions that must wait: all while ``ClusterPermissions/delete`` is held, and after a resume those
+/// that were overdue.
 package struct DeletionHold: Sendable {
     /// The extra days that overdue deletions wait after the operator resumes.
     package static let days = 7
@@ -70,16 +58,16 @@ package struct OverdueDeletion: Codable, Sendable {
 }
 
 extension StateStore {
-    package func areRotationsPaused() throws -> Bool { try environment.read { txn in try areRotationsPaused(in: txn) } }
-
-    package func areRotationsPaused(in txn: borrowing some Transaction & ~Copyable) throws -> Bool {
+    func hasRestorePause(in txn: borrowing some Transaction & ~Copyable) throws -> Bool {
         try contains(RestorePause.key, in: txn)
     }
 
     /// Returns the current hold; nil if all due deletions may proceed.
-    package func postRestoreDeletionHold(at now: Timestamp) throws -> DeletionHold? {
-        try environment.read { txn in
-            guard try !areRotationsPaused(in: txn) else { return DeletionHold(holdsDeletionsDueBy: now, endsAt: nil) }
+    package func deletionHold(at now: Timestamp) throws -> DeletionHold? {
+        guard try permissions(at: now).delete.isAllowed else {
+            return DeletionHold(holdsDeletionsDueBy: now, endsAt: nil)
+        }
+        return try environment.read { txn in
             guard let resumedAt = try get(RestorePauseEnd.key, in: txn)?.time else { return nil }
             let end = resumedAt.adding(days: DeletionHold.days)
             return now < end ? DeletionHold(holdsDeletionsDueBy: resumedAt, endsAt: end) : nil
@@ -94,13 +82,18 @@ extension StateStore {
 
 extension Transition {
     /// Also declares the succession, unless a region has rejected the cluster since the operator last did so.
+    /// Refused while the operator has yet to accept a ``RevertRecord``.
     package mutating func endRestorePause(in txn: inout WriteTransaction) throws {
         if mutation.level >= .v0_11 {
             guard try store.timeline(in: txn).rejectedBy == nil else { throw StoreFailure.refusal(TimelineFailure()) }
+            if let revert = try store.revert(in: txn) {
+                guard revert.isAccepted else { throw StoreFailure.expired }
+                try delete(RevertRecord.key, in: &txn)
+            }
             try declareSuccession(in: &txn)
         }
-        if mutation.level >= .v0_10, try store.areRotationsPaused(in: txn) {
-            try put(RestorePauseEnd(time: mutation.at), in: &txn)
+        if mutation.level >= .v0_10, try store.hasRestorePause(in: txn) {
+            try put(RestorePauseEnd(time: mutation.latestTime), in: &txn)
         }
         try delete(RestorePause.key, in: &txn)
     }

@@ -122,6 +122,7 @@ extension StateStore {
             return summary
         }
         for table in tables.all { table.changedRows.invalidateAll(at: summary.head.header.position.appliedIndex) }
+        servingCache.invalidate(at: summary.head.header.position.appliedIndex)
         changeFeed.invalidateAll(at: summary.head.header.position.appliedIndex)
         try environment.synchronize()
         return summary

@@ -17,8 +17,12 @@ package final class StateStore: Sendable {
     package let schema: Schema
     package let journal = AccountJournal()
     package let changeFeed = ChangeFeed()
+    package let servingCache = ServingCache()
+    package let revertChecks = RevertChecks()
     /// The failures of the background tasks that work on this copy of the state. Not replicated.
     package let taskFailures = TaskFailures()
+    /// Tells whether the clocks have jumped. Not part of the state, so `apply` reads ``Mutation/steadyTime`` instead.
+    package let steadyClock = SteadyClock()
     package let tables: StateTables
     let migrations: [Migration]
     /// Buffers that are reused from one applied entry to the next.

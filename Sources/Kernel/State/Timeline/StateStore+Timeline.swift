@@ -29,9 +29,9 @@ extension StateStore {
     /// is a copy.
     package func timeline(in txn: borrowing some Transaction & ~Copyable) throws -> ClusterTimeline {
         guard var timeline = try get(TimelineRow.key, in: txn)?.timeline else {
-            return try areRotationsPaused(in: txn) ? ClusterTimeline(id: .founding, role: .copy) : .founding
+            return try hasRestorePause(in: txn) ? ClusterTimeline(id: .founding, role: .copy) : .founding
         }
-        if timeline.role == .copy, try !areRotationsPaused(in: txn) { timeline.role = .successor }
+        if timeline.role == .copy, try !hasRestorePause(in: txn) { timeline.role = .successor }
         return timeline
     }
 }

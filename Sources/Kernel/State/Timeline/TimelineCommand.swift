@@ -11,6 +11,11 @@ package enum TimelineCommand: Equatable, Sendable {
     /// Starts a timeline after the loss of a majority. The lost nodes may have committed other entries after
     /// `commitIndex`, the last one that the survivor knows to be committed.
     case forkAfterRecovery(commitIndex: UInt64)
+    /// Stores a ``RevertRecord``, and makes the cluster a copy whose timeline inherits the entries up to `sharedIndex`.
+    /// Does nothing in a restored copy or a superseded cluster.
+    case recordRevert(RevertRecord.Evidence, sharedIndex: UInt64)
+    /// Sets ``RevertRecord/isAccepted``. Fails with ``StoreFailure/expired`` if the record names another backup.
+    case acceptRevert(backup: RevertRecord.NewerBackup?)
 }
 
 extension TimelineCommand: StateCommand {
@@ -20,6 +25,8 @@ extension TimelineCommand: StateCommand {
         switch try reader.number(UInt8.self) {
         case 1: self = .declareSuccession
         case 2: self = .forkAfterRecovery(commitIndex: try reader.number())
+        case 3: self = .recordRevert(try reader.read(), sharedIndex: try reader.number())
+        case 4: self = .acceptRevert(backup: try reader.read())
         default: throw .unknownValue
         }
     }
@@ -31,14 +38,29 @@ extension TimelineCommand: StateCommand {
         case .forkAfterRecovery(let commitIndex):
             bytes.write(UInt8(2))
             bytes.write(commitIndex)
+        case .recordRevert(let evidence, let sharedIndex):
+            bytes.write(UInt8(3))
+            bytes.write(evidence)
+            bytes.write(sharedIndex)
+        case .acceptRevert(let backup):
+            bytes.write(UInt8(4))
+            bytes.write(backup)
         }
     }
 
-    package var level: FeatureLevel { .v0_11 }
-    package func effects(in schema: Schema) -> CommandEffects {
-        CommandEffects(resource: nil, otherResources: [], permissions: .unchanged, commit: .beforeResponse)
+    package var level: FeatureLevel {
+        switch self {
+        case .declareSuccession, .forkAfterRecovery: .v0_11
+        case .recordRevert, .acceptRevert: .v0_12
+        }
     }
-    package var lowDiskExemption: Revocation? { nil }
+    package func effects(in schema: Schema) -> CommandEffects {
+        // A revert ends the approved access requests.
+        let permissions: CommandEffects.PermissionChange =
+            if case .recordRevert = self { .accountRevision } else { .unchanged }
+        return CommandEffects(resource: nil, otherResources: [], permissions: permissions, commit: .beforeResponse)
+    }
+    package var lowDiskExemption: Revocation? { if case .recordRevert = self { .pairedLink } else { nil } }
     package var requiresConfirmedTime: Bool { true }
     package func wrappedKeys(of account: AccountID) -> [WrappedKey] { [] }
     package func resourceFingerprint(in transition: Transition, _ txn: borrowing WriteTransaction) -> Digest? { nil }
@@ -47,6 +69,9 @@ extension TimelineCommand: StateCommand {
         switch self {
         case .declareSuccession: try transition.declareSuccession(in: &txn)
         case .forkAfterRecovery(let commitIndex): try transition.forkAfterRecovery(at: commitIndex, in: &txn)
+        case .recordRevert(let evidence, let sharedIndex):
+            try transition.recordRevert(evidence, sharedIndex: sharedIndex, in: &txn)
+        case .acceptRevert(let backup): try transition.acceptRevert(backup: backup, in: &txn)
         }
         return .done
     }

@@ -23,6 +23,35 @@ extension Transition {
         try put(TimelineRow(timeline), in: &txn)
     }
 
+    mutating func recordRevert(_ evidence: RevertRecord.Evidence, sharedIndex: UInt64, in txn: inout WriteTransaction)
+        throws
+    {
+        var timeline = try store.timeline(in: txn)
+        let stored = try store.revert(in: txn)
+        guard timeline.isActive || stored != nil else { return }
+        var record = stored ?? RevertRecord(detectedAt: mutation.at)
+        switch evidence {
+        case .backup(let backup): record.backup = backup
+        case .region(let name, let isContested): (record.region, record.isContested) = (name, isContested)
+        }
+        record.isAccepted = false
+        try put(record, in: &txn)
+        guard timeline.isActive else { return }
+        timeline = timeline.forked(as: newTimelineID, at: min(sharedIndex, index - 1))
+        timeline.role = .copy
+        try put(TimelineRow(timeline), in: &txn)
+        try put(RestorePause(), in: &txn)
+        recordSystemEvent(KernelAuditAction.clusterReverted, ["timeline": "\(timeline.id)"])
+        try notifyObservers(.reverted, in: &txn)
+    }
+
+    mutating func acceptRevert(backup: RevertRecord.NewerBackup?, in txn: inout WriteTransaction) throws {
+        guard var record = try store.revert(in: txn) else { return }
+        guard record.backup == backup else { throw StoreFailure.expired }
+        record.isAccepted = true
+        try put(record, in: &txn)
+    }
+
     /// Makes the cluster a copy or superseded, since `region` accepts another one, and begins the ``RestorePause``.
     package mutating func stepDown(isSuperseded: Bool, rejectedBy region: String, in txn: inout WriteTransaction) throws
     {
@@ -31,6 +60,7 @@ extension Transition {
         timeline.rejectedBy = region
         try put(TimelineRow(timeline), in: &txn)
         try put(RestorePause(), in: &txn)
+        store.servingCache.invalidate(at: index)
         recordSystemEvent(isSuperseded ? KernelAuditAction.clusterSuperseded : .successionRefused, ["region": region])
     }
 
@@ -38,8 +68,8 @@ extension Transition {
     /// them.
     func checkNotSuperseded(in txn: borrowing WriteTransaction) throws {
         // Tests the pause first, which costs an active cluster one lookup and no decryption.
-        guard mutation.level >= .v0_11, try store.areRotationsPaused(in: txn),
-            try store.timeline(in: txn).role == .superseded, changesClientData
+        guard mutation.level >= .v0_11, try store.hasRestorePause(in: txn),
+            try !store.workPermissions(in: txn).write.isAllowed, changesClientData
         else { return }
         throw StoreFailure.refusal(TimelineFailure())
     }

@@ -1,3 +1,4 @@
+internal import Synchronization
 internal import AWSClient
 internal import AgentConfig
 internal import ArgumentParser
@@ -45,6 +46,11 @@ struct SecretLocation {
     func list() async throws -> [String: SecretMetadata] {
         do throws(ClientFailure) {
             let found = try await client.search(SecretSearch(prefix: id))
+            if !found.secrets.isEmpty,
+                let warning = await client.requestOffer(for: SecretSearch(prefix: id), beyond: found).omissionWarning
+            {
+                FileHandles.printToStandardError("Warning: \(warning)")
+            }
             let secrets = try await found.secrets + client.undescribableSecrets(in: id, besides: found.names)
             return Dictionary(secrets.map(SecretMetadata.init).map { (String($0.name.dropFirst(id.count)), $0) }) { $1 }
         } catch { throw error.withContext("cannot list \(label)") }
@@ -99,12 +105,26 @@ struct TwoClusterOptions: ParsableArguments {
 
     @OptionGroup var common: ClientOptions
 
-    func locations(from: String, to: String) throws -> (from: SecretLocation, to: SecretLocation) {
-        let source = try client(profile: fromProfile)
+    /// - Parameter overwrites: Whether values of TO may be replaced, which outdated ones must never do.
+    func locations(from: String, to: String, overwrites: Bool = false) throws -> (
+        from: SecretLocation, to: SecretLocation
+    ) {
+        var source = try client(profile: fromProfile)
         let target = fromProfile == toProfile ? source : try client(profile: toProfile)
+        // Copying to another cluster is the way to rescue the last writes of a superseded one.
+        if fromProfile != toProfile, !overwrites { source.onOutdatedRead = Self.warnOfOutdatedSource }
         return (
             try SecretLocation(from, origin: "FROM", client: source, profile: fromProfile),
             try SecretLocation(to, origin: "TO", client: target, profile: toProfile)
+        )
+    }
+
+    private static let hasWarnedOfOutdatedSource = Atomic(false)
+
+    @Sendable private static func warnOfOutdatedSource() {
+        guard !hasWarnedOfOutdatedSource.exchange(true, ordering: .relaxed) else { return }
+        FileHandles.printToStandardError(
+            "Warning: another cluster has replaced FROM's, so its values may be outdated. Check them before you use them."
         )
     }
 

@@ -76,7 +76,7 @@ struct SecretWatchCommand: AsyncParsableCommand {
                 try NameSelection(prefix: $0).text
             },
             paths: try paths(),
-            client: try APIClient(try identity.settingsSource()),
+            client: try APIClient(try identity.settingsSource(), followsDNS: true),
             cursorFile: try cursorFile.map { try CursorFile(path: $0) },
             handler: exec.map { .command($0) } ?? .printEvent(format),
             logger: logger)

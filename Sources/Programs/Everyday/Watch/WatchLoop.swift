@@ -72,8 +72,8 @@ struct WatchLoop: Sendable {
                     logger.warning("cannot watch for changes; retrying", metadata: ["reason": "\(error)"])
                 }
                 lastFailure = error
+                retry.recordFailure(at: .now, isOutage: error.isOutage, jitter: .random(in: 0...1))
             }
-            retry.recordFailure(at: .now, jitter: .random(in: 0...1))
             try await Task.sleep(until: retry.nextRunAt)
         }
     }

@@ -17,7 +17,7 @@ struct ConnectionVariables: Sendable {
     /// The inherited variables that hold the cluster's region, and yield to the application's.
     let replaceableRegionNames: Set<String>
     /// Whether the inherited `AWS_*` variables belong to the program: the connection ignores them, and none of them
-    /// names the cluster.
+    /// has its address or key.
     let passesAWSVariables: Bool
     let blocksFallbackProfile: Bool
     private let handling: Handling?
@@ -29,7 +29,7 @@ struct ConnectionVariables: Sendable {
         blocksFallbackProfile = source.mayFallBackElsewhere
         self.handling = handling
         names = Self.endpointVariables(naming: settings.endpoints(for: "secretsmanager"))
-        passesAWSVariables = settings.isIndependentOfAWS && names.isEmpty
+        passesAWSVariables = settings.isIndependentOfAWS && names.isEmpty && !Self.isKeyExported(of: settings.identity)
         credentialNames = EnvironmentVariables.credentialNames.union(settings.identity.fileVariables)
         if passesAWSVariables {
             replaceableRegionNames = []
@@ -42,10 +42,16 @@ struct ConnectionVariables: Sendable {
             }
         }
         if case .job = settings.identity { return }
-        // The cluster's profile would send the program's calls to Conclave.
-        credentialNames.formUnion(Self.profileNames.filter { EnvironmentVariables.text($0) == source.profileName })
+        // A profile of the cluster would send the program's calls to Conclave.
+        credentialNames.formUnion(
+            Self.profileNames.filter { EnvironmentVariables.text($0).map(source.isProfileOfCluster) == true })
         // Without the profile's name, a nested command would silently call the cluster of the fallback profile.
         if settings.isIndependentOfAWS { credentialNames.remove(EnvironmentVariables.profile) }
+    }
+
+    private static func isKeyExported(of identity: ClientIdentity) -> Bool {
+        guard let exported = EnvironmentVariables.text("AWS_ACCESS_KEY_ID") else { return false }
+        return (try? identity.root.userCredentials())?.accessKeyID == exported
     }
 
     private static func endpointVariables(naming nodes: [APIEndpoint]) -> Set<String> {

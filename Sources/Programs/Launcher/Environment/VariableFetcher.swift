@@ -55,10 +55,17 @@ struct VariableFetcher: Sendable {
         // So stop at the first failure, and begin with the shortest name, which is the least likely to be a secret
         // value.
         let references = selection.references.sorted { $0.source.id.count < $1.source.id.count }
-        versions = try await client.read(references, adding: versions, stopsAtFailure: true)
+        versions = try await client.read(
+            references, adding: versions, stopsAtFailure: current != nil || !selection.explicitAssignments.isEmpty)
         for reference in references {
             do throws(ClientFailure) { _ = try versions.version(of: reference) } catch {
-                throw current == nil ? await explain(error, reference) : error
+                guard current == nil else { throw error }
+                if selection.explicitAssignments.isEmpty,
+                    let summary = await client.summary(of: error, among: versions, width: nil)
+                {
+                    throw summary
+                }
+                throw await explain(error, reference)
             }
         }
         versions = try await client.read(listed, adding: versions)
@@ -104,8 +111,7 @@ struct VariableFetcher: Sendable {
             let hint = folder.hasPrefix("/") ? "; for parameters, write ssm: before the path" : ""
             throw ClientFailure("found no secret in '\(folder)'; \(advice)\(hint)")
         }
-        guard let name = offer.names.first, let advice = offer.advice else { return (results, []) }
-        return (results, ["secrets on request, such as '\(name.asOneLine)', are left out. \(advice)"])
+        return (results, offer.omissionWarning.map { [$0] } ?? [])
     }
 
     private func fetchParameters(below path: String, into fetchedVersions: inout FetchedVersions)

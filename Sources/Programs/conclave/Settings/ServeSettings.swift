@@ -59,6 +59,8 @@ struct ServeSettings: Sendable {
     var requestsPerSecondMax = 10_000
     /// `short-schedules`: whether rotation schedules may be given in seconds. Default false.
     var allowsShortSchedules = false
+    /// Set by `conclave dev`, which often runs in a virtual machine that is paused while its laptop sleeps.
+    var acceptsClockJumps = false
     /// `log-level`: trace, debug, info, notice, warning, error or critical. Default info.
     var logLevel = Logger.Level.info
     /// `reserve-free-bytes`: writes are refused while the file system has less free space. Default 256 MiB.

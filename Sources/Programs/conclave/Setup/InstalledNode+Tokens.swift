@@ -37,7 +37,7 @@ extension InstalledNode {
                 throw CommandFailure("cannot create a runner's token, which --next none skips: \(error)")
             }
             let endpoints = Set(members.nodes.map { "https://\($0.apiAddress)" }).sorted()
-            details.ca = try clientCA()
+            details.ca = try clientCA().map(ClientCABundle.removingOtherRegions)
             details.runner = SetupToken.Runner(endpoints: endpoints, user: user.name, accessKey: key.accessKeyID)
             return SetupToken(details: details, secret: key.secret)
         }

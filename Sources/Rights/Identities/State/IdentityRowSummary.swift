@@ -5,6 +5,8 @@ package struct IdentityRowSummary: Equatable, Sendable {
     package let arn: String
     /// Differs between a deleted record and a later one of the same name.
     package let uniqueID: String
+    /// In seconds since 1970; only for a user, group, role, policy or instance profile.
+    package private(set) var createdAt: Int64?
     /// Whether each access key is active, by its ID.
     package private(set) var accessKeys: [String: Bool] = [:]
     /// The settings by their display names. The values are only for comparing.
@@ -77,6 +79,7 @@ package struct IdentityRowSummary: Equatable, Sendable {
         self.init(
             type: Record.resourceType, arn: arnPrefix + Record.resourceType + record.path + record.name,
             uniqueID: record.id)
+        createdAt = record.createdAt
         attributes["path or name"] = [arn]
         if let holder = record as? any PolicyHolding {
             attributes["inline policies"] = holder.inlinePolicies.map { "\($0.name) \($0.document.text)" }.sorted()

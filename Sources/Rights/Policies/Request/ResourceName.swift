@@ -42,7 +42,10 @@ package struct ResourceName: Hashable, Sendable {
 
     /// Returns the name that the resource has in another region.
     package func inRegion(_ region: String) -> ResourceName {
-        guard let arn = ARN(text), var name = ResourceName(arn: arn.inRegion(region), owner: account) else {
+        // The ARNs of IAM and STS have no region.
+        guard let arn = ARN(text), !arn.region.isEmpty,
+            var name = ResourceName(arn: arn.inRegion(region), owner: account)
+        else {
             return self
         }
         name.optionalSuffixByteCount = optionalSuffixByteCount

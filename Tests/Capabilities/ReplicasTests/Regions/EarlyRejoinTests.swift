@@ -40,7 +40,7 @@ struct EarlyRejoinTests {
             leaders.addTask { await survivor.lead() }
             _ = try await rejoin
             let home = try #require(try former.store.sharedAccounts.home())
-            #expect(home.region == survivor.name && !home.isSuperseded)
+            #expect(home.region == survivor.name && !home.isTakenOver)
         }
         await former.stop()
         await survivor.stop()

@@ -169,7 +169,7 @@ extension RegionFixture {
         try edit { _ = try $0.createAccessKey(of: .name("app"), id: id, wrappedSecret: [1], at: 0) }.throwIfRefused()
     }
 
-    fileprivate func compare(with other: RegionFixture, for purpose: ComparisonPurpose) throws -> [Difference] {
+    func compare(with other: RegionFixture, for purpose: ComparisonPurpose) throws -> [Difference] {
         var random = SplitMix(seed: 0)
         var comparison = RegionComparison(of: store, with: other.region, for: purpose, using: &random)
         while !comparison.isFinished {

@@ -169,7 +169,7 @@ struct RegionFormatTests {
         }
         let rows = [
             SecretReplication.primary(replicas, former: origin), .primary([], former: nil), .replica(origin),
-            .superseded(by: replicas[0], promotion: 2),
+            .takenOver(by: replicas[0], promotion: 2),
         ]
         .map { replication in
             ReplicationRow(resource: .secret(key, SecretReference.of("n").suffix), replication: replication)

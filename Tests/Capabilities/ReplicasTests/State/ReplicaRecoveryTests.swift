@@ -267,6 +267,16 @@ struct ReplicaRecoveryTests {
         #expect(try a.fixture.rowCount("regions") == count + growth)
     }
 
+    @Test("a jump of the clocks removes no tombstone")
+    func keepsTombstonesAfterJump() throws {
+        try delete(in: a)
+        let count = try a.fixture.rowCount("regions")
+        a.fixture.jumpClock(days: 365)
+        try a.create("s", "again", replicas: ReplicaRequest([.init(region: "b")]))
+        try delete(in: a)
+        #expect(try a.fixture.rowCount("regions") == count + 1)
+    }
+
     // MARK: Formats
 
     @Test("a header and a replica's position have a stable encoding")

@@ -62,7 +62,7 @@ struct RollbackTests {
     }
 
     @Test(
-        "overwrites nothing without consent, and no value for good",
+        "overwrites nothing, and becomes a copy whose plan names the change",
         arguments: ItemKind.allCases,
         Trigger.allCases.map { (LostChange.value, $0) } + [
             (.tag, .write), (.deletion, .write), (.userDeletion, .newSession),
@@ -88,18 +88,32 @@ struct RollbackTests {
         case .deletion: try primary.delete(kind)
         }
 
-        for _ in 0..<2 { try connect(primary) }
+        try connect(primary)
         #expect(try contents(kind, in: standby) == contents(kind, in: original))
-        let differences = try primary.store.comparisons.firstUnrepairedDifferences(from: "b")
-        #expect(differences.map(\.isLoss) == [false, true] && differences[0].effects == [.clusterRolledBack])
+        #expect(try primary.store.revert()?.region == "b")
+        #expect(try primary.store.timeline().role == .copy)
 
-        try primary.fixture.apply(
-            Command(ComparisonCommand.request(region: "b", .verification, acceptedPlan: differences.digest)))
-        for _ in 0..<2 { try connect(primary) }
-        #expect(try contents(kind, in: standby) == contents(kind, in: primary))
-        #expect(try primary.store.comparisons.firstUnrepairedDifferences(from: "b").isEmpty)
-        let values = try standby.store.replacedValues().union(standby.item(kind)?.values ?? [])
-        #expect(values.contains("lost") == (scenario.lost == .value))
+        let plan = try ResumeChanges(
+            primary.compare(with: standby, for: .resume), with: "b", .takeNewer, in: primary.store)
+        let isChangedHere = scenario.trigger == .write || scenario.trigger == .deletion
+        #expect([plan.taken.count, plan.lost.count] == (isChangedHere ? [0, 1] : [1, 0]))
+    }
+
+    @Test("forks once, needs consent to all its evidence, and leaves none in a restored copy")
+    func record() throws {
+        func apply(_ command: TimelineCommand) throws -> Outcome { try original.fixture.apply(Command(command)) }
+        let now = original.fixture.now
+        let backup = RevertRecord.NewerBackup(series: "s", sharedIndex: 2, from: now, until: now)
+        #expect(try apply(.recordRevert(.region("b", isContested: false), sharedIndex: 1)) == .done)
+        #expect(try apply(.acceptRevert(backup: nil)) == .done)
+        #expect(try apply(.recordRevert(.backup(backup), sharedIndex: 2)) == .done)
+        #expect(try original.store.timeline().ancestors == [TimelinePosition(timeline: .founding, index: 1)])
+        #expect(try original.store.revert()?.isAccepted == false)
+        #expect(try apply(.acceptRevert(backup: nil)) == .failed(.expired))
+
+        try original.store.separateFromOriginal()
+        #expect(try apply(.recordRevert(.backup(backup), sharedIndex: 2)) == .done)
+        #expect(try original.store.revert() == nil)
     }
 
     @Test("goes on by itself if it has lost nothing that it shares", arguments: ItemKind.allCases)

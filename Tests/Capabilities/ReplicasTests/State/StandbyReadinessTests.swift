@@ -77,6 +77,50 @@ struct StandbyReadinessTests {
         #expect(!truncated.report.isReady)
     }
 
+    @Test("a region of an older release is a warning, and stays ready")
+    func olderRelease() {
+        let report = comparison { primary, _ in primary.facts?.supportsFailoverByName = true }.report
+        #expect(report.isReady)
+        #expect(report.warnings?.map(\.code) == ["standby-old-release"])
+    }
+
+    @Test(
+        "only the names that can move are compared",
+        arguments: [
+            ("S.example.org node", "s.example.org", nil), ("s.example.org", "*.example.org", nil),
+            ("node", "node", nil), ("s.eu.example.org", "*.example.org", .nameMissing),
+            ("*.example.org", "s.example.org", .nameMissing), ("proxy", "other", .nameMissing),
+            ("192.0.2.1", "192.0.2.2", .nameMissing), ("node localhost 127.0.0.1", "localhost", .noPublicName),
+            ("c c.ns c.ns.svc c.ns.svc.cluster.local", "c c.ns c.ns.svc", .noPublicName),
+        ] as [(String, String, StandbyWarning?)])
+    func publicNames(ofPrimary: String, ofStandby: String, expected: StandbyWarning?) {
+        #expect(warnings(certificate(ofPrimary), certificate(ofStandby)) == [expected?.rawValue].compactMap { $0 })
+    }
+
+    @Test("a certificate from another kind of issuer, or from an expired CA, is a warning")
+    func issuers() {
+        let (usual, own, expired) = (certificate("s"), certificate("s", isOwn: true), certificate("s", isValid: false))
+        for (primary, standby) in [(usual, own), (own, usual), (usual, expired)] {
+            #expect(warnings(primary, standby) == ["standby-certificate-untrusted"])
+        }
+        #expect(warnings(own, certificate("s", isOwn: true, isValid: false)).isEmpty)
+    }
+
+    private func certificate(_ hosts: String, isOwn: Bool = false, isValid: Bool = true) -> CertificateFacts {
+        CertificateFacts(
+            hosts: hosts.split(separator: " ").map(String.init), nodeHosts: [["node", "proxy"], ["proxy"]],
+            isFromClusterAuthority: !isOwn, isAuthorityValid: isValid)
+    }
+
+    private func warnings(_ ofPrimary: CertificateFacts, _ ofStandby: CertificateFacts) -> [String] {
+        let sides = comparison { primary, standby in
+            primary.facts?.certificate = ofPrimary
+            standby.facts?.certificate = ofStandby
+        }
+        #expect(sides.report.isReady && sides.findings.isEmpty)
+        return sides.clientWarnings.map(\.code).filter { $0 != "standby-old-release" }
+    }
+
     @Test("facts that are too large lose findings, and count them")
     func sizeLimit() throws {
         let text = String(repeating: "x", count: RegionFacts.byteCountMax / 2)

@@ -64,6 +64,12 @@ struct StandbyRotationFormatTests {
         #expect(row == [1, 0, 0, 0, 0, 0, 0, 0, 3, 0, 0, 0, 0, 0, 0, 0, 2, 1])
         let decoded = try TakeoverCheck(decoding: row.span.bytes)
         #expect(decoded == check)
+        var claimed = check
+        claimed.lastClaimedNumber = 9
+        let claimedRow = bytes { claimed.write(to: &$0) }
+        #expect(claimedRow == [2, 0, 0, 0, 0, 0, 0, 0, 3, 0, 0, 0, 0, 0, 0, 0, 2, 1, 0, 0, 0, 0, 0, 0, 0, 9])
+        let decodedClaim = try TakeoverCheck(decoding: claimedRow.span.bytes)
+        #expect(decodedClaim == claimed)
         #expect(FunctionUpload.key(of: "r").bytes == [27, 1, 0x72, 1])
 
         let upload = FunctionUpload(account: try key().account, id: code)
@@ -86,7 +92,9 @@ struct StandbyRotationFormatTests {
             }
             #expect(encoded.first == tag && decoded == refusal)
         }
-        for failure in [StandbyFailure.regionNeedsUpgrade, .accountsNotShared, .tooManyRules, .ruleNotFound] {
+        for failure in [
+            StandbyFailure.regionNeedsUpgrade, .accountsNotShared, .tooManyRules, .ruleNotFound, .nameTakenOver,
+        ] {
             try expectRoundTrip(failure, tag: 41)
         }
         for failure in [SwitchOverFailure.inProgress(target: "r"), .stepRefused] {

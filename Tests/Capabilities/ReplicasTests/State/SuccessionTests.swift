@@ -64,7 +64,8 @@ struct SuccessionTests {
         #expect(try home.store.replicas.isSuccessionAccepted(by: Self.peer), "a verdict on another timeline is ignored")
 
         try apply(.recordVerdict(region: Self.peer, verdict, on: Self.first))
-        #expect(try home.store.areRotationsPaused() && home.store.replicas.region(Self.peer)?.isPaused == true)
+        #expect(
+            try !home.store.permissions().rotate.isAllowed && home.store.replicas.region(Self.peer)?.isPaused == true)
         #expect(
             try home.store.timeline().rejectedBy == Self.peer
                 && !home.store.replicas.isSuccessionAccepted(by: Self.peer))

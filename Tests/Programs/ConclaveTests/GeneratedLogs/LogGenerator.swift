@@ -127,6 +127,7 @@ final class LogGenerator {
             id: ProposalID(high: random.next(), low: random.next()), account: account, at: now,
             keyTerm: keyring.currentTerm, basis: try store.committedIndex(), level: level, command: command)
         if level >= .v0_5, chance(30) { mutation.origin = auditOrigin() }
+        if level >= .v0_12, mutation.id.low.isMultiple(of: 20) { mutation.steadyTime = now.adding(days: -30) }
         // No caller proposes the steps of a key rotation, so they have no permit.
         if level >= .v0_5, !(command.value is RekeyCommand), chance(10) {
             mutation.permit = Permit(accountRevisions: [try accountRevision()])

@@ -28,7 +28,7 @@ function restorableRanges({ ranges, unknown, loadedAt }) {
   const columns = {
     "Restorable from": (range) => h("code", range.from),
     To: (range) => h("code", range.to),
-    Timeline: (range) => range.timeline,
+    Series: (range) => range.timeline,
   };
   return [
     table([...ranges].reverse(), columns, "The store has no shipped changes, so only whole snapshots can be restored."),

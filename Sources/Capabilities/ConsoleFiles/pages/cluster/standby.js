@@ -4,7 +4,7 @@ import { h } from "../ui/dom.js";
 import { ago, badge, card, facts, quiet } from "../ui/layout.js";
 import { findingList } from "./findings.js";
 
-function report({ primary, standby, is_ready, remote_region, as_of, pending_changes, items, omitted_count }) {
+function report({ primary, standby, is_ready, remote_region, as_of, pending_changes, items, warnings = [], omitted_count }) {
   const hasRule = !items.some(({ code }) => code === "standby-no-rule");
   const state = is_ready ? ["Ready", "good"] : hasRule ? ["Not ready", "warn"] : ["No rule"];
   return h(
@@ -15,7 +15,7 @@ function report({ primary, standby, is_ready, remote_region, as_of, pending_chan
         "Changes that wait": pending_changes?.toLocaleString("en") ?? "Not known",
         [`Last report of ${remote_region}`]: as_of ? ago(as_of) : "None",
       }),
-    items.length > 0 && findingList(items),
+    items.length + warnings.length > 0 && findingList([...items, ...warnings]),
     omitted_count > 0 && quiet(`Findings that are not listed: ${omitted_count.toLocaleString("en")}.`),
   );
 }

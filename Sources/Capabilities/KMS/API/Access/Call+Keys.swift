@@ -1,6 +1,7 @@
 package import API
 internal import Access
 internal import AuditRecords
+internal import Encodings
 internal import Policies
 package import State
 
@@ -15,6 +16,7 @@ extension Call {
 
     package func keyName(_ text: String, in defaultAccount: AccountID? = nil) throws(APIError) -> KeyName {
         do { return try KeyName(text, for: defaultAccount ?? account, in: services.scope) } catch {
+            if let failover, ARN(text)?.region == failover.region.name { throw failover.foreignKeyRefusal }
             throw APIError(key: error)
         }
     }

@@ -38,6 +38,8 @@ package struct KeyCheck<Origin: RequestOrigin> {
     private var use: KeyUse
     /// Set if this check evaluates one of the ``PrimaryKeys`` in place of `key`.
     private var primaryKey: PrimaryKey?
+    /// Set if this check looks for a Deny of a failover call's variant, with the key's name in that variant.
+    private var failoverName: ResourceName?
     /// Condition values that override the request's own, such as those of an operator's what-if query.
     package var conditionOverrides: [ConditionKey: ContextValue] = [:]
 
@@ -48,7 +50,7 @@ package struct KeyCheck<Origin: RequestOrigin> {
     }
 
     /// The name of the evaluated key, which may be one of the ``PrimaryKeys``.
-    package var name: ResourceName { primaryKey?.name ?? key.name }
+    package var name: ResourceName { failoverName ?? primaryKey?.name ?? key.name }
     /// Nil for a primary's key whose policy is unknown.
     package var policy: Policy? { if let primaryKey { primaryKey.policy } else { key.policy } }
     package var policyText: String? { if let primaryKey { primaryKey.policyText } else { key.record.policy } }
@@ -58,6 +60,7 @@ package struct KeyCheck<Origin: RequestOrigin> {
             return Verdict(decision: .implicitlyDenied(lacking: .resource))
         }
         if let denial = try primaryDenial(of: action) { return Verdict(decision: denial.decision) }
+        if let denial = try failoverDenial(of: action) { return Verdict(decision: denial.decision) }
         if isWaitingForPrimaryKey { return Verdict(decision: .implicitlyDenied(lacking: .resource)) }
         let verdict = try decide(action, on: name, by: policy)
         guard case .implicitlyDenied = verdict.decision else { return verdict }
@@ -66,6 +69,26 @@ package struct KeyCheck<Origin: RequestOrigin> {
             return grantVerdict.isAllowed ? Verdict(decision: grantVerdict.decision, grant: grant) : nil
         }
         return grantVerdict ?? verdict
+    }
+
+    /// Finds a Deny that names a failover call's other region, or that region's counterpart of the key. Before a
+    /// promotion, the Allow for the other region is that of ``primaryDenial(of:)``.
+    package func failoverDenial(of action: Action) throws(APIError) -> (check: Self, decision: Decision)? {
+        guard let failover = requestAttributes.call.failover, primaryKey == nil else { return nil }
+        let region = failover.region.name
+        let counterparts = try failover.services.primaryKeys(matching: key, in: region)?.keys.map(\.name) ?? []
+        let remoteNames = counterparts.isEmpty ? [key.name.inRegion(region)] : counterparts
+        for variant in failover.variants {
+            var check = self
+            check.requestAttributes = requestAttributes.inRegion(variant.requestedRegion)
+            check.use = use.inRegion(variant.resourceRegion)
+            for name in variant.resourceRegion == region ? remoteNames : [key.name] {
+                check.failoverName = name
+                let decision = try check.decide(action, on: name, by: policy).decision
+                if decision.isForbidden { return (check, decision) }
+            }
+        }
+        return nil
     }
 
     /// Returns the check of the first of the ``PrimaryKeys`` that refuses the action.

@@ -14,6 +14,8 @@ final class KeyResource: CapabilityResource {
         self.use = use
     }
 
+    func items(_ call: Call) -> [ItemSelector] { [] }
+
     func canRestrictRoot(_ call: Call) -> Bool { true }
 
     func authorize(_ requirement: AccessRequirement, _ permissions: CallerPermissions, _ call: Call) throws(APIError)

@@ -65,7 +65,8 @@ extension KMS {
 
         static func perform(_ input: Input, on key: LoadedKey, _ call: Call) throws(APIError) -> Reply<ClosureOutput> {
             try key.requireNotPendingDeletion()
-            let date = call.now.adding(days: Int(input.pendingWindowDays))
+            let date = call.services.state.store.steadyClock.latestTime(call.now).adding(
+                days: Int(input.pendingWindowDays))
             let answer = ClosureOutput { json in
                 json.member("KeyId", key.arn)
                 json.member("KeyState", "PendingDeletion")

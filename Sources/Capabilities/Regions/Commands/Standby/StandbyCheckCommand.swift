@@ -12,6 +12,8 @@ struct StandbyCheckCommand: AsyncParsableCommand {
         discussion: """
             Run it in either region. Exit status 0: the standby is ready. 1: it is not. 3: no node answers, or it refuses you.
 
+            Warnings about certificates, receivers, policies and KMS data do not change the exit status.
+
             Example:
               conclave region standby check --data-dir /var/lib/conclave
             """)

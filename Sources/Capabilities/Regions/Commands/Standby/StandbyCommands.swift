@@ -50,6 +50,8 @@ struct StandbyCommands: AsyncParsableCommand {
             try node.sendAndPrint(
                 standby: .add(
                     region: rule.region.trimmed, account: rule.account?.trimmed, prefixes: try rule.rulePrefixes()))
+            guard node.format == .text else { return }
+            FileHandles.print("Clients must trust both regions. \(try node.caFileAdvice())\n")
         }
     }
 
@@ -85,6 +87,10 @@ struct StandbyCommands: AsyncParsableCommand {
 }
 
 extension LocalNodeOptions {
+    func caFileAdvice() throws -> String {
+        "Hand out the CA file again: conclave cluster authority --data-dir \(try DataDirectory(flag: dataDir).path.shellQuoted) >ca.pem"
+    }
+
     fileprivate func sendAndPrint(standby request: StandbyRequest) throws {
         let answer = try sendRequest(request)
         guard format != .json else { return FileHandles.print(answer) }

@@ -148,7 +148,7 @@ struct SwitchOverStatus: Codable, Sendable {
             }
             lines.append(
                 isDone
-                    ? "Point the programs that write at \(region). This region follows it, and still serves reads."
+                    ? "Move the DNS name to \(region), or point the programs that write at it. This region follows it, and still serves reads."
                     : "Their rotations move too, and need a runner in \(region). Nothing was changed.")
         case .quiescing: lines = ["No new rotation starts here.\(waiting)"]
         case .fenced: lines = ["Writes are stopped.\(waiting)"]

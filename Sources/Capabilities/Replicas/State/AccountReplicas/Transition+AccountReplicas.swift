@@ -111,7 +111,7 @@ extension Transition {
         replica.type = content.type
         try setVersions(of: &replica, to: content.versions, under: key, in: &txn)
         if replica != original {
-            replica.touch(at: mutation.at)
+            replica.touch(by: mutation)
             try save(&replica, replacing: SecretSortKeys(original), in: &txn)
         }
         if try store.replicas.deliveryRow(to: AccountLink.queueName, pair.primary.number, in: txn)?.logIndex == logIndex

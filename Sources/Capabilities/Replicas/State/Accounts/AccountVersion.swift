@@ -92,6 +92,18 @@ extension Transition {
         try put(CurrentAccountVersion(value: version), at: CurrentAccountVersion.key(of: mutation.account), in: &txn)
     }
 
+    /// Assigns to a reverted cluster's new timeline the changes that it made before it noticed the revert.
+    mutating func moveAccountVersionsPastFork(in txn: inout WriteTransaction) throws {
+        let timeline = try store.timeline(in: txn)
+        for key in try store.keys(CurrentAccountVersion.all, in: txn) {
+            guard var version = try store.get(key, in: txn)?.value, version.region == store.scope.region,
+                version.position.timeline == timeline.parent?.timeline, !timeline.includes(version.position)
+            else { continue }
+            version.position.timeline = timeline.id
+            try put(CurrentAccountVersion(value: version), at: key, in: &txn)
+        }
+    }
+
     mutating func saveReceivedVersion(_ version: AccountVersion?, in txn: inout WriteTransaction) throws {
         let account = mutation.account
         if let version {

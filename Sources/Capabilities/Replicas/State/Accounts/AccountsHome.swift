@@ -12,7 +12,7 @@ package struct AccountsHome: Equatable, Sendable {
     package var sharedWithRegions: [String] = []
     /// Whether this region was the home until another took over. All accounts in this region then stay read-only, and get
     /// only revocations, until the operator rejoins it to the new home. Not sent to other regions.
-    package var isSuperseded = false
+    package var isTakenOver = false
 
     var rank: PromotionRank { PromotionRank(promotionEpoch: promotionEpoch, region: region) }
 
@@ -43,7 +43,7 @@ extension AccountsHome: ByteCodable {
     }
 }
 
-/// This region's ``AccountsHome``. Unlike commands and messages, it includes ``AccountsHome/isSuperseded``.
+/// This region's ``AccountsHome``. Unlike commands and messages, it includes ``AccountsHome/isTakenOver``.
 struct StoredHome {
     var home: AccountsHome
 }
@@ -55,13 +55,13 @@ extension StoredHome: RegionRow, SingleRow {
     init(from reader: inout ByteReader) throws(DecodingFailure) {
         try reader.expect(Self.format)
         home = try reader.read()
-        home.isSuperseded = try reader.flag()
+        home.isTakenOver = try reader.flag()
     }
 
     func write(to bytes: inout [UInt8]) {
         bytes.write(Self.format)
         bytes.write(home)
-        bytes.write(home.isSuperseded)
+        bytes.write(home.isTakenOver)
     }
 }
 

@@ -94,6 +94,7 @@ extension Transition {
                 try put(StoredPendingAccount(value: storedChange), at: key, in: &txn)
             }
         }
+        try recordDelivery(to: region, in: &txn)
         return .done
     }
 

@@ -13,7 +13,7 @@ extension SharedAccountQueries {
     /// Whether the root key works here only because a home once had it.
     package func followsHome(_ key: StoredAccessKey, in txn: borrowing some Transaction & ~Copyable) throws -> Bool {
         try key.isActive && isRootKeyShared(key.id, of: key.account, in: txn)
-            && syncState(of: key.account, in: txn) == .follows && home(in: txn)?.isSuperseded == false
+            && syncState(of: key.account, in: txn) == .follows && home(in: txn)?.isTakenOver == false
     }
 }
 

@@ -87,7 +87,7 @@ extension Transition {
             if try store.sharedAccounts.isRejoining(in: txn) { return false }
             if try !store.rows(LocalRevocation.all(of: mutation.account), in: txn).isEmpty { return true }
             // A former home may have deleted all identities of the account on purpose.
-            if !part.rows.isEmpty, try store.sharedAccounts.home(in: txn)?.isSuperseded == true,
+            if !part.rows.isEmpty, try store.sharedAccounts.home(in: txn)?.isTakenOver == true,
                 try store.accountRevision(of: mutation.account, in: txn) != nil
             {
                 return true

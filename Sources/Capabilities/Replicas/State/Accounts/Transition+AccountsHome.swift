@@ -38,8 +38,9 @@ extension Transition {
             try requireCurrentSession(session: session, of: home.region, in: txn)
             guard let storedHome, storedHome.canBeReplaced(by: home) else { break }
             home.promotionEpoch = max(home.promotionEpoch, storedHome.promotionEpoch)
-            home.isSuperseded = storedHome.isSuperseded || storedHome.region == store.scope.region
+            home.isTakenOver = storedHome.isTakenOver || storedHome.region == store.scope.region
             if home != storedHome { try save(home, in: &txn) }
+            if home.isTakenOver, home.region != storedHome.region { try expectClaims(from: home.region, in: &txn) }
             // A former home no longer sends its accounts, so drop its pending changes.
             try deleteAll(StoredPendingAccount.all, in: &txn)
         case .storePart(let part, let name, let session):
@@ -82,7 +83,7 @@ extension Transition {
     func checkAccountIsWritable(in txn: borrowing WriteTransaction) throws {
         guard let home = try store.sharedAccounts.home(in: txn) else { return }
         if RegionFaultInjector.isPlanted(.followerChangesAccounts), home.region != store.scope.region { return }
-        guard !home.isSuperseded, try store.sharedAccounts.syncState(of: mutation.account, in: txn) != .follows,
+        guard !home.isTakenOver, try store.sharedAccounts.syncState(of: mutation.account, in: txn) != .follows,
             try !store.sharedAccounts.isRejoining(in: txn)
         else {
             throw RegionFailure.homeIs(home.region).asFailure
@@ -119,18 +120,18 @@ extension Transition {
     }
 
     /// Returns nil unless this region was the home until `name` took over, and has not rejoined.
-    func supersededHome(by name: String, in txn: borrowing WriteTransaction) throws -> AccountsHome? {
-        try store.sharedAccounts.home(in: txn).flatMap { $0.region == name && $0.isSuperseded ? $0 : nil }
+    func takenOverHome(by name: String, in txn: borrowing WriteTransaction) throws -> AccountsHome? {
+        try store.sharedAccounts.home(in: txn).flatMap { $0.region == name && $0.isTakenOver ? $0 : nil }
     }
 
     /// Makes the former home follow the region that took over. Accounts that the new home does not have stay local.
     mutating func rejoinAccounts(_ name: String, in txn: inout WriteTransaction) throws {
-        guard var home = try supersededHome(by: name, in: txn) else { return }
+        guard var home = try takenOverHome(by: name, in: txn) else { return }
         if mutation.level >= .v0_11, try store.replicas.level(ofRegion: name, in: txn) ?? .v0_1 >= .v0_11 {
             try put(UnfinishedRejoin(), in: &txn)
         }
         try recordInactiveRootKeys(in: &txn)
-        home.isSuperseded = false
+        home.isTakenOver = false
         try save(home, in: &txn)
         for (account, _) in try store.sharedAccounts.syncStates(in: txn) { try save(.follows, of: account, in: &txn) }
         try endSession(of: name, in: &txn)
@@ -173,6 +174,7 @@ extension Transition {
 
     private mutating func save(_ home: AccountsHome, in txn: inout WriteTransaction) throws {
         try put(StoredHome(home: home), in: &txn)
+        store.servingCache.invalidate(at: index)
         try delete(ReportedHome.key, in: &txn)
     }
 

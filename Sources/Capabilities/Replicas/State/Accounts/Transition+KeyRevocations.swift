@@ -25,7 +25,7 @@ extension Transition {
         let isHome = home.region == store.scope.region
         if key.isActive {
             if isHome { try put(SharedRootKey(), at: SharedRootKey.key(of: key.id, in: mutation.account), in: &txn) }
-        } else if isHome || home.isSuperseded, !RegionFaultInjector.isPlanted(.revokedRootKeyNotSent) {
+        } else if isHome || home.isTakenOver, !RegionFaultInjector.isPlanted(.revokedRootKeyNotSent) {
             try recordRevocation(.deactivated, of: key.id, in: &txn)
         }
     }

@@ -16,7 +16,7 @@ package struct ReplacedSecret: Equatable, Sendable {
     static let standbyRecoveryWindowDays = 7
 
     package var record: SecretRecord
-    var policy: String?
+    package var policy: String?
     /// The region that overwrote or removed the secret.
     package var region: String
     package var replacedAt: Timestamp

@@ -37,7 +37,8 @@ extension Transition {
         let replaced = ReplacedSecret(
             record: record, policy: try store.secrets.accessAttributes(of: replica, in: txn).policy,
             region: try store.replicas.replication(of: replica.number, in: txn)?.primaryRegion ?? store.scope.region,
-            replacedAt: mutation.at, recoveryWindowEnd: mutation.at.adding(days: ReplacedSecret.recoveryWindowDays))
+            replacedAt: mutation.at,
+            recoveryWindowEnd: mutation.latestTime.adding(days: ReplacedSecret.recoveryWindowDays))
         try save(replaced, in: &txn)
     }
 
@@ -67,7 +68,7 @@ extension Transition {
         let usesStandbyWindow =
             try !mayBeLastCopy && replication.retainedUpToValueNumber == nil
             && isCoveredByStandbyRule(replaced.record, replication, in: txn)
-        return mutation.at.adding(
+        return mutation.latestTime.adding(
             days: usesStandbyWindow ? ReplacedSecret.standbyRecoveryWindowDays : ReplacedSecret.recoveryWindowDays)
     }
 
@@ -96,7 +97,7 @@ extension Transition {
         var record = newestMatch.record
         record.deletion = nil
         record.areValuesWithheld = false
-        record.touch(at: mutation.at)
+        record.touch(by: mutation)
         _ = try setPolicy(newestMatch.policy, of: record.number, in: &txn)
         try save(&record, replacing: nil, in: &txn)
         try enroll(record.localResource, in: &txn)

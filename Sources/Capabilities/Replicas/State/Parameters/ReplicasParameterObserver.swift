@@ -20,7 +20,7 @@ package struct ReplicasParameterObserver: ParameterObserver {
         -> String?
     {
         let home = try store.sharedAccounts.home(in: txn)
-        let isHome = home?.region == store.scope.region && home?.isSuperseded == false
+        let isHome = home?.region == store.scope.region && home?.isTakenOver == false
         func coversName(_ record: StandbyRecord) -> Bool {
             record.rules.contains { $0.covers(.parameter, named: id.name.path, in: id.account) }
         }
@@ -59,6 +59,10 @@ package struct ReplicasParameterObserver: ParameterObserver {
     ) throws {
         guard let number else {
             let resource = try transition.localResource(id, number: transition.position.nextResourceNumber, in: txn)
+            // The operator may still restore a replaced parameter, as a way to rescue it.
+            if !(transition.mutation.command.value is any StandbyStateCommand) {
+                try transition.checkNameNotTakenOver(resource.id, in: txn)
+            }
             return try transition.checkCreatable(resource.id, in: txn)
         }
         try transition.checkWritable(number, try transition.store.replicas.replication(of: number, in: txn), in: txn)

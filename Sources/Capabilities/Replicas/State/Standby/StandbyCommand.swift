@@ -114,6 +114,8 @@ package enum StandbyFailure: UInt8, StateRefusal {
     case accountsNotShared = 2
     case tooManyRules = 3
     case ruleNotFound = 4
+    /// Since ``FeatureLevel/v0_12``.
+    case nameTakenOver = 5
 
     package static let tags = [41]
 
@@ -128,6 +130,12 @@ package enum StandbyFailure: UInt8, StateRefusal {
 }
 
 extension StandbyFailure: APIRefusal {
-    /// These failures come only from operator commands, never from an API call.
-    var apiError: APIError { .internalFailure }
+    var apiError: APIError {
+        // The other failures come only from operator commands.
+        guard self == .nameTakenOver else { return .internalFailure }
+        return APIError(
+            .serviceUnavailable,
+            "A standby has taken over this name from this region, so its data may be outdated. Call the standby, "
+                + "or have the operator run 'conclave region rejoin' here.")
+    }
 }

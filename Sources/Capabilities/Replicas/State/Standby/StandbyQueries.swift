@@ -37,7 +37,7 @@ package struct StandbyQueries: Sendable {
 
     /// Whether this region's operator has agreed to have the same accounts as `region`.
     package func sharesAccounts(with region: String, in txn: borrowing some Transaction & ~Copyable) throws -> Bool {
-        guard let home = try store.sharedAccounts.home(in: txn), !home.isSuperseded else { return false }
+        guard let home = try store.sharedAccounts.home(in: txn), !home.isTakenOver else { return false }
         return home.region == region || home.sharedWithRegions.contains(region)
     }
 

@@ -123,6 +123,7 @@ extension Transition {
         let key = StandbyRecord.key(direction, of: record.region)
         guard !record.rules.isEmpty else { return try delete(key, in: &txn) }
         try put(record, at: key, in: &txn)
+        store.servingCache.invalidate(at: index)
     }
 
     // MARK: Resources
@@ -228,14 +229,14 @@ extension Transition {
             try store.rotations.rotation(of: resource.number, in: txn)?.isEnabledOrDormant == true
         else { return nil }
         let previous = try store.replicas.replication(of: resource.number, in: txn)
-        let isSuperseded = replication.successor != nil
-        guard isSuperseded || isPromotion && (replication.promotionEpoch > 0 || previous?.successor != nil),
-            let follower = isSuperseded ? replication : previous, let region = follower.primaryRegion,
+        let isTakenOver = replication.successor != nil
+        guard isTakenOver || isPromotion && (replication.promotionEpoch > 0 || previous?.successor != nil),
+            let follower = isTakenOver ? replication : previous, let region = follower.primaryRegion,
             try follower.isRuleReplica || follower.isDemoted(to: region)
                 || store.standby.record(.incoming, of: region, in: txn).covers(resource.id)
                 || store.standby.record(.outgoing, of: region, in: txn).covers(resource.id),
             let record = try store.secrets.record(key, in: txn)
         else { return nil }
-        return (record, isSuperseded ? .superseded : .primary)
+        return (record, isTakenOver ? .takenOver : .primary)
     }
 }

@@ -38,7 +38,8 @@ extension Transition {
             succession.hasApprovedReturn = true
         case .recordVerdict(_, let verdict, let id):
             let timeline = try store.timeline(in: txn)
-            guard timeline.id == id, timeline.claimsRegion(towards: record) else { return }
+            let fencesRevert = try verdict == .superseded && timeline.role == .copy && store.revert(in: txn) != nil
+            guard timeline.id == id, timeline.claimsRegion(towards: record) || fencesRevert else { return }
             guard verdict == .accepted else { return try stepDown(after: verdict, of: region, in: &txn) }
             succession.acceptedLocalTimeline = id
         }

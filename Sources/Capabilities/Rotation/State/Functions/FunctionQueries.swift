@@ -106,7 +106,7 @@ package struct FunctionQueries: Sendable {
             }
             guard keys.count < limit, key.function == (keys.first ?? key).function else { return .stop }
             if let hold, let secret = try invocation(key, in: txn)?.secret,
-                try hold.awaitedRegion(for: SecretKey(account: account, name: secret.name), in: txn) != nil
+                try !hold.mayRotate(SecretKey(account: account, name: secret.name), in: store, txn)
             {
                 return .continue
             }

@@ -34,10 +34,18 @@ extension Transition {
             if case .pendingResult = invocation.purpose { break }
             try endInvocation(invocation, with: result, in: &txn)
         case .expireInvocation(let key):
-            guard let invocation = try store.functions.invocation(key, in: txn), let deadline = invocation.deadline,
-                deadline <= mutation.at
+            guard let invocation = try store.functions.invocation(key, in: txn), let deadline = invocation.deadline
             else { break }
-            try endInvocation(invocation, with: nil, in: &txn)
+            if deadline <= mutation.at {
+                try endInvocation(invocation, with: nil, in: &txn)
+            } else if mutation.level >= .v0_12,
+                let corrected = Invocation.correctedDeadline(deadline, at: mutation.latestTime)
+            {
+                try remove(invocation, in: &txn)
+                try add(
+                    Invocation(key: key, purpose: invocation.purpose, deadline: corrected, claim: invocation.claim),
+                    in: &txn)
+            }
         case .removeInvocation(let key):
             if let invocation = try store.functions.invocation(key, in: txn) { try remove(invocation, in: &txn) }
         case .resumeAllRotations: try endRestorePause(in: &txn)

@@ -67,8 +67,11 @@ package struct SecretRecord: Equatable, Sendable {
     package func version(_ id: VersionID) -> SecretVersion? { versions.first { $0.id == id } }
 
     /// Moves ``changedAt`` on: to the mutation's time, or a millisecond beyond the last change if that clock lags.
-    package mutating func touch(at time: Timestamp) {
-        changedAt = max(time, changedAt.adding(milliseconds: 1))
+    /// A date that a wrong clock has left over a day ahead is replaced, except by a restoration, which predicts the
+    /// date for the condition of its next write.
+    package mutating func touch(by mutation: Mutation) {
+        let isWrong = mutation.level >= .v0_12 && changedAt > mutation.latestTime.adding(days: 1)
+        changedAt = isWrong && !mutation.isRestoration ? mutation.at : max(mutation.at, changedAt.adding(milliseconds: 1))
     }
 }
 

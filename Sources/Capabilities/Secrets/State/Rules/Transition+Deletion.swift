@@ -9,9 +9,9 @@ extension Transition {
         guard record.deletion == nil || mutation.level >= .v0_2 else { throw StoreFailure.secretAlreadyScheduledForDeletion }
         try checkDeletion(of: record)
         let place = SecretSortKeys(record)
-        let deletion = SecretRecord.Deletion(requestedAt: mutation.at, date: mutation.at.adding(days: days))
+        let deletion = SecretRecord.Deletion(requestedAt: mutation.at, date: mutation.latestTime.adding(days: days))
         record.deletion = deletion
-        record.touch(at: mutation.at)
+        record.touch(by: mutation)
         try save(&record, replacing: place, in: &txn)
         return .deletion(arn(record), deletionDate: deletion.date)
     }
@@ -36,7 +36,7 @@ extension Transition {
         guard record.deletion != nil || mutation.level >= .v0_2 else { return .secret(arn(record)) }
         let place = SecretSortKeys(record)
         record.deletion = nil
-        record.touch(at: mutation.at)
+        record.touch(by: mutation)
         try save(&record, replacing: place, in: &txn)
         return .secret(arn(record))
     }

@@ -38,7 +38,7 @@ extension Transition {
         let oldLabels = record.rotationLabels
         guard try body(&record) else { return .secret(arn(record)) }
         try adjustPendingLabel(of: &record, since: oldLabels, in: txn)
-        record.touch(at: mutation.at)
+        record.touch(by: mutation)
         try save(&record, replacing: place, in: &txn)
         return .secret(arn(record))
     }
@@ -70,7 +70,7 @@ extension Transition {
     private mutating func touch(_ found: SecretRecord, in txn: inout WriteTransaction) throws -> Outcome {
         var record = found
         let place = SecretSortKeys(record)
-        record.touch(at: mutation.at)
+        record.touch(by: mutation)
         try save(&record, replacing: place, in: &txn)
         return .secret(arn(record))
     }

@@ -107,7 +107,7 @@ extension Transition {
         let changesNothing = command.description == nil && command.kmsKeyID == nil && command.type == nil
         guard !changesNothing else { return .secret(arn(record)) }
         let sortKeys = SecretSortKeys(record)
-        record.touch(at: mutation.at)
+        record.touch(by: mutation)
         try save(&record, replacing: sortKeys, in: &txn)
         return .secret(arn(record))
     }
@@ -125,7 +125,7 @@ extension Transition {
         let oldLabels = record.rotationLabels
         try record.add(version, stages: stages, valueNumber: nextValueNumber, at: mutation.at, mutation.level)
         try adjustPendingLabel(of: &record, since: oldLabels, in: txn)
-        record.touch(at: mutation.at)
+        record.touch(by: mutation)
         let valueNumber = takeValueNumber()
         for version in evictedVersions { try remove(version, in: &txn) }
         try save(&record, replacing: sortKeys, in: &txn)

@@ -23,7 +23,7 @@ extension Ledger {
     }
 
     /// Checks that both sides know of each rejoin that is due.
-    func checkSupersededPrimaries() {
+    func checkTakenOverPrimaries() {
         for cluster in network.production {
             for item in ClusterContents.names.compactMap({ cluster.view.items[$0] }) {
                 guard let region = item.replication?.successor?.region, let successor = network[region],

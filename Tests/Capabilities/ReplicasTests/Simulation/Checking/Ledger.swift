@@ -446,7 +446,7 @@ final class Ledger {
         }
         if entry.cause.isRootKeyChange, let home = old.home, home.region != cluster.region {
             localRootKeys.formUnion(new.activeKeys.subtracting(old.activeKeys))
-            if !home.isSuperseded { localRootKeys.formUnion(old.activeKeys.subtracting(new.activeKeys)) }
+            if !home.isTakenOver { localRootKeys.formUnion(old.activeKeys.subtracting(new.activeKeys)) }
         }
         checkRevocations(after: entry)
     }

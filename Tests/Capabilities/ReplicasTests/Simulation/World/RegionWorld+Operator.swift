@@ -33,6 +33,9 @@ extension RegionWorld {
 
     /// Runs the commands that the cluster's findings print for it.
     func followAdvice(in cluster: SimulatedCluster, mayRejoin: Bool = true) throws {
+        if try cluster.store.revert() != nil {
+            ledger.report(Violation(rule: .succession, text: "\(cluster.name) reports a revert that did not happen"))
+        }
         guard try cluster.store.timeline().isActive else { return resume(cluster) }
         for advice in try cluster.findings().map(\.advice).sorted() {
             let words = advice.split(separator: " ").map(String.init)
@@ -112,7 +115,7 @@ extension RegionWorld {
         promote(survivor, from: lost.region)
         guard scheduler.chance(20) else { return }
         run("await the takeover by", survivor.region, in: lost) { _ in
-            for _ in 0..<1_000 where lost.view.home?.isSuperseded != true {
+            for _ in 0..<1_000 where lost.view.home?.isTakenOver != true {
                 try await self.scheduler.sleep(milliseconds: 5)
             }
             try self.followAdvice(in: lost)
@@ -122,7 +125,13 @@ extension RegionWorld {
     private func promote(_ survivor: SimulatedCluster, from region: String) {
         run("promote", region, in: survivor) { handler in
             // An interrupted promotion is run again (regions.md R27).
-            while survivor.isRunning, (try? await handler.promote(from: region)) == nil {
+            while survivor.isRunning {
+                if let plan = try? await handler.promote(from: region) {
+                    let revived = plan.orphans.map {
+                        Difference(type: "replica", name: $0, change: .deleted, effects: [.deletionReverted])
+                    }
+                    return self.ledger.recordPlan(revived, in: survivor, with: region)
+                }
                 try await self.scheduler.sleep(milliseconds: 200)
             }
         }

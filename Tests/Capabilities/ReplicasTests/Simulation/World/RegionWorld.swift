@@ -218,7 +218,7 @@ final class RegionWorld: @unchecked Sendable {
         repeat {
             remaining = try stalledQueues()
             let isDrained = remaining.isEmpty
-            if isDrained { ledger.checkSupersededPrimaries() }
+            if isDrained { ledger.checkTakenOverPrimaries() }
             for cluster in network.production {
                 try followAdvice(in: cluster, mayRejoin: isDrained)
             }

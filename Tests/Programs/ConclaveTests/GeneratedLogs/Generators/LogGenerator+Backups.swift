@@ -12,7 +12,8 @@ extension LogGenerator {
         try propose(50, .registerSeal(activeNode().id, RootSeal(kind: "file", wrappedKey: bytes())))
         try propose(50, .succeeded(pick([.save, .drill])))
         try propose(50, .failed(pick([.save, .drill]), uniqueName()))
-        try propose(50, .startTimeline)
+        try propose(50, .startSeries)
         try propose(50, .flush)
+        try propose(50, .recordForeignWriter(seriesStart: Timestamp(millisecondsSince1970: 1_770_000_000_000)))
     }
 }

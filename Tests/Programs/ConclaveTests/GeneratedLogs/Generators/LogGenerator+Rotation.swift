@@ -45,6 +45,9 @@ extension LogGenerator {
         try propose(80, .retry)
         try propose(60, .checkLogin)
         try runSteps(of: secret)
+        now = now.adding(days: -2)
+        try propose(90, .reschedule)
+        now = now.adding(days: 2)
         try propose(50, .cancel)
         try propose(70, .abandon)
     }

@@ -18,6 +18,10 @@ extension LogGenerator {
                 region: region, maybe(successor), replacing: store.replicas.timeline(ofRegion: region)?.id,
                 members: RegionMembership(lastRemovalAt: now), endpoints: []))
         try proposer(of: TimelineCommand.self)(40, .forkAfterRecovery(commitIndex: store.committedIndex()))
+        let backup = RevertRecord.NewerBackup(series: "series", sharedIndex: number(0...99), from: now, until: now)
+        let evidence: RevertRecord.Evidence = pick([.backup(backup), .region(region, isContested: chance(50))])
+        try proposer(of: TimelineCommand.self)(40, .recordRevert(evidence, sharedIndex: backup.sharedIndex))
+        try proposer(of: TimelineCommand.self)(100, .acceptRevert(backup: store.revert()?.backup))
         try propose(
             70,
             .recordVerdict(

@@ -4,7 +4,7 @@ import State
 @testable import Backups
 
 /// Builds the listing of one schedule's files. Times are in seconds after an arbitrary date.
-struct StoredTimeline {
+struct StoredSeries {
     static let keys = KeyringVersion(terms: 1...1, seals: "ab")
 
     let schedule: SnapshotName
@@ -23,7 +23,7 @@ struct StoredTimeline {
         Timestamp(millisecondsSince1970: (1_770_000_000 + seconds) * 1_000)
     }
 
-    var timeline: Timeline { Timeline(schedule, files: files) }
+    var series: BackupSeries { BackupSeries(schedule, files: files) }
 
     mutating func save(_ index: UInt64, at seconds: Int64, keys: KeyringVersion = Self.keys) {
         let time = Self.time(seconds)
@@ -44,19 +44,25 @@ struct StoredTimeline {
             ChangeFile(name: ClockJump(index: index, from: Self.time(from), to: Self.time(to)).text(in: schedule)))
     }
 
+    func labelled(_ label: WriterLabel?, at index: UInt64 = 20) -> Self {
+        var copy = self
+        if let label { copy.files.append(ChangeFile(name: label.text(in: schedule, at: index))) }
+        return copy
+    }
+
     mutating func add(_ label: TimelineLabel, at index: UInt64) {
         files.append(ChangeFile(name: label.text(in: schedule, at: index)))
     }
 }
 
 extension BackupCatalog {
-    init(of stored: StoredTimeline...) {
+    init(of stored: StoredSeries...) {
         self.init(
             DirectoryStore(address: "/backups"), listing: stored.flatMap(\.snapshots), files: stored.flatMap(\.files))
     }
 
     /// Returns nil if the restore would refuse.
     func snapshot(at seconds: Int64? = nil) -> String? {
-        try? snapshot(for: seconds.map { .time(StoredTimeline.time($0)) } ?? .latest)
+        try? snapshot(for: seconds.map { .time(StoredSeries.time($0)) } ?? .latest)
     }
 }

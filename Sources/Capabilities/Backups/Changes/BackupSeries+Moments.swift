@@ -2,8 +2,8 @@ internal import Node
 internal import State
 
 /// Maps the leader's time to parts of the log. Within a part, the segments' ``CommitTimes`` give the position.
-extension Timeline {
-    /// A part of the log during which the leader's time did not go back. Most timelines have only one.
+extension BackupSeries {
+    /// A part of the log during which the leader's time did not go back. Most series have only one.
     struct Period: Equatable, Sendable {
         /// The last entry before the period; 0 for the first period.
         var startIndex: UInt64 = 0

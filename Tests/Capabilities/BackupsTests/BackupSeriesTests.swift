@@ -5,7 +5,7 @@ import Testing
 @testable import State
 
 /// Plans restores and pruning from names alone. Times are seconds after the schedule's start.
-struct TimelineTests {
+struct BackupSeriesTests {
     private static let start: Int64 = 1_770_000_000
     private let schedule = SnapshotName(cluster: "0123abcd", scheduledAt: time(0))
     private let keys = KeyringVersion(terms: 1...1, seals: "ab")
@@ -33,11 +33,11 @@ struct TimelineTests {
 
     @Test func overlappingSegmentsOfTwoLeadersFormOneChain() {
         let names = [segment(6...9, at: 1), segment(10...20, at: 2), segment(15...18, at: 2), segment(19...30, at: 3)]
-        let timeline = Timeline(
+        let series = BackupSeries(
             schedule, names: names.reversed() + ["notes.txt", segment(31...40, at: 4) + ".partial"])
-        #expect(timeline.chain(after: 7).map(\.lastIndex) == [9, 20, 30])
-        #expect(timeline.chain(after: 4).isEmpty)
-        #expect(timeline.lastChainStart == 5)
+        #expect(series.chain(after: 7).map(\.lastIndex) == [9, 20, 30])
+        #expect(series.chain(after: 4).isEmpty)
+        #expect(series.lastChainStart == 5)
     }
 
     @Test func aGapSplitsTheRangesUntilTheNextSnapshot() throws {
@@ -89,11 +89,11 @@ struct TimelineTests {
     @Test func filesArePrunedOnlyBehindAVerifiedSnapshot() {
         let old = [base(5, at: 1), segment(6...9, at: 2), keyring(6)]
         let needed = [keyring(8), segment(10...20, at: 3), base(15, at: 3), keyring(19)]
-        let timeline = Timeline(schedule, names: old + needed)
-        #expect(timeline.obsoleteFiles(snapshots: [snapshot(3)], isShipping: true) == old)
-        #expect(timeline.obsoleteFiles(snapshots: [snapshot(1), snapshot(3)], isShipping: true).isEmpty)
-        #expect(timeline.obsoleteFiles(snapshots: [snapshot(7)], isShipping: true).isEmpty)
-        #expect(Set(timeline.obsoleteFiles(snapshots: [snapshot(7)], isShipping: false)) == Set(old + needed))
+        let series = BackupSeries(schedule, names: old + needed)
+        #expect(series.obsoleteFiles(snapshots: [snapshot(3)], isShipping: true) == old)
+        #expect(series.obsoleteFiles(snapshots: [snapshot(1), snapshot(3)], isShipping: true).isEmpty)
+        #expect(series.obsoleteFiles(snapshots: [snapshot(7)], isShipping: true).isEmpty)
+        #expect(Set(series.obsoleteFiles(snapshots: [snapshot(7)], isShipping: false)) == Set(old + needed))
     }
 
     @Test func earlySnapshotsDoNotPushOutScheduledOnes() {

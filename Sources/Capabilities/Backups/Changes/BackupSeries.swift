@@ -4,15 +4,17 @@ internal import State
 
 /// The files of changes that one schedule has stored, each list in log order.
 ///
-/// A restore or a recovery starts a new schedule, so a timeline has one history. Its segments may overlap, since a
-/// former leader may ship the same committed entries as its successor.
-struct Timeline: Sendable {
+/// A restore, a recovery and the ``SeriesGuard`` start a new series, so each has one history. Its segments may overlap,
+/// since a former leader may ship the same committed entries as its successor.
+struct BackupSeries: Sendable {
     /// Snapshots that the segments connect without a gap.
     struct Chain: Sendable {
         /// Never empty.
         var bases: [BaseName]
         var lastIndex: UInt64
     }
+
+    static let labelKinds = [TimelineLabel.kind, WriterLabel.kind, RevertRecord.NewerBackup.noteKind]
 
     let schedule: SnapshotName
     /// These three lists leave out damaged files.
@@ -25,6 +27,11 @@ struct Timeline: Sendable {
     private(set) var storedJumps: [ClockJump] = []
     /// The newest label.
     private(set) var label = TimelineLabel.original
+    /// The newest one, other than ``WriterLabel/mixed``.
+    private(set) var writerLabel: WriterLabel?
+    /// From this entry on, the segments are of two histories.
+    private(set) var mixedIndex = UInt64.max
+    private(set) var revertNote: RevertRecord.NewerBackup?
     /// Of a time that the leader's clock showed twice, selects the occurrence in the ``Period`` of this log index.
     var preferredIndex: UInt64?
 
@@ -36,13 +43,13 @@ struct Timeline: Sendable {
 
     init(_ schedule: SnapshotName, names: [String]) { self.init(schedule, files: names.map { ChangeFile(name: $0) }) }
 
-    /// Lists a whole timeline.
+    /// Lists a whole series.
     init(_ schedule: SnapshotName, in reader: any BackupReader) async throws {
         let files = try await reader.listChangeFiles(schedule.prefix, after: "")
-        self = try await runBlocking { Timeline(schedule, files: files) }
+        self = try await runBlocking { BackupSeries(schedule, files: files) }
     }
 
-    /// Lists a timeline's bases, keyrings and newer segments. There may be hundreds of thousands of older ones.
+    /// Lists a series' bases, keyrings and newer segments. There may be hundreds of thousands of older ones.
     ///
     /// - Parameter startIndex: Given the bases, returns the log index before which no segment is needed.
     init(_ schedule: SnapshotName, in reader: any BackupReader, segmentsFrom startIndex: ([BaseName]) -> UInt64)
@@ -53,8 +60,17 @@ struct Timeline: Sendable {
             files += try await reader.listChangeFiles(schedule.changeFilePrefix(kind), after: "")
         }
         let start = schedule.changeFilePrefix(
-            SegmentName.kind, index: startIndex(Timeline(schedule, files: files).bases))
+            SegmentName.kind, index: startIndex(BackupSeries(schedule, files: files).bases))
         files += try await reader.listChangeFiles(schedule.changeFilePrefix(SegmentName.kind), after: start)
+        self.init(schedule, files: files)
+    }
+
+    /// Lists only the files that say which cluster has written a series.
+    init(labelsOf schedule: SnapshotName, in reader: any BackupReader) async throws {
+        var files: [ChangeFile] = []
+        for kind in Self.labelKinds {
+            files += try await reader.listChangeFiles(schedule.changeFilePrefix(kind), after: "")
+        }
         self.init(schedule, files: files)
     }
 
@@ -73,12 +89,17 @@ struct Timeline: Sendable {
             if !isDamaged, let keyring = KeyringName(fields: fields, byteCount: size) { keyrings.append(keyring) }
         case ClockJump.kind: if let jump = ClockJump(fields: fields) { storedJumps.append(jump) }
         case TimelineLabel.kind: label = TimelineLabel(fields: fields) ?? label
+        case WriterLabel.kind:
+            guard fields.count == 2, let index = UInt64(fields[0]), let state = WriterLabel(rawValue: String(fields[1]))
+            else { return }
+            if state == .mixed { mixedIndex = min(mixedIndex, index) } else { writerLabel = state }
+        case RevertRecord.NewerBackup.noteKind: revertNote = RevertRecord.NewerBackup(fields: fields)
         default: break
         }
     }
 
     /// The name that commands show.
-    var name: String { String(schedule.prefix.dropLast()) }
+    var name: String { schedule.seriesName }
 
     /// The last log entry in any file; nil if no changes were shipped.
     var lastIndex: UInt64? { [segments.last?.lastIndex, bases.last?.index].compactMap(\.self).max() }
@@ -97,7 +118,7 @@ struct Timeline: Sendable {
         return listing.filter { bases[$0.name]?.snapshotByteCount ?? $0.byteCount != $0.byteCount }.map(\.name)
     }
 
-    /// Reorders this timeline's snapshots by their log positions, since a wrong clock may have named one.
+    /// Reorders this series' snapshots by their log positions, since a wrong clock may have named one.
     ///
     /// - Parameter snapshots: Newest first. Those without a base keep their places.
     func sortByLog(_ snapshots: inout [String]) {
@@ -128,16 +149,17 @@ struct Timeline: Sendable {
         return start
     }
 
-    /// Returns the connected parts of the timeline, oldest first.
+    /// Returns the connected parts of the series, oldest first.
     ///
     /// - Parameter snapshots: The names of the intact snapshots in the store.
     func chains(snapshots: Set<String>) -> [Chain] {
         var chains: [Chain] = []
-        for base in bases where snapshots.contains(schedule.fileName(at: base.savedAt)) {
+        for base in bases where base.index < mixedIndex && snapshots.contains(schedule.fileName(at: base.savedAt)) {
             if let last = chains.indices.last, base.index <= chains[last].lastIndex {
                 chains[last].bases.append(base)
             } else {
-                chains.append(Chain(bases: [base], lastIndex: chain(after: base.index).last?.lastIndex ?? base.index))
+                let lastSegment = chain(after: base.index).last { $0.lastIndex < mixedIndex }
+                chains.append(Chain(bases: [base], lastIndex: lastSegment?.lastIndex ?? base.index))
             }
         }
         return chains

@@ -1,0 +1,54 @@
+internal import CommandLine
+internal import Node
+internal import Operator
+internal import Raft
+internal import State
+internal import Synchronization
+
+extension ForeignWriter {
+    /// - Parameter isRecorded: False below level `v0_12`, where only the leader knows of the writer.
+    func finding(cluster: String, schedule: BackupSchedule, isRecorded: Bool) -> Finding? {
+        guard !isDismissed else { return nil }
+        let series = SnapshotName(cluster: cluster, scheduledAt: seriesStart).seriesName
+        return Finding(
+            BackupsFindingCode.backupForeignWriter,
+            text:
+                "The backup series '\(series)' has files that this cluster has not written, so a clone of its machines "
+                + "may be running. This cluster backs up into another series. If there is no clone, these machines were "
+                + "reverted, and lack that series' values and revocations: restore its newest snapshot with "
+                + "'conclave operator snapshot restore SNAPSHOT --at latest'.",
+            advice:
+                "If there is a clone, stop it\(isRecorded ? "" : ", and finish the upgrade"). Then, only on the original: "
+                + "\(schedule.command) --data-dir DIRECTORY",
+            since: noticedAt)
+    }
+}
+
+extension SharedSnapshots {
+    func vanishedFinding(_ backups: BackupRecord) -> Finding? {
+        guard let schedule = backups.schedule, let name = vanishedSnapshot.withLock({ $0 }) else { return nil }
+        let directory = settings.dataDirectory.hasPrefix("/") ? settings.dataDirectory.shellQuoted : "ITS_DIRECTORY"
+        return Finding(
+            BackupsFindingCode.backupVanished, subject: "node \(member.node.id)",
+            text:
+                "After its start, the node found none of the cluster's snapshots, such as "
+                + "'\(settings.store?.address(of: name) ?? name)'. So it could not check whether the cluster has started "
+                + "from older disks, with old values and revoked keys. New backups go to that place.",
+            advice:
+                "Mount the backup's volume while the node runs. If the backup was moved on purpose or is lost, "
+                + "confirm that on this node: \(schedule.command) --data-dir \(directory)")
+    }
+}
+
+extension RevertRecord.NewerBackup {
+    /// The finding of a cluster below level `v0_12`, which cannot record the revert.
+    var unrecordedFinding: Finding {
+        Finding(
+            ClusterFindingCode.clusterReverted,
+            text:
+                "This cluster has started from older disks. It lacks changes from \(from.rfc3339) to \(until.rfc3339), "
+                + "which the backup series '\(series)' has. It cannot be resumed until its upgrade is finished.",
+            advice: "Restore the newest snapshot of that series with --at latest, or finish the upgrade and run "
+                + "'conclave operator resume'.")
+    }
+}

@@ -1,0 +1,47 @@
+internal import Encodings
+internal import State
+
+extension Finding {
+    static let revertAdvice =
+        "If this is a clone and its original still runs, stop this one. Otherwise: conclave operator resume "
+        + "--data-dir DIRECTORY"
+
+    /// Returns the finding of a reverted cluster. A superseded one has its own, with another fix.
+    static func revert(in store: StateStore) throws -> [Finding] {
+        guard let record = try store.revert(), try store.permissions().write.isAllowed else { return [] }
+        var sentences = [
+            "This cluster has started from older disks, or is a clone.",
+            "It may serve old values, and accept revoked access keys and grants.",
+        ]
+        if let backup = record.backup { sentences.append(backup.text) }
+        if let region = record.region {
+            sentences.append(
+                record.isContested
+                    ? "Another cluster with its identity was delivering to region \(region)."
+                    : "Region \(region) has received changes that it lacks.")
+        }
+        sentences.append(
+            "Rotations, replication, scheduled deletions and the pruning of backups wait. "
+                + "'conclave operator resume' lists what is missing and how to get it back, and asks.")
+        for standby in try store.permissions().takenOverBy {
+            sentences.append(
+                "Region \(standby) has taken over, so run 'conclave region rejoin \(standby)' after the resume.")
+        }
+        sentences.append(
+            "Only if the newer changes are from a clone that ran while this cluster was down or cut off: stop the "
+                + "clone, and discard them by resuming with --keep-restored.")
+        return [
+            Finding(
+                ClusterFindingCode.clusterReverted, text: sentences.joined(separator: " "),
+                advice: revertAdvice,
+                since: record.detectedAt)
+        ]
+    }
+}
+
+extension RevertRecord.NewerBackup {
+    fileprivate var text: String {
+        let times = [from, until].map { UTCTime(millisecondsSince1970: $0.millisecondsSince1970).text.prefix(19) + "Z" }
+        return "It lacks the changes from \(times[0]) to \(times[1]), which the backup series \(series) has."
+    }
+}
