@@ -16,10 +16,13 @@ from pathlib import Path
 from typing import Any, Optional
 
 from . import accounts, clock, replica_check, report, trail
+from .all_clears import HealthJudge
+from .application import Application
 from .cluster import REGIONS, Cluster
 from .deletions import ScheduledDeletions
 from .disk import disk_faults_work
 from .final import Finale, Workers
+from .hidden_faults import AllClocksJump
 from .history import lines
 from .measures import measure
 from .nemesis import Abilities, ClockLeap
@@ -47,6 +50,7 @@ def arguments() -> argparse.Namespace:
     parser.add_argument("--audit", action="store_true", default=None)
     parser.add_argument("--no-audit", dest="audit", action="store_false")
     parser.add_argument("--no-watchers", action="store_true")
+    parser.add_argument("--no-all-clears", action="store_true")
     parser.add_argument("--keep", action="store_true")
     options = parser.parse_args()
     known = [kind.name for kind in (*EVERY, *OF_REGIONS)]
@@ -130,7 +134,9 @@ class ChaosRun:
         stack.callback(network.remove)
         self._say(f"{network.name}" + (f" ({hindrance})" if hindrance else ""))
         fill, slow = disk_faults_work(folder, f"conclave-try-{tag}")
+        is_judged = regions == 1 and not self._options.previous and not self._options.no_all_clears
         abilities = Abilities(
+            judge_all_clears="" if is_judged else "this run judges no all-clears",
             fill_disk=fill, slow_disk=slow, move_clock="" if clock.LIBRARY else "libfaketime is not installed",
             lose_packets="" if network.has_packets else "no packets in proxies", change_release="" if self._options.previous else "no --previous",
             pair_regions="" if regions > 1 else "no --regions 2", hang_state="" if shutil.which("gcc") else "gcc is not installed")
@@ -163,7 +169,10 @@ class ChaosRun:
         options = self._options
         kinds, skipped = chosen(options.nemeses, options.nodes, place.abilities)
         clusters = self._start(place, stack)
-        deletions = [ScheduledDeletions(cluster) for cluster in clusters if ClockLeap in kinds]
+        deletions = [ScheduledDeletions(cluster) for cluster in clusters if ClockLeap in kinds or AllClocksJump in kinds]
+        judge = HealthJudge()
+        stack.callback(judge.stop)
+        application = None if place.abilities.judge_all_clears else Application(clusters[0], judge)
         # The release before has neither watchers nor parameters, and parameters have no replicas.
         is_plain = options.regions == 1 and not options.previous
         workers = Workers(
@@ -173,11 +182,12 @@ class ChaosRun:
         workers.wait_for("working", START_SECONDS)
         begin = time.monotonic_ns()
         self._say(f"clients work, {options.seconds:.0f} s of faults begin, seed {options.seed}")
-        schedule = Schedule(clusters, kinds, options.seed, self._say, workers.check)
+        schedule = Schedule(clusters, kinds, options.seed, self._say, workers.check, judge, application)
         schedule.run(options.seconds)
         schedule.end_all()
         finale = Finale(clusters, workers, self._say)
         healed = finale.run()
+        judge.stop()
         measures = measure(workers.histories, begin, healed, finale.clients_stopped, schedule.events)
         self._say("checking the histories")
         lag = ""
@@ -191,13 +201,15 @@ class ChaosRun:
         findings += [finding for scheduled in deletions for finding in scheduled.check()]
         findings += [finding for fault in schedule.faults for finding in fault.check()]
         unrecorded, trails = trail.check(clusters[0], workers.call_files) if options.audit else ([], "")
-        findings += unrecorded
+        findings += unrecorded + [str(violation) for violation in judge.violations]
         if measures.first_write_after is None:
             findings.append("no write succeeded after the last fault was healed")
         told = report.Run(
             seed=options.seed, seconds=options.seconds, nodes=options.nodes, network=place.network.name, command=self._command(),
             events=schedule.events, skipped=skipped, measures=measures, check=check, findings=findings,
             recovery_seconds=finale.recovery_seconds, state=finale.state, lag=lag, trails=trails, heard=workers.heard)
+        if application:
+            told.all_clears = f"{judge.judged_count} reads through healthy nodes, {application.restart_count} restarts in a green cluster"
         self._is_kept = self._is_kept or told.has_failed
         told.kept = place.folder if self._is_kept else None
         for path in report.write(told, self._state / "reports", f"chaos-seed-{options.seed}-{place.tag}"):
@@ -224,6 +236,7 @@ class ChaosRun:
         options = self._options
         more = "" if options.regions == 1 else f" --regions {options.regions}"
         more += " --no-audit" if options.is_trail_off else ""
+        more += " --no-all-clears" if options.no_all_clears else ""
         more += " --no-watchers" if options.no_watchers else ""
         more += "" if options.nemeses == usual(options) else f" --nemeses {','.join(options.nemeses)}"
         return f"./Cluster/chaos --seconds {options.seconds:g} --seed {options.seed} --nodes {options.nodes}{more}" + (

@@ -24,6 +24,7 @@ class Abilities:
     change_release: str = ""
     pair_regions: str = ""
     hang_state: str = ""
+    judge_all_clears: str = ""
 
 
 class Fault:
@@ -39,6 +40,10 @@ class Fault:
     # It waits for a healthy cluster, and no other fault runs beside it.
     is_alone: ClassVar[bool] = False
     nodes_min: ClassVar[int] = 1
+    # After `begin`, no fault begins or ends until the all-clears are judged.
+    is_judged: ClassVar[bool] = False
+    # It can fail any single call while it lasts, without a node being able to know, so no all-clear is judged meanwhile.
+    suspends_judge: ClassVar[bool] = False
 
     def __init__(self, cluster: Cluster, rng: random.Random) -> None:
         self.cluster = cluster
@@ -154,6 +159,7 @@ class SlowDisk(Fault):
     """So few writes a second that every sync takes long."""
 
     name = "slow-disk"
+    suspends_judge = True
     hold = (3, 12)
 
     @classmethod

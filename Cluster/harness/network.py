@@ -31,7 +31,7 @@ class Addresses:
 
 
 class Network(Protocol):
-    """Links are one-way: `cut(1, 2)` keeps everything that 1 sends from 2."""
+    """Links are one-way: `cut(1, 2)` keeps everything that 1 sends from 2. `refuse(1, 2)` breaks only the connections that 1 opens to 2."""
 
     name: str
     slots_max: int
@@ -42,6 +42,7 @@ class Network(Protocol):
     def prefix(self, slot: int) -> list[str]: ...
     def started(self, slot: int, pid: int) -> None: ...
     def cut(self, links: Iterable[tuple[int, int]]) -> None: ...
+    def refuse(self, links: Iterable[tuple[int, int]]) -> None: ...
     def cut_clients(self, slots: Iterable[int]) -> None: ...
     def lose(self, slot: int, percent: int) -> None: ...
     def slow(self, links: Iterable[tuple[int, int]]) -> None: ...
@@ -84,6 +85,7 @@ class NamespaceNetwork:
         self._net = self._free_net()
         self._slots: set[int] = set()
         self._cut: set[tuple[int, int]] = set()
+        self._refused: set[tuple[int, int]] = set()
         self._clients_cut: set[int] = set()
         self._loss: dict[int, int] = {}
         run(["ip", "link", "add", self._bridge, "type", "bridge"])
@@ -138,8 +140,9 @@ class NamespaceNetwork:
         """Nothing to know: a namespace says whose traffic it is."""
 
     @staticmethod
-    def ruleset(blocked: Iterable[str], clients: bool, loss: int, host: str) -> str:
+    def ruleset(blocked: Iterable[str], clients: bool, loss: int, host: str, refused: Iterable[str] = ()) -> str:
         rules = [f"ip saddr {address} drop" for address in blocked]
+        rules += [f"ip saddr {address} tcp dport {PEER_PORT} drop" for address in refused]
         if clients:
             rules.append(f"ip saddr {host} tcp dport {API_PORT} drop")
         if loss:
@@ -150,11 +153,16 @@ class NamespaceNetwork:
     def _apply(self) -> None:
         for slot in sorted(self._slots):
             blocked = sorted(self._address(sender) for sender, receiver in self._cut if receiver == slot)
-            rules = self.ruleset(blocked, slot in self._clients_cut, self._loss.get(slot, 0), self._host)
+            refused = sorted(self._address(caller) for caller, called in self._refused if called == slot)
+            rules = self.ruleset(blocked, slot in self._clients_cut, self._loss.get(slot, 0), self._host, refused)
             run(["ip", "netns", "exec", self._namespace(slot), "nft", "-f", "-"], text=rules)
 
     def cut(self, links: Iterable[tuple[int, int]]) -> None:
         self._cut.update(links)
+        self._apply()
+
+    def refuse(self, links: Iterable[tuple[int, int]]) -> None:
+        self._refused.update(links)
         self._apply()
 
     def cut_clients(self, slots: Iterable[int]) -> None:
@@ -170,6 +178,7 @@ class NamespaceNetwork:
 
     def heal(self) -> None:
         self._cut.clear()
+        self._refused.clear()
         self._clients_cut.clear()
         self._loss.clear()
         self._apply()
@@ -213,6 +222,10 @@ class LoopbackNetwork:
     def has_held_back(self) -> bool:
         """Whether a cut that is in force has stopped a message."""
         return bool(self._proxies.held)
+
+    def has_refused(self, slot: int) -> bool:
+        """Whether a refusal that is in force has closed a connection that this slot opened."""
+        return slot in self._proxies.refused_callers
 
     def reconnect(self, links: Iterable[tuple[int, int]]) -> None:
         self._proxies.reconnect(links)

@@ -64,7 +64,7 @@ class Node(NodeProcess):
         self.is_wanted = True
 
     def wait_until_serving(self, seconds: float = START_SECONDS) -> None:
-        """Until it says that it can serve: it is a member and knows a leader."""
+        """Until it says that it can serve: it votes, and a read has passed through it. An election may be under way."""
         self.wait_for_start(lambda: self.is_healthy, seconds)
 
     @property

@@ -112,6 +112,7 @@ class Loss(NetworkFault):
     """Some of what nodes send each other is lost."""
 
     name = "loss"
+    suspends_judge = True
     hold = (3, 12)
 
     @classmethod
@@ -130,6 +131,7 @@ class CutClients(NetworkFault):
     """Clients do not reach a node that its peers reach."""
 
     name = "cut-clients"
+    suspends_judge = True
     nodes_min = 2
 
     @classmethod

@@ -89,10 +89,10 @@ class Program:
     def __init__(self, path: Path) -> None:
         self.path = path
 
-    def _run(self, *arguments: str, seconds: float) -> str:
+    def _run(self, *arguments: str, seconds: float, **environment: str) -> str:
         try:
             done = subprocess.run(
-                [str(self.path), *arguments], env=plain_environment(), stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=seconds)
+                [str(self.path), *arguments], env=plain_environment(**environment), stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=seconds)
         except subprocess.TimeoutExpired:
             raise Refused(f"no answer within {seconds:.0f} s") from None
         if done.returncode != 0:
@@ -129,6 +129,13 @@ class Program:
             leader=seen.get("leader"), health=seen["health"], members=members, level=seen.get("level"),
             level_max=max((row.get("level_max", 0) for row in seen["nodes"]), default=0),
             is_rotating_keys=seen.get("keys", {}).get("phase", "idle") != "idle")
+
+    def grant_read(self, client: dict[str, Any], user: str, secret: str) -> None:
+        """`client`: the settings that `Cluster.publish` writes."""
+        self._run(
+            "access", "grant", "--user", user, "--read", secret, seconds=COMMAND_SECONDS,
+            AWS_ENDPOINT_URL=next(iter(client["endpoints"].values())), AWS_CA_BUNDLE=client["ca_file"], AWS_REGION=client["region"],
+            AWS_ACCESS_KEY_ID=client["access_key_id"], AWS_SECRET_ACCESS_KEY=client["secret_access_key"], NO_PROXY="*")
 
     def remove(self, data: Path, node: int) -> None:
         self._run("cluster", "remove", "--node", str(node), "--data-dir", str(data), "--format", "json", seconds=MEMBERSHIP_SECONDS)

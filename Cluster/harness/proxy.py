@@ -35,8 +35,10 @@ def inspectable_prefix() -> list[str]:
 class LinkProxies:
     """One proxy per slot, on an event loop in a thread of its own. All methods may be called from any thread."""
 
-    def __init__(self, delay_seconds: float = 0) -> None:
-        """`delay_seconds`: the latency of every link in each direction. It does not limit the bandwidth."""
+    def __init__(self, delay_seconds: float = 0, source: Optional[str] = None) -> None:
+        """`delay_seconds`: the latency of every link in each direction. It does not limit the bandwidth.
+        `source`: the address from which the proxies connect."""
+        self._source = (source, 0) if source else None
         self._delay_seconds = delay_seconds
         self._loop = asyncio.new_event_loop()
         self._thread = threading.Thread(target=self._loop.run_forever, name="proxies", daemon=True)
@@ -46,6 +48,8 @@ class LinkProxies:
         self.held: set[tuple[Optional[int], Optional[int]]] = set()
         self._slow: set[tuple[int, int]] = set()
         self._refused: set[tuple[int, int]] = set()
+        # The slots that have lost a connection to a refusal since the last healing.
+        self.refused_callers: set[Optional[int]] = set()
         # The caller's end of each open connection, with the slots of the caller and the called node.
         self._connections: dict[asyncio.StreamWriter, tuple[Optional[int], int]] = {}
         self._changed = self._run(self._new_event())
@@ -87,11 +91,12 @@ class LinkProxies:
     def _close_refused(self) -> None:
         for writer, link in self._connections.items():
             if link in self._refused:
+                self.refused_callers.add(link[0])
                 writer.close()
 
     def heal(self) -> None:
         self._cut, self._slow, self._refused = set(), set(), set()
-        self.held = set()
+        self.held, self.refused_callers = set(), set()
         self._loop.call_soon_threadsafe(self._wake)
 
     def stop(self) -> None:
@@ -130,7 +135,7 @@ class LinkProxies:
     ) -> None:
         await self._open((caller, slot))
         try:
-            inner_reader, inner_writer = await asyncio.open_connection(host, port)
+            inner_reader, inner_writer = await asyncio.open_connection(host, port, local_addr=self._source)
         except OSError:
             writer.close()
             return

@@ -34,6 +34,8 @@ class Run:
     trails: str = ""
     # What watchers heard, in runs with them.
     heard: str = ""
+    # How often all-clears were judged, in runs that do so.
+    all_clears: str = ""
     kept: Optional[Path] = None
 
     @property
@@ -104,6 +106,8 @@ def summary(run: Run) -> list[list[object]]:
         rows.append(["in the audit trails", run.trails])
     if run.heard:
         rows.append(["watchers heard", run.heard])
+    if run.all_clears:
+        rows.append(["all-clears judged by", run.all_clears])
     return rows
 
 

@@ -3,10 +3,13 @@ from __future__ import annotations
 
 import random
 import time
+from contextlib import ExitStack
 from dataclasses import dataclass
 from typing import Callable, Optional, Sequence, Type
 
-from . import late_writes, nemesis, operators, partitions, regions, state_faults, takeover
+from . import hidden_faults, late_writes, nemesis, operators, partitions, regions, state_faults, takeover
+from .all_clears import HealthJudge
+from .application import Application, NotServed
 from .cluster import Cluster
 from .nemesis import Abilities, Fault
 from .partitions import NetworkFault
@@ -18,6 +21,7 @@ EVERY: tuple[Type[Fault], ...] = (
     partitions.Partition, partitions.IsolatedLeader, partitions.OneWay, partitions.Bridge, partitions.Ring, partitions.Loss, partitions.CutClients,
     operators.Transfer, operators.RollingRestart, operators.ChangeRelease, operators.CatchUpKill, operators.Membership, operators.RotateKeys,
     operators.Destroy, state_faults.DamageState, state_faults.HangState, late_writes.LongPause,
+    hidden_faults.Lull, hidden_faults.CannotDial, hidden_faults.AllClocksJump, hidden_faults.RevertNode,
 )
 # Those of two regions, and the usual ones of their nodes. Addresses stay: a pair learns new ones from its operators only.
 OF_REGIONS: tuple[Type[Fault], ...] = (
@@ -54,6 +58,8 @@ def chosen(names: Sequence[str], nodes: int, abilities: Abilities) -> tuple[list
         if kind.name not in names:
             continue
         hindrance = kind.hindrance(abilities) or ("" if nodes >= kind.nodes_min else f"needs {kind.nodes_min} nodes")
+        if kind.is_judged:
+            hindrance = hindrance or abilities.judge_all_clears
         if hindrance:
             skipped[kind.name] = hindrance
         else:
@@ -65,7 +71,8 @@ class Schedule:
     """Runs faults one after the other and beside each other until the time is up."""
 
     def __init__(
-        self, clusters: Sequence[Cluster], kinds: Sequence[Type[Fault]], seed: int, say: Callable[[str], None], watch: Callable[[], None]
+        self, clusters: Sequence[Cluster], kinds: Sequence[Type[Fault]], seed: int, say: Callable[[str], None], watch: Callable[[], None],
+        judge: HealthJudge, application: Optional[Application]
     ) -> None:
         self.events: list[Event] = []
         self.faults: list[Fault] = []
@@ -75,6 +82,10 @@ class Schedule:
         self._kinds = list(kinds)
         self._rng = random.Random(f"faults {seed}")
         self._say = say
+        self._judge = judge
+        self._application = application
+        # The faults in force that suspend the judge. Closing a stack ends that.
+        self._suspensions: dict[Fault, ExitStack] = {}
         # Raises when the run makes no sense any more.
         self._watch = watch
         # The faults to come: first each kind once, then each as often as its weight says, in a random order.
@@ -114,7 +125,8 @@ class Schedule:
         fault = kind(self._rng.choice(self._clusters), self._rng)
         event = Event(kind.name, "", time.monotonic_ns(), 0)
         try:
-            event.what = fault.begin()
+            with self._judge.fault():
+                event.what = fault.begin()
         except Refused as refused:
             event.what, event.is_refused = f"refused: {refused}", True
             # Once more, later.
@@ -129,6 +141,22 @@ class Schedule:
         low, high = kind.hold
         if high > 0 and not event.is_refused:
             self._active.append((min(time.monotonic() + self._rng.uniform(low, high), end), fault, event))
+            if kind.suspends_judge:
+                self._suspensions.setdefault(fault, ExitStack()).enter_context(self._judge.fault())
+        if self._application:
+            self._application.watch_new_nodes()
+            if kind.is_judged and not event.is_refused and not self.findings:
+                self._judge_all_clears(self._application)
+
+    def _judge_all_clears(self, application: Application) -> None:
+        """Lets the cluster settle. Healthy nodes must then serve, and a green cluster must survive restarts."""
+        self._end([entry for entry in self._active if entry[1].suspends_judge])
+        self._judge.await_verdicts()
+        try:
+            with self._judge.fault():
+                application.restart_each_node(self._rng)
+        except (NotServed, NotInTime, NodeEnded) as failure:
+            self.findings.append(f"a green cluster did not survive a restart after {self.events[-1].name}: {failure}")
 
     def _choose(self) -> Optional[Type[Fault]]:
         """No fault beside one of its own kind, and the network has one at a time."""
@@ -144,10 +172,14 @@ class Schedule:
         return None
 
     def _end_due(self, now: float) -> None:
-        for entry in [entry for entry in self._active if entry[0] <= now]:
+        self._end([entry for entry in self._active if entry[0] <= now])
+
+    def _end(self, entries: list[tuple[float, Fault, Event]]) -> None:
+        for entry in entries:
             _, fault, event = entry
             self._active.remove(entry)
-            fault.end()
+            with self._judge.fault(), self._suspensions.pop(fault, ExitStack()):
+                fault.end()
             event.end = time.monotonic_ns()
 
     def _revive(self) -> None:

@@ -5,7 +5,16 @@ from __future__ import annotations
 import pytest
 
 from harness.disasters.ledger.backups import Restore, check_restore
-from harness.disasters.ledger.health import check_damage, check_fence, check_fixes, check_green_regions, check_notified
+from harness.disasters.ledger.health import (
+    check_clone,
+    check_damage,
+    check_fence,
+    check_fixes,
+    check_green_regions,
+    check_notified,
+    check_revert_reported,
+    check_revert_resumed,
+)
 from harness.disasters.ledger.history import LATE_SECONDS, History
 from harness.disasters.ledger.records import (
     ACCESS,
@@ -292,3 +301,21 @@ def test_critical_finding_must_be_open_at_the_receiver():
     assert not check_notified("a", "no-majority", [began, ended, began])
     for events in ([], [began, ended], [("finding.began", "disk-low")]):
         assert checks(check_notified("a", "no-majority", events)) == [Check.NOT_NOTIFIED]
+
+
+@pytest.mark.parametrize(("fact", "value"), [change[:2] for change in CHANGES])
+@pytest.mark.parametrize("is_back", [False, True])
+@pytest.mark.parametrize("is_named", [False, True])
+def test_change_that_a_revert_has_lost_must_be_reported_and_named(history, fact, value, is_back, is_named):
+    shipped = {fact: value}
+    history.record("a", shipped, 1)
+    served = START | shipped if is_back else START
+    serve(history, "reverted", served)
+    assert any(check_revert_reported("reverted", shipped, served, "revert")) != is_back
+    assert any(check_revert_resumed(history, "reverted", shipped, [fact] * is_named)) != (is_back or is_named)
+
+
+def test_clone_may_only_cause_a_finding_on_the_backup():
+    assert not any(check_clone("a", {"backup-foreign-writer"}, is_delivered=True))
+    assert any(check_clone("a", {"cluster-reverted"}, is_delivered=True))
+    assert any(check_clone("a", set(), is_delivered=False))

@@ -60,10 +60,11 @@ def test_script_passes(script):
 
 
 @LONG
-@pytest.mark.parametrize("fault", KNOWN_FAULTS)
-def test_script_shows_its_fault_in_0_10_0(fault):
+@pytest.mark.parametrize(("release", "fault"), [(key, name) for key, faults in KNOWN_FAULTS.items() for name in faults])
+def test_script_shows_its_fault_in_its_release(release, fault):
+    executable = previous_executable({"0.10.0": "--0.10", "0.11.0": "--last"}[release])
     (script,) = (script for script in SCRIPTS if script.stem == fault)
-    output = run_disasters("--replay", script, CONCLAVE_BINARY=str(previous_executable("--0.10")))
+    output = run_disasters("--replay", script, CONCLAVE_BINARY=str(executable))
     assert f"Expected failure {fault}:" in output, output
 
 
@@ -81,11 +82,18 @@ def test_region_of_0_10_0_causes_only_its_known_faults(role):
 
 def test_every_known_fault_has_a_valid_script():
     valid = {script.stem for script in SCRIPTS if Script.parse(script.read_text()).steps}
-    assert valid >= KNOWN_FAULTS.keys()
+    assert all(valid >= faults.keys() for faults in KNOWN_FAULTS.values())
 
 
-def test_expected_failure_needs_its_cause_or_details():
-    assert not any(Expectations({"a": "0.10.0"}).name_of(Violation(check, "item", "details")) for check in Check)
+def test_fault_of_0_11_0_excuses_nothing_beside_this_build():
+    violation = Violation(Check.VALUE_REVERTED, "item", "details", frozenset({"revert"}))
+    assert Expectations({"a": "0.11.0", "b": "0.11.0"}).name_of(violation)
+    assert not Expectations({"a": "0.12.0", "b": "0.11.0"}).name_of(violation)
+
+
+@pytest.mark.parametrize("release", KNOWN_FAULTS)
+def test_expected_failure_needs_its_cause_or_details(release):
+    assert not any(Expectations({"a": release}).name_of(Violation(check, "item", "details")) for check in Check)
 
 
 @pytest.mark.parametrize("old_regions", ["", "a", "b", "ab"])
@@ -181,4 +189,4 @@ def test_pair_counts_only_while_a_fault_with_an_effect_is_in_force():
     coverage.in_force.clear()
     coverage.command_ran("rejoin", 0)
     assert set(coverage.pairs) == {("promote", "cut"), ("promote", "interrupt"), ("rejoin", "none")}
-    assert "2 of 90 pairs" in str(coverage)
+    assert "2 of 126 pairs" in str(coverage)

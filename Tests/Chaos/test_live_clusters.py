@@ -32,13 +32,21 @@ def chaos(*options: object) -> None:
 @pytest.mark.about("secrets", "parameterstore", "watch")
 @pytest.mark.parametrize("seed", [1, pytest.param(2, marks=LONG)])
 def test_the_history_is_linearizable_under_faults(seed: int) -> None:
-    chaos("--seed", seed, "--rate", 240 if IS_LONG else 120)
+    # Waiting for the cluster to settle would take most of so short a run.
+    chaos("--seed", seed, "--rate", 240 if IS_LONG else 120, "--no-all-clears")
 
 
 @LONG
 @pytest.mark.about("kernel")
 def test_no_write_overtakes_one_that_began_after_its_deadline() -> None:
     chaos("--seed", 1, "--rate", 60, "--nemeses", "long-pause")
+
+
+@LONG
+@pytest.mark.about("kernel")
+@pytest.mark.parametrize("fault", ["cannot-dial", "all-clocks", "revert-node"])
+def test_all_clears_hold_after_a_fault_that_is_easy_to_overlook(fault: str) -> None:
+    chaos("--seconds", 5, "--rate", 30, "--nemeses", fault)
 
 
 @LONG

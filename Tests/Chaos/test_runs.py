@@ -17,7 +17,7 @@ FAKE = Path(__file__).with_name("fake_conclave.py")
 
 
 def chaos(state: Path, *options: str, lie: str = "") -> subprocess.CompletedProcess[str]:
-    return harness(state, FAKE, "--seed", "2", "--rate", "150", "--no-audit", "--no-watchers", *options, FAKE_LIE=lie)
+    return harness(state, FAKE, "--seed", "2", "--rate", "150", "--no-audit", "--no-watchers", "--no-all-clears", *options, FAKE_LIE=lie)
 
 
 def harness(state: Path, binary: Path, *options: str, **more: str) -> subprocess.CompletedProcess[str]:

@@ -7,6 +7,8 @@
 | `site`, `world`, `setup` | one cluster, all clusters with their roles, and their first contents |
 | `workload`, `reader` | the calls of clients, and reading what a cluster serves |
 | `faults`, `damage` | faults of processes, links and clocks, and faults in files |
+| `machines` | disk images, reverts and clones |
+| `all_clears` | what a healthy node and a green cluster promise to an application |
 | `commands`, `restores` | the commands that the operator decides to run |
 | `advice` | the fixes that `status` prints |
 | `recoveries`, `plans` | resuming, rejoining and repairing, and what a confirmed plan has named |

@@ -30,7 +30,14 @@ REPEAT_SECONDS = 15
 # The findings whose fixes make up the steps `rejoin` and `resume`.
 STEP_FINDINGS = {
     "rejoin": ("region-rejoin-needed",),
-    "resume": ("cluster-is-copy", "region-paused", "rotation-paused", "rotation-dormant", "backup-unscheduled"),
+    "resume": (
+        "cluster-is-copy",
+        "cluster-reverted",
+        "region-paused",
+        "rotation-paused",
+        "rotation-dormant",
+        "backup-unscheduled",
+    ),
 }
 COMMAND = re.compile(r"(?:^|: |&& )((?:conclave|aws|rm) .*?)(?= ; | && |$)")
 # Commands that only show something, and the runner, which the operator starts anyway.
@@ -69,6 +76,8 @@ class Operator:
             return None
         if step["mode"] == "keep-restored":
             return recoveries.resume_cluster(world, site, ["--keep-restored"], interrupt).summary
+        if site.lost_by_revert is not None or site.region in world.regions_with_removals:
+            raise NotApplicable("after a revert, the operator uses `operator resume`")
         return recoveries.resume_separately(world, site, interrupt)
 
     def recover(self, step: Step) -> None:
@@ -112,7 +121,7 @@ class Operator:
             commands = commands_in(finding.advice.replace("ITS_ENDPOINT", place.node.endpoint))
             key = (
                 place,
-                str([_without_data_directory(command) for command in commands] or (finding.code, finding.subject)),
+                str([without_data_directory(command) for command in commands] or (finding.code, finding.subject)),
             )
             is_recent = time.time() - self._last_runs.get(key, 0) < REPEAT_SECONDS
             if is_recent or not place.has_majority or not self._applies(place, finding):
@@ -123,7 +132,7 @@ class Operator:
             self._last_runs[key] = time.time()
             self._do_manual_part(place, finding)
             for command in commands:
-                shown = " ".join(_without_data_directory(command))
+                shown = " ".join(without_data_directory(command))
                 world.say(f"  {finding.code} in {site}: {place}$ {shown} {self._run(place, command, interrupt)}")
                 has_acted = True
 
@@ -225,7 +234,7 @@ class Operator:
             result = site.run(command)
             world.await_deliveries(site)
             return result.summary
-        arguments = _without_data_directory(command)[1:]
+        arguments = without_data_directory(command)[1:]
         name, rest = " ".join(arguments[:2]), arguments[2:]
         if name == "region switch-over":
             return switch_over_to(world, site, world.in_region(rest[1]))
@@ -255,13 +264,16 @@ class Operator:
         def violations() -> list[Violation]:
             messages = [post.json["data"] for post in self._world.receiver.posts[self._world.earlier_posts[site] :]]
             events = [event for data in messages if data["region"] == site.region for event in data["events"]]
-            events = [event for event in events if event["finding"]["subject"] == finding.subject]
+            # Without a leader, the subject is "cluster, as node N sees it".
+            if finding.code not in ("no-majority", "no-leader"):
+                events = [event for event in events if event["finding"]["subject"] == finding.subject]
             return check_notified(site.name, finding.code, [(e["type"], e["finding"]["code"]) for e in events])
 
         def is_due() -> bool:
             codes = site.finding_codes()
             # A restored cluster notifies nobody until it is resumed (regions.md R12).
-            return finding.code in codes and not codes & {"cluster-is-copy", "rotation-paused"}
+            is_silent = codes & {"cluster-is-copy", "rotation-paused"} and "cluster-reverted" not in codes
+            return finding.code in codes and not is_silent
 
         if not holds_within(NOTIFICATION_SECONDS, lambda: not violations() or not is_due(), every=1.5):
             self._world.report(violations())
@@ -271,5 +283,5 @@ def _lasts(site: Site, finding: Finding) -> bool:
     return any((other.code, other.subject) == (finding.code, finding.subject) for other in site.findings())
 
 
-def _without_data_directory(command: list[str]) -> list[str]:
+def without_data_directory(command: list[str]) -> list[str]:
     return [word for previous, word in zip(["", *command], command) if "--data-dir" not in (previous, word)]

@@ -6,7 +6,10 @@ from collections import Counter
 from dataclasses import dataclass, field
 
 COMMANDS = ("switch-over", "promote", "rejoin", "restore", "practice", "resume", "compare", "undo", "rotate-keys")
-FAULTS = ("kill", "pause", "stall", "cut", "skew", "damage", "lose", "truncate", "destroy", "interrupt")
+FAULTS = (
+    *("kill", "pause", "stall", "cut", "block", "skew", "jump"),
+    *("damage", "lose", "truncate", "destroy", "revert", "clone", "interrupt"),
+)
 
 
 @dataclass
@@ -14,6 +17,7 @@ class Coverage:
     faults: Counter[str] = field(default_factory=Counter)
     pairs: Counter[tuple[str, str]] = field(default_factory=Counter)
     refusals: Counter[str] = field(default_factory=Counter)
+    judged_reads: int = 0
     in_force: set[str] = field(default_factory=set)
     # The pairs at the time when each fault last began.
     _pairs_before: dict[str, Counter[tuple[str, str]]] = field(default_factory=dict)
@@ -41,6 +45,7 @@ class Coverage:
         self.faults += other.faults
         self.pairs += other.pairs
         self.refusals += other.refusals
+        self.judged_reads += other.judged_reads
 
     def __str__(self) -> str:
         columns = (*FAULTS, "none")
@@ -53,4 +58,5 @@ class Coverage:
             rows.append([command, *(count or "-" for count in counts)])
         lines = [f"{row[0]:12}" + "".join(f"{cell:>10}" for cell in row[1:]) for row in rows]
         met = sum(fault != "none" for _, fault in self.pairs)
-        return "\n".join([*lines, f"{met} of {len(COMMANDS) * len(FAULTS)} pairs of a command and a fault have met."])
+        lines.append(f"{met} of {len(COMMANDS) * len(FAULTS)} pairs of a command and a fault have met.")
+        return "\n".join([*lines, f"{self.judged_reads} reads have tested a healthy node."])

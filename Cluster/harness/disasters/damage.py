@@ -7,9 +7,9 @@ import random
 import time
 from pathlib import Path
 
+from ..images import freeze
 from ..state_file import StateFile
 from ..system import HarnessError
-from .faults import freeze
 from .ledger.health import check_damage
 from .restores import SHIPPING_SECONDS, is_shipped
 from .script import CannotContinue, NotApplicable, Step
@@ -45,7 +45,7 @@ def damage_node(world: World, step: Step) -> str:
         site.backup_faults["repair"] = time.time()
     is_verified = site.operate("cluster", "verify").status == 0
     node.restart()
-    serves = holds_within(TIMEOUT_SECONDS, lambda: not node.is_running or node.is_healthy) and node.is_running
+    serves = holds_within(TIMEOUT_SECONDS, lambda: not node.is_running or node.is_up) and node.is_running
     world.report(
         check_damage(step.target, node.log_tail(1), is_verified=is_verified, has_sound_copy=has_peers, serves=serves),
         site,
@@ -64,12 +64,12 @@ def damage_node(world: World, step: Step) -> str:
 def damage_backup(world: World, step: Step) -> str:
     """Deletes or truncates the newest snapshot of a cluster, or one of its files of changes."""
     site = world.serving(step["in"])
-    if not site.timeline or not holds_within(SHIPPING_SECONDS, lambda: is_shipped(site), every=1):
+    if not site.series or not holds_within(SHIPPING_SECONDS, lambda: is_shipped(site), every=1):
         raise NotApplicable(f"{site} ships no backup")
     if step.target == "snapshot":
-        files = sorted(site.backup.glob(f"{site.timeline}-*.snapshot"))[-1:]
+        files = sorted(site.backup.glob(f"{site.series[-1]}-*.snapshot"))[-1:]
     else:
-        files = sorted(site.backup.glob(f"changes/{site.timeline}-log-*"))
+        files = sorted(site.backup.glob(f"changes/{site.series[-1]}-log-*"))
     if not files:
         raise NotApplicable("the backup has no such file")
     file = files[len(files) * int(step["position"]) // 100]

@@ -1,4 +1,4 @@
-"""The faults of release 0.10.0. Each has a script of its name in Tests/Chaos/disasters, which fails only there."""
+"""The faults of earlier releases. Each has a script of its name in Tests/Chaos/disasters, which shows it there."""
 
 from __future__ import annotations
 
@@ -26,9 +26,8 @@ def _lost_revocations(cause: str) -> list[Symptom]:
     return [Symptom(check, cause) for check in (Check.KEY_REVIVED, Check.DENY_REVERTED, Check.DELETION_REVERTED)]
 
 
-FAULTY_RELEASE = "0.10.0"
 # A fault's script must show its first symptom. Any others are variants or consequences.
-KNOWN_FAULTS = {
+_FAULTS_OF_0_10 = {
     "undo-reverts-password-rotated-elsewhere": [
         Symptom(Check.UNDO_REVERTED_PASSWORD, "delivery"),
         Symptom(Check.LOGIN_REFUSED, "undo"),
@@ -66,22 +65,47 @@ KNOWN_FAULTS = {
     ],
     "stalled-node-applies-abandoned-write": [Symptom(Check.LATE_EFFECT, "stall")],
 }
+_FAULTS_OF_0_11 = {
+    "revert-loses-writes-unreported": [
+        Symptom(Check.REVERT_NOT_REPORTED, "revert-without-links"),
+        Symptom(Check.REVERT_NOT_REPORTED, "revert"),
+    ],
+    "revert-fix-overwrites-standby": [
+        Symptom(Check.VALUE_REVERTED, "revert"),
+        *_lost_revocations("revert"),
+        Symptom(Check.LOGIN_REFUSED, "revert"),
+    ],
+    "blocked-node-stays-healthy": [Symptom(Check.HEALTHY_NODE_FAILS, "block"), Symptom(Check.REMOVAL_ADVISED, "block")],
+    "clock-jump-leaves-invalid-certificates": [
+        Symptom(Check.FINDING_STAYS, "jump", "has a certificate that is not valid"),
+        Symptom(Check.FINDING_STAYS, "jump", "^(region-|standby-|node-unreachable|rotation-awaiting-standby)"),
+        Symptom(Check.GREEN_NODE_DOWN, "jump"),
+        Symptom(Check.HEALTHY_NODE_FAILS, None, "certificate is not yet valid"),
+    ],
+}
+KNOWN_FAULTS = {"0.10.0": _FAULTS_OF_0_10, "0.11.0": _FAULTS_OF_0_11}
 
 
 class Expectations:
     def __init__(self, versions: dict[str, str]) -> None:
         """Takes the version that each region runs."""
-        self._faulty_regions = tuple(region for region, version in versions.items() if version == FAULTY_RELEASE)
-        self._are_all_faulty = len(self._faulty_regions) == len(versions)
+        self._versions = versions
+        self._is_mixed = len(set(versions.values())) > 1
 
     def name_of(self, violation: Violation) -> str | None:
         """Returns the known fault that explains the violation. A cluster's name begins with its region."""
-        if not self._faulty_regions or (violation.culprit and not violation.culprit.startswith(self._faulty_regions)):
-            return None
-        names = (name for name, symptoms in KNOWN_FAULTS.items() if any(s.matches(violation) for s in symptoms))
+        names = (
+            name
+            for region, version in self._versions.items()
+            if not violation.culprit or violation.culprit.startswith(region)
+            # A mixed run spares 0.11.0 the steps that show its faults.
+            if not (self._is_mixed and version == "0.11.0")
+            for name, symptoms in KNOWN_FAULTS.get(version, {}).items()
+            if any(symptom.matches(violation) for symptom in symptoms)
+        )
         return next(names, None)
 
     def is_missing(self, script: str, violations: Iterable[Violation]) -> bool:
         """Whether the script of a known fault has not shown it, although all regions run the faulty release."""
-        is_due = self._are_all_faulty and script in KNOWN_FAULTS
-        return is_due and not any(map(KNOWN_FAULTS[script][0].matches, violations))
+        faults = {} if self._is_mixed else KNOWN_FAULTS.get(min(self._versions.values()), {})
+        return script in faults and not any(map(faults[script][0].matches, violations))

@@ -3,18 +3,26 @@
 from __future__ import annotations
 
 import socket
+import ssl
 import time
+from contextlib import closing
 from email.utils import parsedate_to_datetime
+from http.client import HTTPSConnection
 from pathlib import Path
 
+from ..images import freeze
 from ..system import HarnessError, wait_for
+from .all_clears import judge_blocked_node, report_false_all_clears
 from .ledger.history import LATE_SECONDS
-from .ledger.records import PASSWORD, VALUE, ClockError
+from .ledger.records import DAY_SECONDS, PASSWORD, VALUE, ClockError
 from .restores import is_shipped, promise_of
 from .script import NotApplicable, Step
 from .site import TIMEOUT_SECONDS, SiteNode
 from .workload import Workload
 from .world import World, slots
+
+# Long enough for each periodic task of a node to run under the wrong clock.
+JUMP_SECONDS = 20
 
 
 class Faults:
@@ -68,11 +76,42 @@ class Faults:
         world.cut_off.add(site.region)
         self._cut_at = time.time()
 
+    def block(self, step: Step) -> None:
+        """Refuses the connections that one node opens, as a wrong firewall rule does. Others still reach it."""
+        world = self._world
+        site = world.serving(step.target)
+        world.require_latest_release(site)
+        if len(site.live_nodes) < 3:
+            raise NotApplicable(f"{site} has no spare node")
+        node = site.select(step["node"])[0]
+        network = world.shared.network
+        with site.judge.fault():
+            network.refuse((node.slot, slot) for other in world.production for slot in slots(other.region))
+            node.is_blocked = True
+        wait_for(lambda: network.has_refused(node.slot), TIMEOUT_SECONDS, f"{node} to lose a connection")
+        site.wait_until_serving()
+        judge_blocked_node(world, site, node)
+
+    def jump(self, step: Step) -> None:
+        """Sets all clocks of a region days ahead, as a bad time server does, and corrects them."""
+        world = self._world
+        site = world.serving(step.target)
+        world.require_latest_release(site)
+        nodes, seconds = site.live_nodes, int(step["days"]) * DAY_SECONDS
+        world.history.clock_errors[site.name].append(ClockError(time.time(), seconds, is_of_leader=True))
+        site.backup_faults["jump"] = time.time()
+        # The application's clock stays right, so its signatures are refused meanwhile.
+        with site.judge.fault():
+            _set_clocks(nodes, seconds)
+            time.sleep(JUMP_SECONDS)
+            _set_clocks(nodes, 0)
+        site.judge.await_verdicts()
+
     def skew(self, step: Step) -> None:
         """Sets a clock ahead. libfaketime would delay the timers of a node whose clock is behind."""
         site = self._world.serving(step.target)
         node = site.select(step["node"])[0]
-        _set_clock(node, int(step["seconds"]))
+        _set_clocks([node], int(step["seconds"]))
         self._skewed.add(node)
         error = ClockError(time.time(), int(step["seconds"]), site.current_leader() is node)
         self._world.history.clock_errors[site.name].append(error)
@@ -83,6 +122,12 @@ class Faults:
         time.sleep(max(0, self._stalled_until - time.monotonic()))
         if world.cut_off:
             self._confirm_cut()
+        report_false_all_clears(world)
+        for site in (site for site in world.sites if any(node.is_blocked for node in site.nodes)):
+            # A read that is under way may have waited for the blocked node.
+            with site.judge.fault():
+                for node in site.nodes:
+                    node.is_blocked = False
         world.shared.network.heal()
         world.cut_off.clear()
         sites = [site for site in world.production if not site.is_destroyed]
@@ -95,8 +140,8 @@ class Faults:
             site.start_runner()
         while self._skewed:
             if (node := self._skewed.pop()).is_running:
-                _set_clock(node, 0)
-        world.coverage.in_force -= {"kill", "pause", "stall", "cut", "skew"}
+                _set_clocks([node], 0)
+        world.coverage.in_force -= {"kill", "pause", "stall", "cut", "block", "skew"}
 
     def _confirm_cut(self) -> None:
         """Confirms that the cut has stopped a message, and that no value written since has crossed it."""
@@ -110,19 +155,6 @@ class Faults:
                 is_unique = fact.aspect == VALUE and fact != PASSWORD and value is not None
                 if is_unique and first.time > self._cut_at and is_inside[first.cluster] != is_inside[name]:
                     raise HarnessError(f"the cut had no effect: {value} got from {first.cluster} to {name}")
-
-
-def freeze(node: SiteNode) -> None:
-    def is_stopped() -> bool:
-        threads = Path(f"/proc/{node.pid}/task").glob("*/stat")
-        try:
-            return all(thread.read_text().rpartition(") ")[2].startswith("T") for thread in threads)
-        except OSError:
-            # A thread has just ended.
-            return False
-
-    node.pause()
-    wait_for(is_stopped, TIMEOUT_SECONDS, f"{node} to stop")
 
 
 def _api_port(node: SiteNode) -> int:
@@ -140,15 +172,20 @@ def _unread_bytes(node: SiteNode) -> int:
     return sum(int(row[4].partition(":")[2], 16) for row in rows if row[1] == f"0100007F:{_api_port(node):04X}")
 
 
-def _set_clock(node: SiteNode, seconds: int) -> None:
-    def has_jumped() -> bool:
-        client = node.client()
-        try:
-            response = client.get_random_password()
-        except client.exceptions.ClientError as error:
-            response = error.response
-        shown = parsedate_to_datetime(response["ResponseMetadata"]["HTTPHeaders"]["date"])
-        return bool(abs(shown.timestamp() - time.time() - seconds) < 3)
+def _set_clocks(nodes: list[SiteNode], seconds: int) -> None:
+    def have_jumped() -> bool:
+        return all(abs(_shown_time(node) - time.time() - seconds) < 3 for node in nodes)
 
-    node.clock.jump(seconds)
-    wait_for(has_jumped, TIMEOUT_SECONDS, f"the clock of {node} to be {seconds} s ahead", every=0.3)
+    for node in nodes:
+        node.clock.jump(seconds)
+    wait_for(have_jumped, TIMEOUT_SECONDS, f"the clocks to be {seconds} s ahead", every=0.3)
+
+
+def _shown_time(node: SiteNode) -> float:
+    # Under a wrong clock, the node's certificate need not be valid for us.
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    context.check_hostname = False
+    context.verify_mode = ssl.CERT_NONE
+    with closing(HTTPSConnection(node.addresses.api, timeout=TIMEOUT_SECONDS, context=context)) as connection:
+        connection.request("POST", "/")
+        return parsedate_to_datetime(connection.getresponse().headers["date"]).timestamp()

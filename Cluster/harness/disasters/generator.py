@@ -15,6 +15,8 @@ ENABLED = {
     **dict.fromkeys(("pause", "skew", "damage", "rotate-keys"), 0.3),
     **dict.fromkeys(("stall", "lose", "truncate"), 0.2),
 }
+# These have a random stream of their own, so that they do not change the script of a seed that enables none of them.
+MACHINE_FAULTS_ENABLED = {"revert": 0.55, "clone": 0.3, "block": 0.6, "jump": 0.3}
 CALL_WEIGHTS = {
     "put": 8,
     "delete": 1,
@@ -31,8 +33,8 @@ CALL_COUNTS = (0, 1, 2, 3, 4, 5)
 
 def generate(seed: int, count: int) -> Script:
     generator = Generator(seed)
-    steps = [generator.draw() for _ in range(count)]
-    return Script(generator.sizes, [*steps, *generator.final_checks()])
+    groups = [generator.draw() for _ in range(count)]
+    return Script(generator.sizes, [*(step for group in groups for step in group), *generator.final_checks()])
 
 
 class Generator:
@@ -42,7 +44,12 @@ class Generator:
         self._random = random.Random(seed)
         self.sizes = tuple(self._random.choice((1, 1, 1, 1, 1, 3)) for _ in range(self._random.choice((2, 2, 2, 2, 3))))
         self._disabled = {name for name, chance in ENABLED.items() if self._random.random() > chance}
+        self._machine_random = random.Random(f"vm {seed}")
+        self._disabled |= {name for name, p in MACHINE_FAULTS_ENABLED.items() if self._machine_random.random() > p}
         self._roles = ROLES[: len(self.sizes)]
+        # By role, whether its cluster has a "spare" node, an "image", and has had a "jump".
+        self._traits = {role: {"spare"} if size > 1 else set() for role, size in zip(self._roles, self.sizes)}
+        self._is_settled = True
         self._moments = ["start"]
         # The faults in force, as (name, role).
         self._faults: set[tuple[str, str]] = set()
@@ -54,7 +61,8 @@ class Generator:
         # A fault or command becomes less likely each time it is drawn.
         self._counts: Counter[str] = Counter()
 
-    def draw(self) -> Step:
+    def draw(self) -> list[Step]:
+        """Returns the next step, with those that prepare or test it."""
         is_primary_down = self._has("kill", "pause", "destroy", role="primary")
         is_call = self._calls_left > 0 and not is_primary_down
         self._calls_left = self._calls_left - 1 if is_call else self._random.choice(CALL_COUNTS)
@@ -64,22 +72,52 @@ class Generator:
         self._counts.update([] if is_call else [name])
         options = [f"{key}={value}" for key in GRAMMAR[name][1].split() if (value := self._option(name, key))]
         step = Step.parse(" ".join([name, self._target(name), *options]))
-        self._track(step)
-        return step
+        steps = [*self._preparations(step), step]
+        for drawn in steps:
+            self._track(drawn)
+        return steps + (self._restarts() if name == "settle" else [])
+
+    def _preparations(self, step: Step) -> list[Step]:
+        """A clone starts beside a green cluster, from an older image or a current one."""
+        if step.name != "clone":
+            return []
+        is_current = "image" not in self._traits[step.target] or self._random.random() < 0.5
+        return [Step("settle")] * (not self._is_settled) + [Step("image", step.target)] * is_current
+
+    def _restarts(self) -> list[Step]:
+        """Tests the all-clear after `settle`, and always where the clocks have jumped."""
+        draw = self._machine_random
+        roles = [role for role in self._roles if "jump" in self._traits[role] or draw.random() < 0.3]
+        return [Step("restart", role, {"node": draw.choice("123")}) for role in roles]
+
+    def _candidates(self, name: str) -> list[str]:
+        """Returns the roles to which a fault of machines applies."""
+        return [
+            role
+            for role, traits in self._traits.items()
+            if not self._has("kill", "pause", "block", "destroy", role=role)
+            and {"revert": "image" in traits, "block": "spare" in traits, "clone": "spare" not in traits}.get(
+                name, True
+            )
+        ]
 
     def final_checks(self) -> list[Step]:
         """Every script ends with green regions and a restore. Only the latest state must survive a lost file."""
+        settled = [Step("settle"), *self._restarts()]
         if self._counts["lose"] or self._counts["truncate"]:
-            return [Step("settle"), Step("practice", "latest")]
+            return [*settled, Step("practice", "latest")]
         moment = self._random.choice(("end", self._moments[-1]))
-        return [Step("settle"), Step("mark", "end"), Step("put", "app/plain"), Step("practice", moment)]
+        return [*settled, Step("mark", "end"), Step("put", "app/plain"), Step("practice", moment)]
 
     def _has(self, *faults: str, role: str = "") -> bool:
         return any(name in faults and role in ("", target) for name, target in self._faults)
 
     def _weights(self) -> dict[str, int]:
         is_disrupted = self._has("kill", "pause", "cut", "destroy")
+        needs_image = "revert" not in self._disabled and not self._candidates("revert") and "resume" not in self._due
+        machines = {"image": 25 * needs_image, "revert": 12, "block": 8, "jump": 5, "clone": 0 if is_disrupted else 5}
         return {
+            **{name: weight for name, weight in machines.items() if self._candidates(name)},
             **dict.fromkeys(("kill", "pause", "skew", "damage", "lose", "truncate", "rotate-keys"), 2),
             "stall": 1,
             "mark": 3,
@@ -111,6 +149,9 @@ class Generator:
             return choose(self._moments[-3:] + ([] if name == "undo" else ["latest"]))
         if name in ("switch-over", "promote"):
             return choose(self._roles[1:])
+        if name in ("image", *MACHINE_FAULTS_ENABLED):
+            roles = self._candidates(name)
+            return choose([roles[0], *roles])
         if name == "follow":
             return choose(("copy", "copy", "")) if self._has_copy else ""
         targets = GRAMMAR[name][0].split("|")
@@ -125,12 +166,16 @@ class Generator:
             return self._role()
         if key == "node" and 3 not in self.sizes:
             return ""
+        if key == "node" and name == "revert":
+            return choose(("leader", "follower", "all", "all"))
         if key == "node":
             return choose(("leader", "follower", "majority", "all") if name in ("kill", "pause") else "123")
         return choose(
             {
                 "by": ["", "", "", "script"],
                 "seconds": ["20", "120", "240"],
+                "days": ["2", "40", "365", "365"],
+                "links": ["up", "down"],
                 "position": [str(percent) for percent in range(100)],
                 "prefix": ["", "", "", "app/p"],
                 "address": ["same", "new"],
@@ -140,9 +185,10 @@ class Generator:
         )
 
     def _track(self, step: Step) -> None:
+        self._track_machines(step)
         if step.name == "mark":
             self._moments.append(step.target)
-        elif step.name in ("kill", "pause", "cut", "skew", "destroy"):
+        elif step.name in ("kill", "pause", "cut", "block", "skew", "destroy"):
             self._faults.add((step.name, step.target))
         elif step.name == "stall":
             self._faults.add(("pause", "primary"))
@@ -161,3 +207,18 @@ class Generator:
         elif step.name == "settle":
             self._faults, self._due, self._has_copy = set(), set(), False
         self._due.discard(step.name)
+
+    def _track_machines(self, step: Step) -> None:
+        traits = self._traits
+        if step.name in ("image", "jump"):
+            traits[step.target].add(step.name)
+        elif step.name == "destroy":
+            traits[step.target].clear()
+        elif step.name in ("switch-over", "promote"):
+            traits["primary"], traits[step.target] = traits[step.target], traits["primary"]
+        elif step.name == "revert":
+            traits[step.target].discard("image")
+            if step["node"] == "all" or "spare" not in traits[step.target]:
+                self._due.add("resume")
+        if step.name not in (*CALL_WEIGHTS, "mark", "image", "undo", "practice"):
+            self._is_settled = step.name == "settle"

@@ -5,16 +5,20 @@ from __future__ import annotations
 import json
 import re
 from collections import defaultdict
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
+from functools import partial
 from typing import Any
 
 from botocore.exceptions import BotoCoreError, ClientError
 
 from ..system import NotInTime, wait_for
 from .ledger.records import ACCESS, ACCESS_KEYS, ALLOWED, DENIED, ITEMS, LOGIN, PARAMETERS, TAG, VALUE, Fact, View
-from .site import TIMEOUT_SECONDS, Site, SiteNode
+from .site import TIMEOUT_SECONDS, Site
 
 UNKNOWN_KEY_CODES = ("UnrecognizedClientException", "InvalidClientTokenId")
+
+# Returns the client of a service and a user, as `SiteNode.client` does.
+Connect = Callable[..., Any]
 
 
 def error_code(error: ClientError) -> str:
@@ -41,9 +45,13 @@ class Reader:
         errors: list[Exception] = []
 
         def attempt() -> bool:
+            connect: Connect = site.node.client
+            if site.node.is_superseded:
+                # Only stale reads work here, and the leader's are not behind.
+                connect = partial(site.select("leader")[0].client, is_stale=True)
             try:
                 for item in items:
-                    self._read_item(site, item, view)
+                    self._read_item(site, connect, item, view)
             except (BotoCoreError, ClientError) as error:
                 errors.append(error)
                 return False
@@ -59,18 +67,22 @@ class Reader:
     def note_write(self, site: Site, item: str, value: str) -> None:
         self._versions[site, item].add(value)
 
-    def _read_item(self, site: Site, item: str, view: View) -> None:
+    def _read_item(self, site: Site, connect: Connect, item: str, view: View) -> None:
         if item in ACCESS_KEYS:
-            view.state[Fact(item, ACCESS)] = _access(site.node, item, LOGIN, UNKNOWN_KEY_CODES)
-            return
-        versions = self._read_parameter(site, item, view) if item in PARAMETERS else self._read_secret(site, item, view)
+            view.state[Fact(item, ACCESS)] = _access(connect, item, LOGIN, UNKNOWN_KEY_CODES)
+        elif item in PARAMETERS:
+            self._note_versions(site, item, self._read_parameter(connect, item, view), view)
+        else:
+            self._note_versions(site, item, self._read_secret(site, connect, item, view), view)
+
+    def _note_versions(self, site: Site, item: str, versions: set[str], view: View) -> None:
         if vanished := self._versions[site, item] - versions:
             self._read_replaced(site, item, vanished)
         self._versions[site, item] = versions
         view.recoverable[item] = versions.union(*self._replaced[site, item].values())
 
-    def _read_parameter(self, site: Site, item: str, view: View) -> set[str]:
-        client = site.node.client("ssm")
+    def _read_parameter(self, connect: Connect, item: str, view: View) -> set[str]:
+        client = connect("ssm")
         try:
             pages = client.get_paginator("get_parameter_history").paginate(Name=item, WithDecryption=True)
             values = [version["Value"] for page in pages for version in page["Parameters"]]
@@ -79,8 +91,8 @@ class Reader:
         view.state[Fact(item, VALUE)] = values[-1] if values else None
         return set(values)
 
-    def _read_secret(self, site: Site, item: str, view: View) -> set[str]:
-        client = site.node.client()
+    def _read_secret(self, site: Site, connect: Connect, item: str, view: View) -> set[str]:
+        client = connect()
         try:
             secret = client.describe_secret(SecretId=item)
         except client.exceptions.ResourceNotFoundException:
@@ -90,7 +102,7 @@ class Reader:
             view.owned.add(item)
         view.state[Fact(item, TAG)] = next((tag["Value"] for tag in secret.get("Tags", [])), "untagged")
         view.state[Fact(item, VALUE)] = self._label(item, client.get_secret_value(SecretId=item))
-        view.state[Fact(item, ACCESS)] = _access(site.node, "guest", item, ("AccessDeniedException",))
+        view.state[Fact(item, ACCESS)] = _access(connect, "guest", item, ("AccessDeniedException",))
         versions = client.list_secret_version_ids(SecretId=item, IncludeDeprecated=True, MaxResults=100)["Versions"]
         values = set()
         for version in versions:
@@ -118,9 +130,9 @@ class Reader:
         self._replaced[site, item] = {key: self._replaced[site, item].get(key, vanished) for key in keys}
 
 
-def _access(node: SiteNode, user: str, secret: str, refusals: tuple[str, ...]) -> str:
+def _access(connect: Connect, user: str, secret: str, refusals: tuple[str, ...]) -> str:
     try:
-        node.client(user=user).get_secret_value(SecretId=secret)
+        connect(user=user).get_secret_value(SecretId=secret)
     except ClientError as error:
         if error_code(error) not in refusals:
             raise

@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import re
 import time
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 
-from .ledger.records import LOGIN, Check, Recovery, Violation
+from .ledger.health import check_revert_resumed
+from .ledger.records import LOGIN, Check, Fact, Recovery, Violation
 from .plans import named_losses, near_end, run_confirmed
 from .site import Result, Site
 from .world import World, holds_within
@@ -18,28 +20,39 @@ SNAPSHOT_SECONDS = 60
 def resume_cluster(world: World, site: Site, options: Sequence[str] = (), interrupt: int = 0) -> Result:
     """Reads the plan of `operator resume`, and confirms it."""
     command = ["operator", "resume", *options]
-    with _learning_timeline(site):
+    with _learning_series(site):
         results = [site.operate(*command, "--dry-run")]
+        command.append("--accept-data-loss" if results[0].json.get("is_reverted") else "--yes")
         _prepare_rotations(world, site)
         if interrupt:
             # The command compares three times as often as its dry run.
-            results.append(site.operate(*command, "--yes", interruption=near_end(interrupt, 3 * results[0].seconds)))
-        results.append(_with_functions(world, site, [*command, "--yes"]))
+            results.append(site.operate(*command, interruption=near_end(interrupt, 3 * results[0].seconds)))
+        results.append(_with_functions(world, site, command))
+        refused = re.search(r"--accept-timeline (\w+)", results[-1].stderr)
+        if refused and site.region in world.regions_with_removals:
+            for other in world.others(site):
+                other.operate("region", "resume", site.region, "--accept-timeline", refused[1])
+            results.append(_with_functions(world, site, command))
         if "the plan has changed" in results[-1].stderr:
             # A delivery or a rotation may rightly have changed the first plan.
             world.say(f"  the first attempt fails: {results[-1].summary}")
-            results.append(_with_functions(world, site, [*command, "--yes"]))
+            results.append(_with_functions(world, site, command))
     if results[-1].status:
         world.report([Violation(Check.COMMAND_REFUSED, "resume", results[-1].summary)], site)
     for result in results[1:]:
         world.coverage.command_ran("resume", result.status)
     for row in (row for result in results for row in result.json.get("regions", [])):
         other = world.in_region(row["region"])
-        _record_resume(world, site, other, row["lost"])
+        _record_resume(world, site, other, row["lost"], keeps_restored="--keep-restored" in options)
         # Taking a change loses nothing, unless it replaces an item by another of the same name.
         if taken := frozenset(named_losses([change for change in row["taken"] if change["change"] == "replaced"])):
             world.history.recoveries.append(Recovery("take", other.name, site.name, time.time(), taken))
     _await_effects(world, site)
+    if site.lost_by_revert and results[-1].status == 0 and site is world.primary:
+        plans = [[r.json.get("newer_backup"), [row["lost"] for row in r.json.get("regions", [])]] for r in results]
+        named = set(named_losses(plans))
+        world.report(check_revert_resumed(world.history, site.name, site.lost_by_revert, named), site)
+    site.lost_by_revert = None
     return results[-1]
 
 
@@ -80,7 +93,7 @@ def resume_rotations(world: World, site: Site, options: Sequence[str] = (), inte
 
 
 def schedule_backups(site: Site, options: Sequence[str] = ("--every", "6h", "--keep", "100")) -> Result:
-    with _learning_timeline(site):
+    with _learning_series(site):
         return site.operate(*SCHEDULE, *options)
 
 
@@ -98,7 +111,7 @@ def rejoin(world: World, site: Site, source: Site, interrupt: int = 0) -> Result
 def repair(world: World, site: Site, other: Site) -> Result:
     """Overwrites what `region compare` lists."""
     result, named = run_confirmed(world, site, "compare", ["region", "compare", other.region])
-    world.history.recoveries.append(Recovery("compare", site.name, other.name, time.time(), named))
+    _record_advised(world, "compare", site, other, named)
     _await_effects(world, site)
     return result
 
@@ -138,22 +151,37 @@ def _with_functions(world: World, site: Site, command: Sequence[str]) -> Result:
 
 
 @contextmanager
-def _learning_timeline(site: Site) -> Iterator[None]:
+def _learning_series(site: Site) -> Iterator[None]:
     """Waits for the cluster's first snapshot, if the enclosed command has set its first schedule."""
-    known = site.timelines()
+    known = site.series_in_backup()
     yield
-    if not site.timeline and site.operate(*SCHEDULE).json.get("interval_seconds"):
-        holds_within(SNAPSHOT_SECONDS, lambda: site.timelines() - known)
-        site.timeline = max(site.timelines() - known, default="")
+    if not site.series and site.operate(*SCHEDULE).json.get("interval_seconds"):
+        holds_within(SNAPSHOT_SECONDS, lambda: site.series_in_backup() - known)
+        site.series = sorted(site.series_in_backup() - known)[-1:]
 
 
-def _record_resume(world: World, site: Site, other: Site, lost: object) -> None:
+def _record_resume(world: World, site: Site, other: Site, lost: object, *, keeps_restored: bool = False) -> None:
     is_owner = LOGIN in world.reader.read(site, [LOGIN]).owned
     command = "copy-resume" if site is world.copy else "resume" if is_owner else "standby-resume"
     named = frozenset(named_losses(lost))
-    world.history.recoveries.append(Recovery(command, site.name, other.name, time.time(), named))
+    if keeps_restored:
+        world.history.recoveries.append(Recovery(command, site.name, other.name, time.time(), named))
+    else:
+        _record_advised(world, command, site, other, named)
     if is_owner:
         world.rolled_back.add(other.region)
+
+
+def _record_advised(world: World, command: str, site: Site, other: Site, named: frozenset[Fact]) -> None:
+    """Advice to a reverted cluster must keep the newer side, so its plan excuses only what both sides have changed,
+    and final deletions, which no resume takes.
+    """
+    circumstance = ""
+    if site.lost_by_revert is not None:
+        circumstance = "revert"
+        deleted = {fact for fact, value in world.history.state(other.name).items() if value is None}
+        named = frozenset(fact for fact in named if fact in deleted or world.history.has_changed(site.name, fact.item))
+    world.history.recoveries.append(Recovery(command, site.name, other.name, time.time(), named, circumstance))
 
 
 def _await_effects(world: World, source: Site) -> None:

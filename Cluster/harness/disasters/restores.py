@@ -43,7 +43,7 @@ def restore(world: World, step: Step) -> str:
     result = _restore_moment(world, site, original, step)
     _check(world, site, original, result, moment, world.last_shipped.get(original))
     if result.status:
-        practised = tuple(_copy_timelines(world))
+        practised = tuple(world.series_of_copies())
         files = [file for file in sorted(site.backup.glob("*.snapshot")) if not file.name.startswith(practised)]
         attempts = [(file, options) for file in reversed(files) for options in (["--at", "latest"], [])]
         results = (_run(site, file, options) for file, options in attempts)
@@ -68,7 +68,7 @@ def practice(world: World, step: Step) -> str:
     original = _original(world, running, moment)
     world.discard_copy()
     promise = None
-    if original is running and running.timeline:
+    if original is running and running.series:
         time.sleep(max(0, running.backup_faults.get("lost-file", 0) + NOTICE_SECONDS - time.time()))
         promise = promise_of(world, running, SHIPPING_SECONDS)
     site = world.add_site(running.region, "copy")
@@ -91,8 +91,9 @@ def promise_of(world: World, site: Site, seconds: float) -> BackupPromise | None
     before = world.observe(site).state
     if not holds_within(seconds, lambda: is_shipped(site), every=1) or site.findings():
         return None
+    world.update_series()
     rows = site.operate("operator", "snapshot", "list").json.get("ranges", [])
-    ranges = [(parse_time(row["from"]), parse_time(row["to"])) for row in rows if row["timeline"] == site.timeline]
+    ranges = [(parse_time(row["from"]), parse_time(row["to"])) for row in rows if row["timeline"] in site.series]
     # A rotation or a delivery may have changed something meanwhile.
     return BackupPromise(dict(before.items() & world.observe(site).state.items()), ranges)
 
@@ -111,8 +112,9 @@ def _restore_moment(world: World, site: Site, original: Site, step: Step) -> Res
             shutil.rmtree(site.node.data)
             result = _run(site, site.backup, options)
     if result.status and "name the snapshot" in result.stderr:
-        # The backup has several timelines, and the operator knows which is the original's.
-        for file in sorted(site.backup.glob(f"{original.timeline}-*.snapshot"), reverse=True):
+        # The backup has several series, and the operator knows which are the original's.
+        files = [file for series in original.series for file in sorted(site.backup.glob(f"{series}-*.snapshot"))]
+        for file in reversed(files):
             if (result := _run(site, file, options)).status == 0:
                 break
     return result
@@ -126,10 +128,6 @@ def _run(site: Site, source: Path, options: list[str], interrupt: int = 0) -> Re
         *("--seal-key-file", site.seal_key, "--peer-listen", node.peer_address, "--listen", node.addresses.api),
         interruption=(lambda *_: len(list(node.data.glob("*"))) >= interrupt) if interrupt else None,
     )
-
-
-def _copy_timelines(world: World) -> set[str]:
-    return {site.timeline for site in world.sites if site.name in world.history.copies and site.timeline}
 
 
 def _start(site: Site) -> None:
@@ -151,7 +149,7 @@ def _check(
     time_asked = moment.time if moment else None
     latest = promise.latest if promise else {}
     incomplete_reason = result.stderr.partition("known only up to")[2]
-    is_list_excused = incomplete_reason and (original.backup_faults or "timeline" in incomplete_reason)
+    is_list_excused = incomplete_reason and (original.backup_faults or re.search("timeline|series", incomplete_reason))
     record = Restore(
         original.name,
         moment.states.get(original.name, {}) if moment else latest,
@@ -162,7 +160,7 @@ def _check(
         named=frozenset(named_losses(result.json)),
         moment=time_asked,
         has_lost_file="lost-file" in original.backup_faults,
-        has_copy_timeline=bool(_copy_timelines(world) & site.timelines()),
+        has_copy_series=bool(world.series_of_copies() & site.series_in_backup()),
         warns_of_clocks="clock" in result.stdout + result.stderr,
     )
     world.report(check_restore(world.history, record), site)

@@ -15,7 +15,7 @@ from .. import clock
 from ..network import LoopbackNetwork
 from ..program import Program
 from ..system import HarnessError
-from . import commands, recoveries, restores, succession
+from . import all_clears, commands, machines, recoveries, restores, succession
 from .advice import Operator
 from .coverage import FAULTS
 from .damage import damage_backup, damage_node
@@ -28,6 +28,12 @@ from .setup import set_up
 from .site import Infrastructure, version_of
 from .workload import Workload
 from .world import REGIONS, World
+
+# After these steps, the ledger reads every region.
+OBSERVED_STEPS = (
+    *("switch-over", "promote", "restore", "follow", "restart"),
+    *("destroy", "return", "revert", "clone", "jump", "heal"),
+)
 
 
 class Run:
@@ -44,7 +50,7 @@ class Run:
         self.executed = Script(script.sizes, [])
         self.started_count = 0
         self.skipped_count = 0
-        has_skew = any(step.name == "skew" for step in script.steps)
+        has_skew = any(step.name in ("skew", "jump") for step in script.steps)
         if has_skew and not clock.LIBRARY:
             raise HarnessError("libfaketime is missing: apt-get install faketime")
         network = LoopbackNetwork()
@@ -79,7 +85,8 @@ class Run:
                 self._say(f"  {remark}")
             if step.name in FAULTS:
                 world.coverage.fault_took_effect(step.name)
-            if step.name in ("switch-over", "promote", "restore", "destroy", "return", "follow", "heal"):
+            world.update_series()
+            if step.name in OBSERVED_STEPS:
                 world.observe_all()
         except NotApplicable as reason:
             executed.pop()
@@ -94,6 +101,7 @@ class Run:
 
     def _check_processes(self) -> None:
         world = self.world
+        all_clears.report_false_all_clears(world)
         changes = [(time, site.name) for site in world.sites for time in site.password_changes()]
         world.report(world.rotations.check_rotators(changes))
         world.report(
@@ -129,11 +137,17 @@ def _actions(world: World, workload: Workload) -> dict[str, Callable[[Step], str
         "pause": faults.pause,
         "stall": faults.stall,
         "cut": faults.cut,
+        "block": faults.block,
+        "jump": faults.jump,
         "skew": faults.skew,
         "damage": partial(damage_node, world),
         "lose": partial(damage_backup, world),
         "truncate": partial(damage_backup, world),
         "destroy": faults.destroy,
+        "image": partial(machines.take_images, world),
+        "revert": partial(machines.revert, world),
+        "clone": partial(machines.clone, world, workload),
+        "restart": partial(all_clears.restart, world),
         "return": partial(succession.return_original, world),
         "heal": faults.heal,
         "switch-over": partial(commands.switch_over, world),

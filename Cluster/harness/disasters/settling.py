@@ -5,6 +5,7 @@ from __future__ import annotations
 import time
 
 from .advice import Operator
+from .all_clears import judge_green_regions
 from .faults import Faults
 from .ledger.health import check_green_regions, lasting_finding
 from .ledger.records import LOGIN, Violation
@@ -47,8 +48,11 @@ def settle(world: World, faults: Faults, operator: Operator) -> None:
         operator.fix(findings)
         time.sleep(POLL_SECONDS)
     operator.check_login(world.primary, has_finding=False)
+    judge_green_regions(world)
     world.history.recoveries.clear()
     world.rotations.risks.clear()
+    for site in world.production:
+        site.lost_by_revert = None
     world.superseded.clear()
     world.rolled_back.clear()
     world.coverage.in_force.clear()

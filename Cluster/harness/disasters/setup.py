@@ -13,7 +13,7 @@ from support.runner import write_credentials
 from ..system import HarnessError, wait_for
 from .ledger.records import ACCESS, ACCESS_KEYS, ALLOWED, LOGIN, PARAMETERS, SECRETS, TAG, Fact, State
 from .script import Step
-from .site import TIMEOUT_SECONDS, Result, Site
+from .site import APPLICATION, TIMEOUT_SECONDS, Result, Site
 from .workload import KEY_ALIAS, Workload
 from .world import REGIONS, World
 
@@ -23,6 +23,7 @@ def set_up(world: World, workload: Workload, sizes: tuple[int, ...]) -> None:
     _start_nodes(world)
     _create_users(world)
     _connect_regions(world)
+    _configure_application(world)
     for site in world.production:
         site.start_runner()
         world.receiver.add_to(site.node)
@@ -31,7 +32,9 @@ def set_up(world: World, workload: Workload, sizes: tuple[int, ...]) -> None:
     for site in world.production:
         _require(site.operate("operator", "snapshot", "schedule", "--every", "6h", "--keep", 100))
     for site in world.production:
-        (site.timeline,) = wait_for(site.timelines, TIMEOUT_SECONDS, f"a snapshot of {site}", every=0.2)
+        site.series = list(wait_for(site.series_in_backup, TIMEOUT_SECONDS, f"a snapshot of {site}", every=0.2))
+        for node in site.nodes:
+            node.watch_health()
     world.mark(Step("mark", "start"))
 
 
@@ -59,9 +62,12 @@ def _start_nodes(world: World) -> None:
 def _create_users(world: World) -> None:
     iam = world.primary.node.client("iam")
     rights = policy({"Effect": "Allow", "Action": ["secretsmanager:*", "ssm:*", "kms:*"], "Resource": "*"})
-    for user in ("guest", "script", *ACCESS_KEYS):
+    for user in ("guest", "script", APPLICATION, *ACCESS_KEYS):
         iam.create_user(UserName=user)
-        iam.put_user_policy(UserName=user, PolicyName="work", PolicyDocument=rights)
+        if user == APPLICATION:
+            _require(world.primary.run(["conclave", "access", "grant", "--user", user, "--read", LOGIN]))
+        else:
+            iam.put_user_policy(UserName=user, PolicyName="work", PolicyDocument=rights)
         key = iam.create_access_key(UserName=user)["AccessKey"]
         world.shared.keys[user] = (key["AccessKeyId"], key["SecretAccessKey"])
     write_credentials(world.primary.node, world.shared.folder / "runner-key")
@@ -81,6 +87,16 @@ def _connect_regions(world: World) -> None:
     # A takeover reverses only the rule between its two regions, so two standbys need rules for each other.
     for source, target in [*((primary, site) for site in standbys), *permutations(standbys, 2)]:
         _require(source.operate("region", "standby", "add", target.region))
+
+
+def _configure_application(world: World) -> None:
+    if any(site.release < (0, 12) for site in world.production):
+        return
+    bundle = world.primary.run(["conclave", "cluster", "authority", "--data-dir", world.primary.node.data])
+    _require(bundle)
+    ca_file = world.shared.folder / "application-ca.pem"
+    ca_file.write_text(bundle.stdout)
+    world.shared.application_settings.update(region=world.primary.region, ca_file=str(ca_file))
 
 
 def _follows_accounts(site: Site) -> bool:

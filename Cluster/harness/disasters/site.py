@@ -3,34 +3,43 @@
 from __future__ import annotations
 
 import json
+import re
 import subprocess
 import sys
 import tempfile
 import time
 from collections.abc import Callable, Iterator, Sequence
-from contextlib import ExitStack
-from dataclasses import dataclass
+from contextlib import ExitStack, closing
+from dataclasses import dataclass, field
 from datetime import datetime
 from functools import cache
+from http.client import HTTPConnection, HTTPException
 from pathlib import Path
 from typing import Any
 
 from botocore.config import Config
+from botocore.exceptions import ClientError
 
 from support.runner import running_runner
 
+from ..all_clears import HealthJudge
 from ..clock import Clock
 from ..disk import PlainDisk
 from ..group import NodeGroup
 from ..network import Addresses, LoopbackNetwork
-from ..node import Node
+from ..node import HEALTH_SECONDS, Node
 from ..program import Program
 from ..sessions import new_client
 from ..system import plain_environment, run, wait_for
+from .ledger.records import LOGIN, Recovery, State
 from .script import NotApplicable
 
 TIMEOUT_SECONDS = 120
 CLIENT_CONFIG = Config(retries={"total_max_attempts": 1}, connect_timeout=20, read_timeout=20, proxies={})
+# The user who has only a read grant.
+APPLICATION = "application"
+# Why a superseded cluster, or a region that its standby has taken over from, turns clients away.
+SUPERSEDED = re.compile("successor has replaced|has taken over")
 
 # Decides from a command's output and its seconds so far whether to kill it.
 Interruption = Callable[[str, float], bool]
@@ -49,6 +58,8 @@ class Infrastructure:
     database_ca_file: Path
     has_fake_clocks: bool
     log: Callable[[str], None]
+    # The region and the CA file that the application keeps throughout the run. Empty beside a release before 0.12.0.
+    application_settings: dict[str, str] = field(default_factory=dict)
 
 
 @dataclass(frozen=True)
@@ -94,21 +105,71 @@ class SiteNode(Node):
         self.region = site.region
         self.endpoint = f"https://{addresses.api}"
         self.ca_file = str(self.data / "tls/ca.pem")
+        self.image = folder / "image"
+        # Whether the connections that the node opens are refused.
+        self.is_blocked = False
+        self._judge = site.judge
         self._keys = shared.keys
-        self._clients: dict[tuple[str, str], Any] = {}
+        self._application_settings = shared.application_settings
+        self._clients: dict[tuple[str, str, bool], Any] = {}
 
-    def client(self, service: str = "secretsmanager", user: str = "root") -> Any:
-        if (service, user) not in self._clients:
-            self._clients[service, user] = new_client(
+    def client(self, service: str = "secretsmanager", user: str = "root", *, is_stale: bool = False) -> Any:
+        if (service, user, is_stale) not in self._clients:
+            settings = self._application_settings if user == APPLICATION else {}
+            client = new_client(
                 service,
                 endpoint_url=self.endpoint,
-                verify=self.ca_file,
-                region_name=self.region,
+                verify=settings.get("ca_file", self.ca_file),
+                region_name=settings.get("region", self.region),
                 aws_access_key_id=self._keys[user][0],
                 aws_secret_access_key=self._keys[user][1],
                 config=CLIENT_CONFIG,
             )
-        return self._clients[service, user]
+            if is_stale:
+                client.meta.events.register("before-sign", _accept_stale_data)
+            self._clients[service, user, is_stale] = client
+        return self._clients[service, user, is_stale]
+
+    def read_as_application(self) -> None:
+        """Reads the password over a new connection, so that the node's present certificate counts."""
+        with closing(self.client(user=APPLICATION)) as client:
+            client.get_secret_value(SecretId=LOGIN)
+
+    def watch_health(self) -> None:
+        def read() -> None:
+            try:
+                self.read_as_application()
+            except ClientError as error:
+                # The node may have learned of a takeover between the judge's two requests.
+                if not (is_superseded_refusal(error) and self.is_superseded):
+                    raise
+
+        # A successor may have this node's addresses.
+        self._judge.watch(str(self), lambda: self.is_wanted and self.is_healthy, read)
+
+    @property
+    def is_superseded(self) -> bool:
+        """Whether `/health` fails only because another cluster or region has replaced the node's."""
+        try:
+            with closing(HTTPConnection(self.addresses.ops, timeout=HEALTH_SECONDS)) as connection:
+                connection.request("GET", "/health")
+                response = connection.getresponse()
+                health = json.load(response)
+        except (OSError, HTTPException):
+            return False
+        return response.status == 503 and "reads" not in health and bool(SUPERSEDED.search(health.get("hold", "")))
+
+    @property
+    def is_up(self) -> bool:
+        return self.is_healthy or self.is_superseded
+
+    def kill(self) -> None:
+        with self._judge.fault():
+            super().kill()
+
+    def pause(self) -> None:
+        with self._judge.fault():
+            super().pause()
 
     def client_environment(self) -> dict[str, str]:
         return plain_environment(
@@ -139,10 +200,19 @@ class Site(NodeGroup[SiteNode]):
         self.backup = shared.folder / f"{region}-backup"
         self.backup.mkdir(exist_ok=True)
         self.seal_key = shared.folder / f"{region}-seal.key"
+        self.judge = HealthJudge()
         self.nodes = [SiteNode(self, slot, node_addresses, shared) for slot, node_addresses in addresses.items()]
         self.is_destroyed = False
-        # The prefix of its files in the backup, once it has a schedule.
-        self.timeline = ""
+        # The prefixes of its files in the backup, once it has a schedule. It writes to the last one.
+        self.series: list[str] = []
+        # After a revert or a clone, when the last other cluster stopped writing to the backup, except for copies.
+        self.sole_writer_since: float | None = None
+        # What it served when its images were taken; empty if it has none.
+        self.imaged_state: State = {}
+        # The recoveries that were confirmed by then. Their changes may arrive only after a revert.
+        self.imaged_recoveries: list[Recovery] = []
+        # Its own changes that only the backup and other regions still have. None unless it awaits a revert's recovery.
+        self.lost_by_revert: State | None = None
         # When each fault that affects the backup last struck.
         self.backup_faults: dict[str, float] = {}
         self._shared = shared
@@ -153,11 +223,12 @@ class Site(NodeGroup[SiteNode]):
         return self.name
 
     def all_nodes(self) -> list[SiteNode]:
-        return self.nodes
+        # The first node that answers is asked for the status.
+        return sorted(self.nodes, key=lambda node: node.is_blocked)
 
     @property
     def live_nodes(self) -> list[SiteNode]:
-        return [node for node in self.nodes if node.is_running and not node.is_paused]
+        return [node for node in self.nodes if node.is_running and not node.is_paused and not node.is_blocked]
 
     @property
     def has_majority(self) -> bool:
@@ -172,6 +243,10 @@ class Site(NodeGroup[SiteNode]):
     def has_succession(self) -> bool:
         """Whether its release has `operator resume`, and tells a copy from a successor."""
         return version_of(self.program.path) != "0.10.0"
+
+    @property
+    def release(self) -> tuple[int, ...]:
+        return tuple(map(int, re.findall(r"\d+", version_of(self.program.path))[:3]))
 
     def select(self, which: str) -> list[SiteNode]:
         """Returns the live nodes that a step's option `node` names."""
@@ -189,7 +264,8 @@ class Site(NodeGroup[SiteNode]):
     def wait_until_serving(self) -> None:
         def serves() -> bool:
             return not self.has_majority or (
-                all(node.is_healthy for node in self.live_nodes) and self.current_leader() in self.live_nodes
+                all(node.is_up for node in self.live_nodes)
+                and self.current_leader() in [node for node in self.nodes if node.is_running and not node.is_paused]
             )
 
         wait_for(serves, TIMEOUT_SECONDS, f"{self} to serve", every=0.2)
@@ -218,8 +294,7 @@ class Site(NodeGroup[SiteNode]):
                 if '"step":"setSecret"' in line and "an invocation succeeded" in line and line.endswith("}"):
                     yield parse_time(json.loads(line)["time"])
 
-    def timelines(self) -> set[str]:
-        """Returns all timelines in the region's backup."""
+    def series_in_backup(self) -> set[str]:
         return {file.name.partition("-base-")[0] for file in self.backup.glob("changes/conclave-*-base-*")}
 
     def findings(self) -> list[Finding]:
@@ -240,7 +315,7 @@ class Site(NodeGroup[SiteNode]):
         return {finding.code for finding in self.findings()}
 
     def is_paused_by_restore(self) -> bool:
-        return bool(self.finding_codes() & {"cluster-is-copy", "region-paused", "rotation-paused"})
+        return bool(self.finding_codes() & {"cluster-is-copy", "cluster-reverted", "region-paused", "rotation-paused"})
 
     def operate(self, *arguments: object, interruption: Interruption | None = None) -> Result:
         """Runs a command on a node's data directory, with JSON output."""
@@ -271,6 +346,14 @@ class Site(NodeGroup[SiteNode]):
         result = Result(process.returncode, stdout.read_text(), stderr.read_text(), time.monotonic() - started)
         self._shared.log(f"{self}$ {name} {' '.join(arguments)}\n{result.stdout}{result.stderr}status {result.status}")
         return result
+
+
+def is_superseded_refusal(error: ClientError) -> bool:
+    return error.response["ResponseMetadata"]["HTTPStatusCode"] == 503 and bool(SUPERSEDED.search(str(error)))
+
+
+def _accept_stale_data(request: Any, **_: object) -> None:
+    request.headers["x-conclave-consistency"] = "stale"
 
 
 @cache

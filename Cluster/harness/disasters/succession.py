@@ -35,13 +35,15 @@ def return_original(world: World, _: Step) -> None:
             node.restart()
         original.wait_until_serving()
         original.start_runner()
-        _is_accepted(overwrite)
-        _is_accepted(rotate)
+        is_accepted(overwrite)
+        is_accepted(rotate)
         before = world.reader.read(original).state
     is_reported = holds_within(FENCE_SECONDS, lambda: "cluster-superseded" in original.finding_codes(), every=1)
-    accepts_writes = any(map(_is_accepted, (overwrite, partial(create, Name="stray"))))
+    accepts_writes = any(map(is_accepted, (overwrite, partial(create, Name="stray"))))
     after = world.reader.read(original).state
     world.report(check_fence(original.name, before, after, is_reported=is_reported, accepts_writes=accepts_writes))
+    if original.release >= (0, 12) and not holds_within(FINDING_SECONDS, lambda: original.node.is_superseded):
+        world.report([Violation(Check.ORIGINAL_NOT_FENCED, original.name, f"{original} passes /health")])
     original.stop()
 
 
@@ -77,7 +79,7 @@ def _require_witnesses(world: World, site: Site) -> None:
         raise NotApplicable("a restored region has not been resumed")
 
 
-def _is_accepted(call: Callable[[], object]) -> bool:
+def is_accepted(call: Callable[[], object]) -> bool:
     try:
         call()
     except ClientError:

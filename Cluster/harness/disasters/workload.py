@@ -19,7 +19,7 @@ from ..system import HarnessError
 from .ledger.records import ACCESS, ALLOWED, DENIED, LOGIN, PARAMETERS, PASSWORD, TAG, VALUE, Fact, Outcome, State
 from .reader import error_code
 from .script import NotApplicable, Step
-from .site import Site, SiteNode
+from .site import Site, SiteNode, is_superseded_refusal
 from .world import World, holds_within
 
 KEY_ALIAS = "alias/customer"
@@ -141,7 +141,7 @@ class Workload:
         except ClientError as error:
             self._world.shared.log(f"{site}: {error}")
             failure = error_code(error)
-            if error.response["ResponseMetadata"]["HTTPStatusCode"] < 500:
+            if error.response["ResponseMetadata"]["HTTPStatusCode"] < 500 or is_superseded_refusal(error):
                 return failure
         except BotoCoreError as error:
             failure = type(error).__name__

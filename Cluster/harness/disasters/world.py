@@ -59,6 +59,8 @@ class World:
         self.superseded: set[str] = set()
         # The regions that a restore has taken back in time since they last settled, directly or by deliveries.
         self.rolled_back: set[str] = set()
+        # The regions that have removed a node. The others refuse a restore from before that, until overruled.
+        self.regions_with_removals: set[str] = set()
         # The items of which the operator has made a replica independent.
         self.detached: set[str] = set()
         self.moments: dict[str, Moment] = {}
@@ -75,15 +77,19 @@ class World:
 
     def add_site(self, region: str, kind: str = "", size: int = 1) -> Site:
         """A successor gets the addresses of its original's first node, unless its region has moved."""
-        first = 4 if kind == "copy" else 3 if region == self.moved_region else 0
+        first = 4 if kind in ("copy", "clone") else 3 if region == self.moved_region else 0
         chosen = slots(region)[first : first + size]
         for slot in set(chosen) - self._addresses.keys():
             self._addresses[slot] = self.shared.network.add(slot)
         name = f"{region}-{kind}-{len(self.sites)}" if kind else region
         self.sites.append(Site(name, region, {slot: self._addresses[slot] for slot in chosen}, self.shared))
         self.earlier_posts[self.sites[-1]] = len(self.receiver.posts)
-        if kind == "copy":
+        if kind in ("copy", "clone"):
             self.history.copies.add(name)
+        if kind:
+            # The set-up starts the judges of the first clusters, once the application has its grant.
+            for node in self.sites[-1].nodes:
+                node.watch_health()
         return self.sites[-1]
 
     def destroy(self, site: Site) -> None:
@@ -98,7 +104,36 @@ class World:
 
     def stop(self) -> None:
         for site in self.sites:
+            site.judge.stop()
             site.stop()
+
+    def is_green(self) -> bool:
+        return all(site.live_nodes == site.nodes and not site.findings() for site in self.production)
+
+    def require_green(self) -> None:
+        is_disrupted = self.cut_off or any(site.live_nodes != site.nodes for site in self.production)
+        if is_disrupted or self.history.recoveries or self.rolled_back:
+            raise NotApplicable("the regions have not settled")
+        if not holds_within(GRACE_SECONDS, self.is_green, every=1):
+            raise NotApplicable("a region is not green")
+
+    def require_latest_release(self, *sites: Site) -> None:
+        """Skips a fault that an earlier release is known not to survive, where it would hide this build's results."""
+        if any(not other.has_succession or other.release > site.release for other in self.production for site in sites):
+            raise NotApplicable("a region runs an earlier release")
+
+    def series_of_copies(self) -> set[str]:
+        return {series for site in self.sites if site.name in self.history.copies for series in site.series}
+
+    def update_series(self) -> None:
+        """Notices from the files' dates that a reverted or cloned cluster has begun a new backup series."""
+        for site in self.production:
+            if site.sole_writer_since is None or site.is_destroyed:
+                continue
+            for series in sorted(site.series_in_backup() - self.series_of_copies() - set(site.series)):
+                with suppress(FileNotFoundError):
+                    if any(f.stat().st_mtime > site.sole_writer_since for f in site.backup.glob(f"changes/{series}-*")):
+                        site.series.append(series)
 
     @property
     def primary(self) -> Site:

@@ -37,7 +37,7 @@ class Restore:
     moment: float | None = None
     has_lost_file: bool = False
     # Whether a practice copy has shipped to the same place.
-    has_copy_timeline: bool = False
+    has_copy_series: bool = False
     warns_of_clocks: bool = False
 
 
@@ -52,12 +52,12 @@ def check_restore(history: History, restore: Restore) -> Iterator[Violation]:
         is_of_copy = writers and writers <= history.copies and not history.has_served(restore.original, fact, value)
         details = f"the restore of {restore.original} has {value} as {fact}"
         if is_of_copy:
-            causes = {"copy-schedule"} if restore.has_copy_timeline else set()
+            causes = {"copy-schedule"} if restore.has_copy_series else set()
             yield Violation(Check.RESTORE_DIFFERS, fact.item, f"{details}, which a copy wrote", frozenset(causes))
         elif restore.expected.get(fact, value) != value:
             if restore.moment is None:
                 is_in_copy = any(history.has_served(copy, fact, value) for copy in history.copies)
-                causes = {*lost_file, *(["copy-schedule"] if restore.has_copy_timeline and is_in_copy else [])}
+                causes = {*lost_file, *(["copy-schedule"] if restore.has_copy_series and is_in_copy else [])}
             else:
                 errors = history.clock_errors_behind(restore.original, restore.moment, fact, value)
                 # Moments follow the leader's clock, and the command must say if that was wrong.

@@ -1,4 +1,4 @@
-"""Checks what verification, findings and a green status promise (regions.md R1, R10, R15, R22, R26 and R28)."""
+"""Checks what verification, findings and a green status promise (regions.md R1, R10, R15, R22, R26 and R28 to R30)."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ import re
 from collections.abc import Collection, Iterable, Iterator
 
 from .history import History
-from .records import ITEMS, LOGIN, SECRETS, VALUE, Check, State, View, Violation
+from .records import DAY_SECONDS, DENIED, ITEMS, LOGIN, SECRETS, VALUE, Check, Fact, State, View, Violation
 
 
 def check_damage(file: str, log: str, *, is_verified: bool, has_sound_copy: bool, serves: bool) -> Iterator[Violation]:
@@ -24,6 +24,40 @@ def check_fence(
         yield Violation(Check.ORIGINAL_NOT_FENCED, cluster, f"{cluster} {problem}")
     for fact, value in sorted(before.items() - after.items()):
         yield Violation(Check.VALUE_DESTROYED, fact.item, f"the superseded {cluster} no longer has {value} as {fact}")
+
+
+def check_revert_reported(cluster: str, shipped: State, served: State, cause: str) -> Iterator[Violation]:
+    """Judges a reverted cluster without a critical finding. `shipped` has the changes that its images lacked."""
+    if lost := [f"{value} as {fact}" for fact, value in shipped.items() if served[fact] != value]:
+        yield Violation(Check.REVERT_NOT_REPORTED, cluster, f"{cluster} has lost {', '.join(lost)}", frozenset([cause]))
+
+
+def check_revert_resumed(
+    history: History, cluster: str, shipped: State, named: Collection[Fact]
+) -> Iterator[Violation]:
+    """After the resume, each value and revocation of `shipped` must be back, replaced by a later call, or named."""
+    served = history.state(cluster)
+    for fact, value in shipped.items():
+        if (fact.aspect != VALUE and value != DENIED) or served[fact] == value:
+            continue
+        # The loss of a whole item includes that of its policy.
+        is_named = fact in named or (served[fact] is None and Fact(fact.item, VALUE) in named)
+        if not is_named and history.changes[fact][-1].value == value:
+            yield Violation(Check.REVERT_LOSS_UNLISTED, fact.item, f"{cluster} lacks {value} as {fact}")
+
+
+def check_clone(original: str, codes: Collection[str], *, is_delivered: bool) -> Iterator[Violation]:
+    """Takes the finding codes of a cloned cluster, and whether a write to the primary has reached every region."""
+    problems = [f"reports {code}" for code in ("cluster-reverted", "cluster-superseded") if code in codes]
+    for problem in problems + ([] if is_delivered else ["no longer replicates"]):
+        yield Violation(Check.ORIGINAL_DISPLACED, original, f"{original} {problem}", frozenset(["clone"]))
+
+
+def check_removal_advice(cluster: str, fixes: Iterable[str]) -> Iterator[Violation]:
+    """Takes the fixes of a cluster in which every node answers, while one cannot dial out."""
+    for fix in fixes:
+        if "conclave cluster remove" in fix:
+            yield Violation(Check.REMOVAL_ADVISED, cluster, f"{cluster} advises: {fix}", frozenset(["block"]))
 
 
 def check_green_regions(history: History, views: dict[str, View], detached: Collection[str]) -> Iterator[Violation]:
@@ -62,7 +96,8 @@ def _causes_of_difference(history: History, item: str, views: dict[str, View]) -
 
 def lasting_finding(history: History, code: str, details: str) -> Violation:
     """Returns the violation for a finding that remains although all faults have ended and its fix has run."""
-    return Violation(Check.FINDING_STAYS, code, details, _recent_commands(history))
+    jumps = {"jump" for errors in history.clock_errors.values() for error in errors if error.seconds >= DAY_SECONDS}
+    return Violation(Check.FINDING_STAYS, code, details, _recent_commands(history) | jumps)
 
 
 def refused_region(history: History, cluster: str, details: str) -> Violation:

@@ -58,6 +58,13 @@ class History:
     def has_served(self, cluster: str, fact: Fact, value: str | None) -> bool:
         return (fact, value) in self._served[cluster]
 
+    def has_written(self, cluster: str, fact: Fact) -> bool:
+        """Whether what the cluster serves comes from a call to itself, and not from a delivery."""
+        return all(change.cluster == cluster for change in self._current[cluster][fact])
+
+    def has_changed(self, cluster: str, item: str) -> bool:
+        return any(c.cluster == cluster for fact, changes in self.changes.items() if fact.item == item for c in changes)
+
     def last_existing(self, cluster: str, fact: Fact) -> str | None:
         """Returns what the cluster last served while the item existed."""
         return next((value for other, value in reversed(self._served[cluster]) if other == fact and value), None)

@@ -6,6 +6,8 @@ from dataclasses import dataclass, field
 from enum import Enum
 from typing import NamedTuple, Optional
 
+DAY_SECONDS = 86_400
+
 VALUE, TAG, ACCESS = "value", "tag", "access"
 ALLOWED, DENIED = "allowed", "denied"
 
@@ -100,7 +102,7 @@ class Recovery:
 
 
 class Check(Enum):
-    """A way to break the specification, with its rule in docs/develop/spec/regions.md."""
+    """A way to break the specification, with its rule in docs/develop/spec/regions.md or raft.md."""
 
     NODE_EXITED = "R22", "a node exits by itself"
     VERIFIED_NODE_DOWN = "R22", "a node passes verification, and does not restart"
@@ -129,6 +131,12 @@ class Check(Enum):
     RESTORE_OMITS_REVOCATION = "R21", "a restore does not list a revocation that it lacks"
     LATE_EFFECT = "R23", "an abandoned call takes effect after its deadline"
     NOT_NOTIFIED = "R28", "a lasting critical finding does not reach the receiver"
+    REVERT_NOT_REPORTED = "R29", "a cluster is behind its backup, and has no critical finding"
+    REVERT_LOSS_UNLISTED = "R29", "a reverted cluster resumes without a change of its backup, and no plan named it"
+    ORIGINAL_DISPLACED = "R30", "a clone displaces or silences its original"
+    HEALTHY_NODE_FAILS = "C15", "a node counts as healthy, and does not serve"
+    GREEN_NODE_DOWN = "R22", "a green cluster does not survive the restart of a node"
+    REMOVAL_ADVISED = "R26", "a fix would remove a node that answers"
     TWO_ROTATORS = "R24", "two clusters rotate one password"
 
 

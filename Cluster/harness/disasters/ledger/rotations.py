@@ -9,7 +9,7 @@ from .records import LOGIN, Check, Violation
 
 class Rotations:
     def __init__(self) -> None:
-        # What may have cost the password since it last logged in: "promote", "restore", or a wrong "undo".
+        # What may have cost the password since it last logged in: "promote", "restore", "revert", or a wrong "undo".
         self.risks: set[str] = set()
         # The practice copies whose rotations the operator has resumed, because a fix said so.
         self.resumed_copies: set[str] = set()
@@ -35,7 +35,7 @@ class Rotations:
 
     def check_login(self, cluster: str, *, is_accepted: bool, has_finding: bool) -> list[Violation]:
         """A password may be lost with a region, but the refused login must then be a finding."""
-        if is_accepted or (has_finding and self.risks & {"promote", "restore"}):
+        if is_accepted or (has_finding and self.risks & {"promote", "restore", "revert"}):
             return []
         details = f"the database refuses AWSCURRENT of {cluster}, which {'reports it' if has_finding else 'is green'}"
         return [Violation(Check.LOGIN_REFUSED, LOGIN, details, frozenset(self.risks))]
