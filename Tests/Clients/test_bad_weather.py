@@ -24,6 +24,7 @@ from support.marks import LONG
 from support.node import START_SECONDS, Node, new_name, new_value
 from support.refusals import assert_refused
 from support.waiting import wait_for
+from test_ops import is_healthy
 
 pytestmark = pytest.mark.about("kernel")
 
@@ -256,6 +257,7 @@ def test_a_leader_whose_disk_hangs_gives_way_and_comes_back(cluster, disk):
             others = [other for other in cluster.nodes if other is not node]
             for other in others:
                 other.client().create_secret(Name=new_name(), SecretString=new_value())
+            wait_for(lambda: not is_healthy(node), START_SECONDS, "503, without a health check that hangs", every=0.2)
             wait_for(lambda: "the disk hangs" in node.log_tail(200), START_SECONDS, "the node to say so")
             assert wait_for_finding(node, "disk-hangs", f"node {number}")["severity"] == "critical"
         finally:

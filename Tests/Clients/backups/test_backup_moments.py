@@ -139,7 +139,7 @@ def test_a_versions_own_date_selects_it_among_concurrent_writes(backup: Backup) 
     assert json.loads(done.stdout)["secrets"] == len(names) and "clock" not in done.stderr
 
 
-def test_a_copys_timeline_needs_a_choice_until_the_copy_is_the_successor(backup: Backup) -> None:
+def test_a_copys_series_needs_a_choice_until_the_copy_is_the_successor(backup: Backup) -> None:
     write_and_ship(backup, "db")
     backup.original.kill()
     fork_index = json.loads(seals.stdout_of(backup.try_restore("--at", "latest", "--format", "json")))["index"]

@@ -75,7 +75,7 @@ def test_restores_the_latest_state_and_an_earlier_moment(backup: Backup) -> None
 
 
 @LONG
-def test_a_restore_warns_of_the_lost_schedule_and_the_copy_gets_its_own_timeline(backup: Backup) -> None:
+def test_a_restore_warns_of_the_lost_schedule_and_the_copy_gets_its_own_series(backup: Backup) -> None:
     write_and_ship(backup, "before")
     backup.original.kill()
     assert "schedule --every 1d --keep 14" in seals.stdout_of(backup.try_restore("--at", "latest"))
@@ -126,11 +126,11 @@ def test_a_time_before_a_restore_is_served_or_names_the_command_that_works(backu
 
     restore = ("operator", "snapshot", "restore-secret", "db", "--data-dir", copy.data)
     message = conclave(*undo_arguments(copy, before_damage, "--yes")).stderr
-    assert "cannot cross timelines" in message and f"--since {new['from']}" in message
+    assert "cannot cross backup series" in message and f"--since {new['from']}" in message
     seals.stdout_of(conclave(*undo_arguments(copy, new["from"], "--yes")))
     seals.stdout_of(conclave(*restore, "--as", "then", "--at", message.split("NAME --at ")[1].split("'")[0]))
     message = refusal(conclave(*restore, "--as", "last", "--at", after_loss))
-    assert "between two timelines" in message and message.split()[-1] == old["to"]
+    assert "between two backup series" in message and message.split()[-1] == old["to"]
     seals.stdout_of(conclave(*restore, "--as", "last", "--at", old["to"]))
     seals.stdout_of(conclave(*undo_arguments(copy, before_damage, "--yes", "--versions-only")))
     assert contents(copy) == {"db": "db", "then": "db", "last": "bad"}
@@ -268,5 +268,5 @@ def test_a_node_started_from_an_old_copy_leaves_the_history_alone(backup: Backup
     shutil.rmtree(node.data)
     (tmp_path / "old-disk").rename(node.data)
     node.start()
-    wait_for(lambda: len(backup.listing()["ranges"]) == 2, 30, "a second timeline")
+    wait_for(lambda: len(backup.listing()["ranges"]) == 2, 30, "a second series")
     assert backup.restored_contents(span["to"]) == {"a": "a", "b": "b"}

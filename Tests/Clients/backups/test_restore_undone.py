@@ -319,7 +319,7 @@ def test_later_snapshot_bridges_a_gap_and_a_damaged_one_is_replaced_by_the_segme
 
 
 @LONG
-def test_later_timeline_is_named(backup: Backup) -> None:
+def test_later_series_is_named(backup: Backup) -> None:
     moment = shipped_moment(backup.node)
     listed = backup.create_user("listed")
     schedule(backup.node, "--disable")
@@ -328,7 +328,7 @@ def test_later_timeline_is_named(backup: Backup) -> None:
     backup.create_user("last")
 
     undone = backup.undone(moment)
-    assert changes(undone, "rights") == {listed} and "another timeline" in undone["incomplete_reason"]
+    assert changes(undone, "rights") == {listed} and "another backup series" in undone["incomplete_reason"]
 
 
 @LONG

@@ -155,6 +155,20 @@ def test_many_names_get_one_refusal_whose_request_is_enough(node, provider, file
     assert done.returncode == ("diff" in words) and DENIED not in done.stdout + done.stderr
 
 
+@LONG
+def test_a_template_gets_one_request_and_part_of_a_folder_gets_a_warning(node, provider, tmp_path):
+    scene = OnRequest(node, provider)
+    (tmp_path / "template").write_text("".join(f"{{{{secret:{name}}}}}\n" for name in (scene.api, scene.db)))
+    expected = [f"access request '{scene.folder}/*' --reason TEXT"]
+    assert REQUEST.findall(refusal(scene.person.run("render", str(tmp_path / "template")))) == expected
+    refused = scene.person.run("run", "--secret", scene.api, "--secret", scene.db, "--", "true")
+    assert refused.returncode == 125 and REQUEST.findall(refused.stderr) == expected
+    scene.approved(scene.api)
+    for line in "run --prefix {}/ -- true", "secret export {}/":
+        done = scene.person.run(*line.format(scene.folder).split())
+        assert done.returncode == 0 and REQUEST.findall(done.stderr) == expected, done.stderr
+
+
 def test_import_advises_no_request_that_allows_only_reading(node, provider, files):
     scene = OnRequest(node, provider)
     output = scene.person.run("import", "env", "values.env", "--prefix", f"{scene.folder}/").stdout

@@ -10,6 +10,7 @@ from __future__ import annotations
 
 import json
 import os
+from contextlib import contextmanager
 from fnmatch import fnmatchcase
 from itertools import product
 
@@ -31,9 +32,9 @@ SEEDS = range(int(os.environ.get("CONCLAVE_ACCESS_SEEDS", 6 if IS_LONG else 2)))
 SHARED_ROLE = f"{IAM}role/{ROLE}"
 
 
-@pytest.fixture(scope="module")
-def regions(tmp_path_factory, provider):
-    made = Regions(tmp_path_factory.mktemp("regions"), options=("--audit", "true"))
+@contextmanager
+def standby_pair(directory, provider):
+    made = Regions(directory, options=("--audit", "true"))
     try:
         share_accounts(made)
         made.region_command(made.home, "standby", "add", AWAY)
@@ -44,6 +45,12 @@ def regions(tmp_path_factory, provider):
         for node in made.nodes:
             node.kill()
         made.end()
+
+
+@pytest.fixture(scope="module")
+def regions(tmp_path_factory, provider):
+    with standby_pair(tmp_path_factory.mktemp("regions"), provider) as made:
+        yield made
 
 
 @pytest.fixture(scope="module", params=SEEDS, ids="seed{}".format)
@@ -87,6 +94,41 @@ def test_explain_agrees(world, results):
         answers = [world.explain(read.region, query) for query in queries]
         is_allowed = all(answer["decision"] == "allowed" for answer in answers)
         assert is_allowed == (outcome in ("ok", "omitted")), f"{read}: {outcome}, but {answers[-1]['reason']}"
+
+
+def check_failover_read(world, read, local_outcome):
+    """Repeats a read with drawn regions. Returns whether it succeeded, and the decisions that explain it."""
+    address = world.draw_failover_address(read)
+    outcome = world.read(read, address).outcome
+    assert (outcome == "RegionNotServedException") == (read.way == "Decrypt"), (read, address, outcome)
+    assert outcome != "ok" or local_outcome == "ok", (read, address)
+    queries = world.queries(read, address)[: 1 if outcome == "omitted" else None]
+    decisions = {world.explain(read.region, query)["decision"] for query in queries}
+    assert (decisions == {"allowed"}) == (outcome in ("ok", "omitted")), (read, address, outcome, decisions)
+    return outcome == "ok", decisions
+
+
+def test_a_failover_call_gives_nobody_more(world, results):
+    allowed = [read for read, result in results.items() if check_failover_read(world, read, result.outcome)[0]]
+    assert allowed and {read._replace(region=HOME) for read in allowed} <= successes(results)
+
+
+@pytest.mark.parametrize("seed", SEEDS)
+def test_after_a_promotion_a_failover_call_needs_local_rights_and_no_deny(tmp_path, provider, seed):
+    with standby_pair(tmp_path, provider) as pair:
+        world = RandomAccess(pair, provider, seed)
+        reads = [read for read in world.read_all() if read.region == AWAY]
+        before = {read: world.explain(HOME, world.queries(read._replace(region=HOME))[0]) for read in reads}
+        pair.home.kill()
+        pair.region_command(pair.away, "promote", "--from", HOME, "--accept-data-loss")
+        for read in reads:
+            local_outcome = world.read(read).outcome
+            is_allowed, decisions = check_failover_read(world, read, local_outcome)
+            # The policy of the primary's key stays behind with that key.
+            if before[read]["decision"] == "explicit_deny" and "key's policy" not in before[read]["reason"]:
+                assert not is_allowed, (read, before[read]["reason"])
+            if local_outcome == "ok" and not is_allowed and read.way not in ("Decrypt", "GetParametersByPath"):
+                assert "explicit_deny" in decisions, read
 
 
 def test_past_refusals_are_still_refused(world, results):

@@ -1,16 +1,21 @@
 """A node that makes no progress is unhealthy: its state store hangs, its disk is slow, or its log conflicts with the
-leader's.
+leader's. So is one whose API certificate is not valid.
 """
 
 from __future__ import annotations
 
 import json
 import shutil
+import signal
+from datetime import datetime, timedelta, timezone
 
 import pytest
+from cryptography import x509
+from cryptography.hazmat.primitives import hashes, serialization
 
 from harness.syncs import failing_syncs
 from support import findings
+from support.certificates import Authority
 from support.cluster import Cluster
 from support.findings import WATCHED, wait_for_finding, wait_for_no_finding
 from support.marks import LONG
@@ -157,3 +162,28 @@ def test_cluster_can_be_recovered_from_the_conflicting_node(cluster):
     done = conclave("cluster", "recover", "--accept-data-loss", "--data-dir", first.data)
     assert done.returncode == 0, done.stderr
     assert first.start(same_port=True).client().get_secret_value(SecretId=name)["SecretString"] == "confirmed"
+
+
+@pytest.mark.parametrize("first_day", [-2, pytest.param(1, marks=LONG)], ids=["expired", "not yet valid"])
+def test_node_with_an_invalid_api_certificate_is_unhealthy_but_counts(make_node, tmp_path, first_day):
+    authority = Authority(tmp_path)
+    path, key = authority.issue()
+    valid = x509.load_pem_x509_certificate(path.read_bytes())
+    begin = datetime.now(timezone.utc) + timedelta(days=first_day)
+    builder = (
+        x509.CertificateBuilder(valid.issuer, valid.subject, valid.public_key(), 2, extensions=list(valid.extensions))
+        .not_valid_before(begin)
+        .not_valid_after(begin + timedelta(days=1))
+    )
+    signer = serialization.load_pem_private_key((tmp_path / "authority.key").read_bytes(), None)
+    path.write_bytes(builder.sign(signer, hashes.SHA256()).public_bytes(serialization.Encoding.PEM))
+    node = make_node().start(
+        wait=False, options=[*WATCHED, "--tls-certificate-file", str(path), "--tls-key-file", str(key)]
+    )
+    node.wait_for_start((node.data / "address").exists)
+    wait_for(lambda: conclave("cluster", "status", "--data-dir", node.data).returncode == 0, 30, "a healthy cluster")
+    assert not is_healthy(node)
+
+    authority.issue()
+    node.process.send_signal(signal.SIGHUP)
+    wait_for(lambda: is_healthy(node), 30, "200")

@@ -14,7 +14,7 @@ import pytest
 from harness.network import free_ports
 from support.audit import AUDITED, records
 from support.certificates import Authority
-from support.debian import unpack_packages
+from support.debian import haproxy_command
 from support.findings import findings_with_code, wait_for_finding
 from support.marks import LONG
 from support.metrics import metrics
@@ -117,7 +117,6 @@ def test_only_the_listeners_read_a_sockets_address():
 @pytest.mark.parametrize("sending", ["send-proxy", "send-proxy-v2", "send-proxy-v2 proxy-v2-options crc32c,ssl"])
 @pytest.mark.parametrize("example", [0, 1], ids=["passes through", "own certificate"])
 def test_haproxy_of_the_manual_keeps_each_callers_address(proxied, tmp_path, example, sending):
-    root = unpack_packages("haproxy", "liblua5.3-0", "libopentracing-c-wrapper0", "libopentracing1")
     authority = Authority(tmp_path)
     (tmp_path / "both.pem").write_text("".join(file.read_text() for file in authority.issue()))
     port = free_ports(1)[0]
@@ -133,10 +132,9 @@ def test_haproxy_of_the_manual_keeps_each_callers_address(proxied, tmp_path, exa
         text = re.sub(pattern, local, text)
     (tmp_path / "haproxy.cfg").write_text(text + "    option log-health-checks\n")
     context = ssl.create_default_context(cafile=authority.file if example else proxied.ca_file)
-    libraries = {"LD_LIBRARY_PATH": ":".join(map(str, root.glob("usr/lib/*-linux-gnu")))}
-    command = [root / "usr/sbin/haproxy", "-db", "-n", "100", "-f", "haproxy.cfg"]
+    command = [*haproxy_command(), "-f", "haproxy.cfg"]
     log = tmp_path / "haproxy.log"
-    with log.open("w") as output, subprocess.Popen(command, cwd=tmp_path, env=libraries, stderr=output) as haproxy:
+    with log.open("w") as output, subprocess.Popen(command, cwd=tmp_path, stderr=output) as haproxy:
         try:
             wait_for(lambda: "Health check" in log.read_text() or haproxy.poll(), 60, "a health check")
             assert "succeeded" in log.read_text()

@@ -256,6 +256,18 @@ def test_plain_manifests_match_the_chart() -> None:
     }
 
 
+def test_nodes_that_fail_their_health_check_keep_running_and_stay_reachable() -> None:
+    resources = render_preset("all")
+    node = pod(find_resource(resources, "StatefulSet"))["containers"][0]
+    assert [name for name in node if name.endswith("Probe") and node[name]["httpGet"]["path"] == "/health"] == [
+        "readinessProbe"
+    ]
+    service = find_resource(resources, "Service", "conclave-nodes")["spec"]
+    assert service["publishNotReadyAddresses"] and {port["name"] for port in service["ports"]} >= {"api", "nodes"}
+    runner = variables(pod(find_resource(resources, "Deployment"))["containers"][0])
+    assert runner["CONCLAVE_ENDPOINTS"] == runner["AWS_ENDPOINT_URL"] + ",https://conclave-nodes.conclave.svc:8443"
+
+
 def test_chart_version_matches_the_executable() -> None:
     version = subprocess.run([executable(), "--version"], capture_output=True, text=True, check=True).stdout.strip()
     chart = yaml.safe_load((CHART / "Chart.yaml").read_text())

@@ -68,6 +68,13 @@ def test_aws_variables_that_name_the_cluster_are_hidden(node, shell):
     assert (variables["AWS_ACCESS_KEY_ID"], variables["AWS_REGION"]) == ("AKIASTORED", "eu-west-1")
 
 
+def test_a_copy_of_the_key_and_another_profile_of_the_cluster_are_hidden(node, shell, tmp_path):
+    with (tmp_path / "config").open("a") as config:
+        config.write(f"[profile admin]\nendpoint_url = {node.endpoint}\n")
+    assert "AWS_PROFILE" not in inherited(shell, "AWS_PROFILE=admin conclave run")
+    assert "AWS_SECRET_ACCESS_KEY" not in inherited(shell, f"AWS_ACCESS_KEY_ID={node.access_key_id} conclave run")
+
+
 def test_a_stored_key_is_not_mixed_with_the_session_token_of_another(shell, folder):
     for option in ("--override", f"--env AWS_ACCESS_KEY_ID={folder}AWS_ACCESS_KEY_ID"):
         variables = inherited(shell, f"conclave run {option}")

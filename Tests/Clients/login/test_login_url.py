@@ -120,6 +120,14 @@ def login_on_terminal(laptop: Laptop, typed: str) -> str:
         os.close(terminal)
 
 
+@pytest.mark.parametrize("name", ["default", "real"])
+def test_a_profile_with_only_a_region_is_left_to_aws(server: Node, laptop: Laptop, name: str) -> None:
+    laptop.config.parent.mkdir()
+    laptop.config.write_text(AWS_CONFIG)
+    assert "may be for AWS" in laptop.run("login", *login_line(server), "--remote", "--profile", name).stderr
+    assert laptop.config.read_text() == AWS_CONFIG
+
+
 def test_a_second_developer_needs_only_login_and_run(
     server: Node, laptop: Laptop, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -91,7 +91,7 @@ def test_secret_that_an_old_primary_deleted_returns_only_with_the_rejoin(scenari
     home, away = (node.start() for node in scenario("promotion"))
     (plan,) = admin_json(home, "region", "rejoin", away.region, "--dry-run")
     assert [row["effects"] for row in plan["differences"] if row["type"] == "secret"] == [["deletion-reverted"]]
-    assert secret_value(home, "db") is None
+    assert secret_value(home, "db", is_stale=True) is None
     admin_output(home, "region", "rejoin", away.region, "--accept-data-loss")
     wait_for_value(home, "db", "first")
 

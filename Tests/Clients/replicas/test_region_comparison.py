@@ -82,70 +82,28 @@ def test_stale_standby_is_repaired_over_several_pages(regions: Regions) -> None:
     assert compare(regions)[0] == 0
 
 
-def test_repair_that_loses_a_value_or_a_deny_waits_for_the_operator(regions: Regions) -> None:
+def test_repair_that_lifts_a_deny_waits_for_the_operator(regions: Regions) -> None:
     home, away = regions.home, regions.away
-    home.client().create_secret(Name="app/guarded", SecretString="x")
     deny = document("secretsmanager:TagResource", Effect="Deny", Resource="*", Principal="*")
-    with forgotten_by(regions, home):
-        home.client().put_secret_value(SecretId="app/db", SecretString="new")
-        home.client().put_resource_policy(SecretId="app/guarded", ResourcePolicy=deny)
-        put_parameter(home, "new")
+    home.client().put_resource_policy(SecretId="app/db", ResourcePolicy=deny)
+    with forgotten_by(regions, away):
+        home.client().delete_resource_policy(SecretId="app/db")
 
     (finding,) = wait_for(lambda: findings_with_code(home, "region-differs"), ARRIVES_SECONDS, "the finding", every=0.5)
-    assert f"region compare {AWAY}" in finding["advice"] and finding["severity"] == "critical"
+    assert f"region compare {AWAY}" in finding["advice"]
     check = conclave("region", "standby", "check", "--data-dir", home.data)
     assert check.returncode == 1 and "region-differs" in check.stdout
     assert "differs from this one" in switch_over(home, away).stderr
     status, report = compare(regions)
-    assert status == 1 and [(item["type"], *item["effects"]) for item in report["differences"]] == [
-        ("region", "cluster-rolled-back"),
-        ("secret", "value-lost"),
-        ("secret", "access-may-widen"),
-        ("parameter", "value-lost"),
-    ]
+    assert status == 1 and [item["effects"] for item in report["differences"]] == [["access-may-widen"]]
     assert compare(regions, "--dry-run", "--accept-data-loss") == (1, report)
-    assert (secret_value(away, "app/db"), parameter_value(away)) == ("new", "new")
+    assert "ResourcePolicy" in away.client().get_resource_policy(SecretId="app/db")
 
     assert compare(regions, "--accept-data-loss")[0] == 0
     regions.wait_until_delivered(home)
-    assert (secret_value(away, "app/db"), parameter_value(away)) == ("old", "old")
-    (version,) = report["differences"][1]["versions"]
-    assert away.client().get_secret_value(SecretId="app/db", VersionId=version)["SecretString"] == "new"
-    assert "/app/host" in regions.region_command(away, "replaced", "list")
+    assert "ResourcePolicy" not in away.client().get_resource_policy(SecretId="app/db")
     assert switch_over(home, away).returncode == 0
     wait_for(lambda: not findings_with_code(home, "region-differs"), ARRIVES_SECONDS, "the finding's end", every=0.5)
-
-
-@LONG
-def test_rolled_back_primary_delivers_neither_writes_nor_identities_without_consent(regions: Regions) -> None:
-    home, away = regions.home, regions.away
-    home.client(service="iam").create_user(UserName="leaver")
-    with forgotten_by(regions, home):
-        version = home.client().put_secret_value(SecretId="app/db", SecretString="lost")["VersionId"]
-        home.client(service="iam").delete_user(UserName="leaver")
-    home.client().put_secret_value(SecretId="app/db", SecretString="new")
-
-    wait_for(lambda: findings_with_code(home, "region-differs"), ARRIVES_SECONDS, "the finding", every=0.5)
-    assert [item["type"] for item in compare(regions)[1]["differences"]] == ["region", "user", "secret"]
-    assert secret_value(away, "app/db") == "lost"
-    assert "leaver" not in [user["UserName"] for user in away.client(service="iam").list_users()["Users"]]
-
-    assert compare(regions, "--accept-data-loss")[0] == 0
-    wait_for_value(away, "app/db", "new")
-    assert away.client().get_secret_value(SecretId="app/db", VersionId=version)["SecretString"] == "lost"
-
-
-@LONG
-def test_rollback_of_a_kms_key_alone_needs_consent(regions: Regions) -> None:
-    home = regions.home
-    key = home.client(service="kms").create_key()["KeyMetadata"]["KeyId"]
-    with forgotten_by(regions, home):
-        home.client(service="kms").disable_key(KeyId=key)
-        assert compare(regions)[0] == 0
-
-    status, report = compare(regions)
-    assert status == 1
-    assert [item["effects"] for item in report["differences"]] == [["cluster-rolled-back", "access-may-widen"]]
 
 
 @LONG

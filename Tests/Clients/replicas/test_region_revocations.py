@@ -15,7 +15,7 @@ from support.marks import LONG
 from support.node import ACCESS_KEY_ID, ACCOUNT, Node, new_name
 from support.operator import conclave
 from support.regions import ARRIVES_SECONDS, AWAY, HOME, THIRD, Regions
-from support.standby import secret_value, share_accounts, standby, wait_for_value  # noqa: F401
+from support.standby import secret_value, share_accounts, stale_client, standby, wait_for_value  # noqa: F401
 from support.waiting import wait_for
 
 pytestmark = [pytest.mark.about("replicas"), LONG]
@@ -171,8 +171,9 @@ def test_rejoin_names_policies_and_deletions_before_it_reverts_them(regions: Reg
     regions.wait_until_delivered(away)
 
     def has_returned() -> list[bool]:
-        found = [secret_value(home, "ruled-deleted"), secret_value(home, "requested")]
-        return [bool(item) for item in (*found, ssm.get_parameters(Names=["ruled-parameter"])["Parameters"])]
+        found = [secret_value(home, name, is_stale=True) for name in ("ruled-deleted", "requested")]
+        parameters = stale_client(home, "ssm").get_parameters(Names=["ruled-parameter"])["Parameters"]
+        return [bool(item) for item in (*found, parameters)]
 
     assert not any(has_returned())
     plan = regions.region_json(home, "rejoin", AWAY)

@@ -462,3 +462,27 @@ def test_two_total_losses_take_three_commands_each(regions: Regions, tmp_path: P
                 assert database.accepts(Login(json.loads(secret_value(home, "db"))))
             rotate()
             wait_for(is_shipped, 60, "the backup", every=0.5)
+
+
+@LONG
+def test_disabled_kms_key_is_no_change(regions: Regions) -> None:
+    home = regions.home
+    for node in (regions.away, home):
+        kms = node.client(service="kms")
+        key = kms.create_key()["KeyMetadata"]["KeyId"]
+        kms.create_alias(AliasName="alias/app", TargetKeyId=key)
+    home.client().create_secret(Name="db", SecretString="1", KmsKeyId="alias/app")
+    home.client(service="ssm").put_parameter(Name="db", Value="1", Type="SecureString", KeyId="alias/app")
+    wait_for_values(regions.away, "db", "1")
+    kms.disable_key(KeyId=key)
+    snapshot = regions.directory / "snapshot"
+    command_output(home, "operator", "snapshot", "save", snapshot)
+    # These deliveries move the replicas' positions past the snapshot, as a retry does.
+    home.client().tag_resource(SecretId="db", Tags=TAGS)
+    wait_for(lambda: regions.away.client().describe_secret(SecretId="db").get("Tags"), 60, "the tag")
+    home.client().untag_resource(SecretId="db", TagKeys=["team"])
+    wait_for(lambda: not regions.away.client().describe_secret(SecretId="db").get("Tags"), 60, "the tag's removal")
+    regions.restore(home, snapshot)
+
+    result = resume(home, "--yes")
+    assert result["done"] and result["regions"][0]["taken"] == result["regions"][0]["lost"] == []

@@ -14,7 +14,7 @@ from support.marks import LONG
 from support.node import Node
 from support.operator import conclave
 from support.regions import ARRIVES_SECONDS, AWAY, HOME, Regions
-from support.standby import secret_value, standby  # noqa: F401
+from support.standby import secret_value, stale_client, standby  # noqa: F401
 from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("replicas")
@@ -38,8 +38,8 @@ def delete(node: Node, name: str) -> None:
 
 
 def values(node: Node, name: str) -> tuple[str | None, str | None]:
-    found = node.client(service="ssm").get_parameters(Names=[name], WithDecryption=True)["Parameters"]
-    return secret_value(node, name), found[0]["Value"] if found else None
+    found = stale_client(node, "ssm").get_parameters(Names=[name], WithDecryption=True)["Parameters"]
+    return secret_value(node, name, is_stale=True), found[0]["Value"] if found else None
 
 
 def wait_for_values(node: Node, name: str, value: str | None) -> None:
@@ -299,7 +299,7 @@ def test_advice_follows_the_steps_of_a_failover(regions: Regions) -> None:
         assert resume in regions.region_command(home, "rejoin", AWAY, "--accept-data-loss")
     assert resume in wait_for_findings(away, "region-not-rejoined", 1)[0]["text"]
     regions.region_command(home, "resume", AWAY)
-    wait_for(lambda: secret_value(home, "db") == "2", ARRIVES_SECONDS, "the former primary to follow")
+    wait_for(lambda: secret_value(home, "db", is_stale=True) == "2", ARRIVES_SECONDS, "the former primary to follow")
 
 
 @LONG

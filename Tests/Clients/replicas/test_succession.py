@@ -190,7 +190,7 @@ def test_returning_original_is_fenced_and_can_take_over_again(scene: Scene, dial
         with pytest.raises(ClientError, match="superseded"):
             write()
     assert metrics(original)["conclave_rotations_paused"] == 1
-    assert secret_value(original, "late") == "only here"
+    assert secret_value(original, "late", is_stale=True) == "only here"
     command_output(successor, "operator", "snapshot", "restore-secret", "late", "--from", scene.save(original))
     assert secret_value(successor, "late") == "only here"
     # The original's nodes may be stolen, so they get no comparison.

@@ -7,6 +7,7 @@ import json
 import random
 import subprocess
 import threading
+from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from datetime import datetime, timedelta, timezone
@@ -33,6 +34,20 @@ from support.switch_over import (
 from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("replicas")
+
+
+def false_while_taken_over(condition: Callable[[], bool]) -> Callable[[], bool]:
+    """A former primary answers 503 for the standby's items until its rejoin has brought them."""
+
+    def check() -> bool:
+        try:
+            return condition()
+        except ClientError as error:
+            if "has taken over" not in str(error):
+                raise
+            return False
+
+    return check
 
 
 def test_a_switch_over_moves_the_primaries_and_the_home(standby: Regions) -> None:  # noqa: F811
@@ -125,6 +140,7 @@ def test_promote_frees_the_survivor(standby: Regions, survivor_is_source: bool) 
 
     standby.start(lost)
 
+    @false_while_taken_over
     def follows() -> bool:
         conclave("region", "rejoin", survivor.region, "--accept-data-loss", "--data-dir", lost.data)
         return all(secret_value(lost, name) == "1" for name in names)
@@ -180,7 +196,7 @@ def test_a_third_region_follows(tmp_path: Path) -> None:
 
 @LONG
 @pytest.mark.parametrize("progress_line", [None, "No new rotation", "Writes are stopped", "Handing over"])
-def test_a_restored_source_is_superseded(standby: Regions, tmp_path: Path, progress_line: str | None) -> None:  # noqa: F811
+def test_a_restored_source_is_taken_over(standby: Regions, tmp_path: Path, progress_line: str | None) -> None:  # noqa: F811
     home = standby.home
     away = standby.away
     home.client(service="ssm").put_parameter(Name="/prod/flag", Value="0", Type="String")
@@ -210,6 +226,7 @@ def test_a_restored_source_is_superseded(standby: Regions, tmp_path: Path, progr
         values["/prod/flag"] = home.client(service="ssm").get_parameter(Name="/prod/flag")["Parameter"]["Value"]
         return {name: value for name, value in values.items() if value != "1"}
 
+    @false_while_taken_over
     def follows() -> bool:
         conclave("region", "rejoin", AWAY, "--accept-data-loss", "--data-dir", home.data)
         return not stale_values()
@@ -224,7 +241,7 @@ def test_a_restored_source_is_superseded(standby: Regions, tmp_path: Path, progr
 
 
 @LONG
-def test_a_source_restored_to_before_the_backfill_is_superseded(standby: Regions, tmp_path: Path) -> None:  # noqa: F811
+def test_a_source_restored_to_before_the_backfill_is_taken_over(standby: Regions, tmp_path: Path) -> None:  # noqa: F811
     home = standby.home
     away = standby.away
     home.client(service="ssm").put_parameter(Name="/prod/flag", Value="0", Type="String")
@@ -239,6 +256,7 @@ def test_a_source_restored_to_before_the_backfill_is_superseded(standby: Regions
     standby.heal()
     standby.region_command(home, "resume", AWAY)
 
+    @false_while_taken_over
     def follows() -> bool:
         conclave("region", "rejoin", AWAY, "--accept-data-loss", "--data-dir", home.data)
         return bool(home.client(service="ssm").get_parameter(Name="/prod/flag")["Parameter"]["Value"] == "1")
@@ -273,6 +291,7 @@ def test_a_removed_rule_stays_removed(standby: Regions, is_promoted: bool) -> No
 
         wait_for(lambda: listed() == list(prefixes), ARRIVES_SECONDS, f"the rules of {primary} to be {prefixes}")
 
+    @false_while_taken_over
     def has_rejoined() -> bool:
         conclave("region", "rejoin", AWAY, "--accept-data-loss", "--data-dir", home.data)
         return secret_value(home, "prod/db") == "1"

@@ -4,10 +4,12 @@ from __future__ import annotations
 
 import json
 import re
+from contextlib import ExitStack
 from pathlib import Path
 
 import pytest
 
+from support.failover import FailoverSite
 from support.functions import zip_archive
 from support.grants import GrantedUser, new_folder
 from support.node import new_value
@@ -15,6 +17,7 @@ from support.parameters import all_pages, get, new_path, put, tags
 from support.programs import conda
 from support.regions import ARRIVES_SECONDS, AWAY
 from support.standby import standby  # noqa: F401
+from support.standby_access import create_key
 from support.terraform_cli import terraform_for
 from support.waiting import wait_for
 
@@ -55,6 +58,38 @@ def test_a_standby_rule_causes_no_drift_and_does_not_block_destroy(standby, open
     tofu("destroy", "-auto-approve")
     wait_for(lambda: replica_counts() == (0, 0), ARRIVES_SECONDS, "the deletions")
     assert len(standby.region_json(standby.away, "replaced", "list")["secrets"]) == 1
+
+
+@pytest.mark.about("replicas")
+def test_plan_after_a_failover_replaces_nothing(opentofu, tmp_path):
+    with ExitStack() as stack:
+        site = FailoverSite(tmp_path, stack)
+        for node in site.regions.nodes:
+            create_key(node, "alias/prod")
+        tofu = terraform_for(site.primary, "failover.tf", tmp_path, opentofu, **site.connection_variables)
+        (tmp_path / "work" / "code.zip").write_bytes(zip_archive({"rotate.py": "def handler(event, context): pass\n"}))
+        tofu("init")
+        tofu("apply", "-auto-approve", value="first")
+        site.regions.wait_until_delivered(site.primary)
+        site.primary.kill()
+        site.move_name(site.standby)
+        resources = ("aws_iam_role_policy.read", "aws_secretsmanager_secret_version.db", "aws_ssm_parameter.host")
+        replicated = [f"-target={resource}" for resource in resources]
+        tofu("plan", "-detailed-exitcode", *replicated, value="first")
+        site.promote()
+        # A new value replaces the secret's version, and changes the parameter.
+        assert "1 added, 1 changed, 1 destroyed" in tofu("apply", "-auto-approve", *replicated, value="second")
+        assert site.standby.client().get_secret_value(SecretId="prod/db")["SecretString"] == "second"
+        assert get(site.standby.client(service="ssm"), "/prod/host")["Value"] == "second"
+
+        errors = tofu("plan", status=1, value="second")
+        assert sorted(re.findall(r"^  with (\S+),", errors, re.M)) == [
+            "aws_kms_key.regional",
+            "aws_lambda_function.regional",
+            "aws_secretsmanager_secret.outside",
+            "aws_ssm_parameter.outside",
+        ]
+        assert errors.count("RegionNotServedException") == 4, errors
 
 
 @pytest.mark.about("parameterstore")

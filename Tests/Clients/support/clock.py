@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+import shlex
 from datetime import datetime, timedelta, timezone
 from email.utils import parsedate_to_datetime
+from pathlib import Path
 
-from harness.clock import Clock
+from harness.clock import LIBRARY, Clock
 from harness.system import write_whole
-from support.node import START_SECONDS, Node
+from support.node import START_SECONDS, Node, executable
 from support.waiting import wait_for
 
 DAY = 86_400
@@ -31,3 +33,46 @@ def jump_clock(node: Node, days: int) -> None:
         return abs(shown - datetime.now(timezone.utc) - timedelta(days=days)) < timedelta(hours=1)
 
     wait_for(has_jumped, START_SECONDS, "the node's clock to jump", every=0.1)
+
+
+def jump_all_clocks(nodes: list[Node], days: int) -> None:
+    """Moves the clocks together, as a time server does, and signs later requests with the new time."""
+    for node in nodes:
+        write_whole(node.directory / "clock", f"{days * DAY:+d}\n")
+        node.skew = timedelta(days=days)
+    wait_until_served(nodes)
+
+
+def restart_on_day(nodes: list[Node], days: float) -> None:
+    """Stops all nodes, and starts them with clocks that `jump_all_clocks` can move."""
+    for node in nodes:
+        node.kill()
+    for node in nodes:
+        clock = Clock(node.directory / "clock")
+        clock.jump(int(days * DAY))
+        node.start(
+            same_port=True, environment=clock.environment(), skew=timedelta(days=days), through=["env"], wait=False
+        )
+    wait_until_served(nodes)
+
+
+def wait_until_served(nodes: list[Node]) -> None:
+    """Waits until each node answers a linearizable read on a new connection."""
+
+    def serves(node: Node) -> bool:
+        try:
+            with node.connect() as connection:
+                return connection.exchange(node.sign("ListSecrets", {}).render()).status == 200
+        except OSError:
+            return False
+
+    wait_for(lambda: all(map(serves, nodes)), START_SECONDS, "every node to serve", every=0.1)
+
+
+def shifted_executable(directory: Path, days: float) -> str:
+    """Returns a program that runs `conclave` with its clock `days` ahead."""
+    script = directory / f"conclave-day-{days}"
+    variables = f"LD_PRELOAD={LIBRARY} FAKETIME={int(days * DAY):+d} DONT_FAKE_MONOTONIC=1"
+    script.write_text(f'#!/bin/sh\nexec env {variables} env {shlex.quote(executable())} "$@"\n')
+    script.chmod(0o700)
+    return str(script)

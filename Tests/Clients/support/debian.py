@@ -10,9 +10,7 @@ import shutil
 import subprocess
 from pathlib import Path
 
-import pytest
-
-from support.programs import programs_folder
+from support.programs import programs_folder, skip
 
 
 def release_options(release: str, architecture: str | None = None) -> list[str]:
@@ -20,7 +18,7 @@ def release_options(release: str, architecture: str | None = None) -> list[str]:
     folder = programs_folder() / (f"apt-{release}-{architecture}" if architecture else f"apt-{release}")
     (folder / "lists/partial").mkdir(parents=True, exist_ok=True)
     query = ["apt-get", "indextargets", "--format", "$(REPO_URI)", "Label: Debian"]
-    mirrors = subprocess.check_output(query, text=True).split() or pytest.skip("apt knows no mirror of Debian")
+    mirrors = subprocess.check_output(query, text=True).split() or skip("apt knows no mirror of Debian")
     keyring = "/usr/share/keyrings/debian-archive-keyring.gpg"
     (folder / "sources.list").write_text(f"deb [signed-by={keyring}] {mirrors[0]} {release} main\n")
     paths = {"Etc::SourceList": "sources.list", "Etc::SourceParts": "none", "State::Lists": "lists", "Cache": "."}
@@ -42,7 +40,7 @@ def unpack_packages(*packages: str, release: str | None = None) -> Path:
         fcntl.flock(lock, fcntl.LOCK_EX)
         if not (root / ".unpacked").exists():
             if not shutil.which("apt-get"):
-                pytest.skip(f"no apt-get here, which would download {', '.join(packages)}")
+                skip(f"no apt-get here, which would download {', '.join(packages)}")
             root.mkdir(exist_ok=True)
             options = release_options(release) if release else []
             if (
@@ -51,7 +49,7 @@ def unpack_packages(*packages: str, release: str | None = None) -> Path:
                 ).returncode
                 != 0
             ):
-                pytest.skip(
+                skip(
                     f"apt-get could not download {', '.join(packages)}: check the "
                     "network, and run apt-get update as root"
                 )
@@ -68,3 +66,10 @@ def find_promtool() -> str:
         or shutil.which("promtool")
         or str(unpack_packages("prometheus") / "usr/bin/promtool")
     )
+
+
+def haproxy_command() -> list[str]:
+    """Returns the start of a command that runs HAProxy in the foreground."""
+    root = unpack_packages("haproxy", "liblua5.3-0", "libopentracing-c-wrapper0", "libopentracing1")
+    libraries = ":".join(map(str, root.glob("usr/lib/*-linux-gnu")))
+    return ["env", f"LD_LIBRARY_PATH={libraries}", str(root / "usr/sbin/haproxy"), "-db", "-n", "100"]

@@ -80,7 +80,7 @@ def wait_for_finding(
                 _is_open_in_log(witness, code, None if confidential else subject) and finding_metric(witness, code)
                 for witness in seen_by or [node]
             )
-        except URLError:
+        except (URLError, FileNotFoundError):
             # A node that has just restarted logs its findings before it serves its metrics.
             return False
 

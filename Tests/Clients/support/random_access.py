@@ -20,7 +20,7 @@ from support.regions import ARRIVES_SECONDS, AWAY, HOME, Regions
 from support.sign_in import ScriptedProvider
 from support.sign_in_roles import administer
 from support.signing import Signer
-from support.standby import wait_for_value
+from support.standby import signing_for, wait_for_value
 from support.standby_access import wait_for_decryption, wait_for_read
 from support.waiting import wait_for
 
@@ -35,6 +35,7 @@ REFUSALS = {
     "DisabledException",
     "InvalidKeyId",
     "KMSInvalidStateException",
+    "RegionNotServedException",
 }
 COLOURS = ("red", "blue")
 # Needed by every caller, and opens no value by itself.
@@ -69,6 +70,9 @@ class Item(NamedTuple):
     def ways(self) -> tuple[str, ...]:
         return SECRET_WAYS if self.is_secret else PARAMETER_WAYS + (("Decrypt",) if self.alias else ())
 
+    def id(self, arn_region: str | None) -> str:
+        return self.arn(arn_region).removesuffix("-??????") if arn_region else self.name
+
     def arn(self, region: str) -> str:
         if self.is_secret:
             return f"arn:aws:secretsmanager:{region}:{ACCOUNT}:secret:{self.name}-??????"
@@ -80,6 +84,14 @@ class Read(NamedTuple):
     region: str
     item: Item
     way: str
+
+
+class Address(NamedTuple):
+    """The regions that a call names, whichever region answers it."""
+
+    signed_region: str
+    # None for a call by name.
+    arn_region: str | None = None
 
 
 class Result(NamedTuple):
@@ -342,28 +354,36 @@ class RandomAccess:
     def read_all(self) -> dict[Read, Result]:
         triples = product(self.callers, self.nodes, self.items)
         reads = [Read(caller, region, item, way) for caller, region, item in triples for way in item.ways]
-        return {read: self._read(read) for read in reads}
+        return {read: self.read(read) for read in reads}
 
-    def _request(self, read: Read) -> tuple[str, dict]:
+    def draw_failover_address(self, read: Read) -> Address:
+        takes_arn = read.way not in ("Decrypt", "reference", "GetParametersByPath")
+        pairs = product(self.nodes, [None, *self.nodes] if takes_arn else [None])
+        return self.rng.choice([Address(*pair) for pair in pairs if set(pair) - {None, read.region}])
+
+    def _request(self, read: Read, arn_region: str | None = None) -> tuple[str, dict]:
         _, region, item, way = read
+        name = item.id(arn_region)
         if way == "Decrypt":
             context = {"PARAMETER_ARN": item.arn(region)}
             return "kms:Decrypt", {"CiphertextBlob": self.ciphertexts[region, item], "EncryptionContext": context}
         if way == "reference":
             return "ssm:GetParameter", {"Name": REFERENCE + item.name, "WithDecryption": True}
         members = {
-            "GetSecretValue": {"SecretId": item.name},
-            "BatchGetSecretValue": {"SecretIdList": [item.name]},
-            "GetParameters": {"Names": [item.name]},
+            "GetSecretValue": {"SecretId": name},
+            "BatchGetSecretValue": {"SecretIdList": [name]},
+            "GetParameters": {"Names": [name]},
             "GetParametersByPath": {"Path": item.name.rpartition("/")[0]},
-        }.get(way, {"Name": item.name})
+        }.get(way, {"Name": name})
         if item.is_secret:
             return f"secretsmanager:{way}", members
         return f"ssm:{way}", {**members, "WithDecryption": True}
 
-    def _read(self, read: Read) -> Result:
-        action, members = self._request(read)
-        answer = _send(self.nodes[read.region], read.caller.credentials[read.region], action, members)
+    def read(self, read: Read, address: Address | None = None) -> Result:
+        signed_region, arn_region = address or Address(read.region)
+        action, members = self._request(read, arn_region)
+        node = signing_for(signed_region, self.nodes[read.region])
+        answer = _send(node, read.caller.credentials[read.region], action, members)
         body = json.loads(answer.body)
         error = body.get("__type") or next((each["ErrorCode"] for each in body.get("Errors", [])), None)
         # Parameter Store returns a ValidationException for a referenced secret that the caller may not read.
@@ -372,18 +392,20 @@ class RandomAccess:
             error or ("omitted" if body.get("Parameters") == [] else "ok"), answer.headers["x-amzn-requestid"]
         )
 
-    def queries(self, read: Read) -> list[dict]:
+    def queries(self, read: Read, address: Address | None = None) -> list[dict]:
         """Returns the input of ExplainAccess. A path needs a second query, for the key of its parameter."""
         caller, region, item, way = read
-        action, members = self._request(read)
-        query = {"principal": caller.arn, "context": caller.context}
-        context = {**caller.context, "kms:EncryptionContext:PARAMETER_ARN": [item.arn(region)]}
+        signed_region, arn_region = address or Address(region)
+        action, members = self._request(read, arn_region)
+        signature = {} if signed_region == region else {"aws:RequestedRegion": [signed_region]}
+        query = {"principal": caller.arn, "context": caller.context | signature}
+        context = {**caller.context, **signature, "kms:EncryptionContext:PARAMETER_ARN": [item.arn(region)]}
         key = {**query, "action": "kms:Decrypt", "resource": self.keys.get((region, item.alias)), "context": context}
         if way == "Decrypt":
             return [key]
         query |= {
             "action": action.replace("Batch", ""),
-            "resource": members.get("Path", members.get("Name", item.name)),
+            "resource": members.get("Path", members.get("Name", item.id(arn_region))),
         }
         context["kms:ViaService"] = [f"ssm.{region}.amazonaws.com"]
         return [query, key] if "Path" in members and item.alias else [query]

@@ -10,7 +10,6 @@ from typing import Any
 
 from harness.network import free_ports
 from harness.proxy import LinkProxies, inspectable_prefix
-from support.findings import WATCHED
 from support.node import Node, new_name
 from support.operator import conclave
 from support.waiting import wait_for
@@ -30,10 +29,11 @@ class Regions:
         away_binary: str | None = None,
         options: tuple[str, ...] = (),
         home_binary: str | None = None,
+        round_trip_seconds: float = 0,
     ) -> None:
         self.directory = directory
         self._options = options
-        self.proxies = LinkProxies()
+        self.proxies = LinkProxies(round_trip_seconds / 2)
         self.nodes = [self._node(slot, region) for slot, region in enumerate(names, 1)]
         self.home, self.away = self.nodes[:2]
         self.home.binary = home_binary or self.home.binary
@@ -47,7 +47,7 @@ class Regions:
             self.pair(one, other)
 
     def _node(self, slot: int, region: str) -> Node:
-        port, peer_port = free_ports(2)
+        port, peer_port, ops_port = free_ports(3)
         node = Node(
             self.directory / region,
             region=region,
@@ -57,7 +57,12 @@ class Regions:
             options=self._options,
         )
         # All traffic from other regions to this node goes through the proxy.
-        node.options += [*WATCHED, "--peer-advertise", self.proxies.add(slot, node.peer_address)]
+        node.options += [
+            "--ops-listen",
+            f"127.0.0.1:{ops_port}",
+            "--peer-advertise",
+            self.proxies.add(slot, node.peer_address),
+        ]
         return node
 
     def start(self, node: Node) -> None:
@@ -144,3 +149,14 @@ class Regions:
         )
         self.wait_for_status(name, "InSync")
         return made
+
+
+def share_accounts(regions: Regions, follower: Node | None = None) -> None:
+    node = follower or regions.away
+    regions.region_command(regions.home, "accounts", "share", node.region)
+    regions.region_command(node, "accounts", "follow", HOME)
+    wait_for(
+        lambda: all(row["state"] == "follows" for row in regions.region_json(node, "accounts", "show")["accounts"]),
+        ARRIVES_SECONDS,
+        "the accounts to follow",
+    )

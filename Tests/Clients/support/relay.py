@@ -12,7 +12,9 @@ from typing import Callable
 
 
 @contextmanager
-def relay(port: int, is_cut: Callable[[], bool] = lambda: False, host: str = "127.0.0.1") -> Iterator[int]:
+def relay(
+    port: int, is_cut: Callable[[], bool] = lambda: False, host: str = "127.0.0.1", listen_port: int = 0
+) -> Iterator[int]:
     """Yields a port on `host` that forwards to `port`. A new connection is dropped if `is_cut` returns true."""
 
     class Forward(socketserver.BaseRequestHandler):
@@ -27,8 +29,11 @@ def relay(port: int, is_cut: Callable[[], bool] = lambda: False, host: str = "12
                         return
                     other[source].sendall(data)
 
-    with socketserver.ThreadingTCPServer((host, 0), Forward) as server:
-        server.daemon_threads = True
+    class Server(socketserver.ThreadingTCPServer):
+        allow_reuse_address = True
+        daemon_threads = True
+
+    with Server((host, listen_port), Forward) as server:
         threading.Thread(target=server.serve_forever, args=(0.02,), daemon=True).start()
         try:
             yield server.server_address[1]

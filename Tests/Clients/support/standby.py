@@ -2,30 +2,40 @@
 
 from __future__ import annotations
 
+import copy
 from collections.abc import Iterator
 from pathlib import Path
+from typing import Any
 
 import pytest
 
 from support.node import Node
-from support.regions import ARRIVES_SECONDS, HOME, Regions
+from support.regions import ARRIVES_SECONDS, Regions, share_accounts
 from support.waiting import wait_for
 
 
-def share_accounts(regions: Regions, follower: Node | None = None) -> None:
-    node = follower or regions.away
-    regions.region_command(regions.home, "accounts", "share", node.region)
-    regions.region_command(node, "accounts", "follow", HOME)
-    wait_for(
-        lambda: all(row["state"] == "follows" for row in regions.region_json(node, "accounts", "show")["accounts"]),
-        ARRIVES_SECONDS,
-        "the accounts to follow",
+def signing_for(region: str, node: Node) -> Node:
+    """Returns a view of the node whose clients sign for `region`."""
+    view = copy.copy(node)
+    view.region, view._clients = region, {}
+    return view
+
+
+def stale_client(node: Node, service: str = "secretsmanager", **credentials: str) -> Any:
+    """Returns a client that asks for stale reads, which work on data that another cluster has replaced."""
+    # The redundant option keeps this client apart from the node's usual one.
+    client = node.client(service=service, use_ssl=True, **credentials)
+    client.meta.events.register(
+        "before-sign",
+        lambda request, **_: request.headers.add_header("x-conclave-consistency", "stale"),
+        unique_id="stale",
     )
+    return client
 
 
-def secret_value(node: Node, name: str) -> str | None:
+def secret_value(node: Node, name: str, *, is_stale: bool = False) -> str | None:
     """Returns None if the region has no such secret."""
-    client = node.client()
+    client = stale_client(node) if is_stale else node.client()
     try:
         value: str = client.get_secret_value(SecretId=name)["SecretString"]
     except client.exceptions.ResourceNotFoundException:

@@ -1,0 +1,529 @@
+"""A cluster that starts from older disks, or runs beside its clone, finds the other history in its backup."""
+
+from __future__ import annotations
+
+import json
+import os
+import shlex
+import shutil
+import signal
+from collections.abc import Callable, Iterator
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from harness.clock import LIBRARY
+from support import seals
+from support.clock import jump_clock, start_with_fake_clock
+from support.cluster import Cluster
+from support.continuous import Backup, contents
+from support.copies import command_output
+from support.findings import WATCHED, findings_with_code, run_advice, wait_for_finding, wait_for_no_finding, warnings
+from support.keys import SHORT
+from support.marks import LONG
+from support.node import Node, executable, new_token
+from support.operator import conclave, refusal
+from support.regions import AWAY, Regions
+from support.release import previous_executable
+from support.s3 import Request, S3Proxy, Store, error
+from support.s3_backups import proxy, store  # noqa: F401 - fixtures
+from support.snapshots import schedule, wait_until_shipped
+from support.standby import share_accounts, wait_for_value
+from support.waiting import wait_for
+
+pytestmark = pytest.mark.about("backups")
+
+REVERTED = "cluster-reverted"
+FOREIGN = "backup-foreign-writer"
+VANISHED = "backup-vanished"
+SNAPSHOTS_ONLY = "--no-continuous"
+MODES = ["--continuous", SNAPSHOTS_ONLY]
+Start = Callable[..., Backup]
+
+
+@pytest.fixture
+def start(tmp_path: Path) -> Iterator[Start]:
+    """Starts a node whose backup has the secret `old`."""
+    made: list[Backup] = []
+
+    def start_node(*options: object, binary: str | None = None, url: str = "", flags: tuple[str, ...] = ()) -> Backup:
+        (tmp_path / "place").mkdir()
+        place = url or str(tmp_path / "place")
+        setting = "--snapshot-url" if url else "--snapshot-directory"
+        node = Node(tmp_path / "original", binary=binary, options=[*WATCHED, *SHORT, setting, place, *flags])
+        node.init()
+        made.append(Backup(node.start(), place, tmp_path, flags))
+        write(node, "old")
+        schedule(node, "--every", "1d", *options)
+        wait_for(lambda: schedule(node).get("proved_at"), 30, "the first drill")
+        return made[0]
+
+    yield start_node
+    for backup in made:
+        backup.end()
+
+
+def write(node: Node, *names: str) -> None:
+    for name in names:
+        node.client().create_secret(Name=name, SecretString=name)
+
+
+def save_snapshots(node: Node, count: int = 1) -> None:
+    seen = {schedule(node).get("saved_at")}
+    schedule(node, "--every", "2s")
+    wait_for(lambda: seen.add(schedule(node).get("saved_at")) or len(seen) > count, 60, "new snapshots")
+    schedule(node, "--every", "1d")
+
+
+def back_up(node: Node) -> None:
+    if schedule(node)["continuous"]:
+        wait_until_shipped(node)
+    else:
+        save_snapshots(node)
+
+
+def take_image(node: Node) -> None:
+    node.kill()
+    copy_disk(node)
+
+
+def copy_disk(node: Node) -> None:
+    shutil.copytree(node.data, node.directory / "image", ignore=shutil.ignore_patterns("*.sock", "spare-*"))
+
+
+def revert(node: Node) -> None:
+    node.kill()
+    shutil.rmtree(node.data)
+    shutil.copytree(node.directory / "image", node.data)
+
+
+def start_clone(backup: Backup) -> Node:
+    original = backup.original
+    clone = Node(backup.directory / "clone", data=original.directory / "image", options=original.options)
+    clone.secret_access_key = original.secret_access_key
+    backup.copies.append(clone)
+    return clone.start()
+
+
+def lose(node: Node, name: str = "lost") -> None:
+    """Leaves the node stopped, with disks from before it backed up a new secret."""
+    take_image(node)
+    write(node.start(), name)
+    back_up(node)
+    revert(node)
+
+
+def series_of(backup: Backup) -> list[str]:
+    return sorted({snapshot["file"].rpartition("-")[0] for snapshot in backup.listing()["snapshots"]})
+
+
+def wait_for_series(backup: Backup, count: int) -> list[str]:
+    wait_for(lambda: len(series_of(backup)) >= count, 60, f"{count} backup series", every=0.3)
+    return series_of(backup)
+
+
+def newer_backup(node: Node) -> Any:
+    return json.loads(command_output(node, "operator", "resume", "--dry-run", "--format", "json"))["newer_backup"]
+
+
+def names(differences: list[dict]) -> set[str]:
+    return {
+        item["name"].rpartition(":")[2].rpartition("-")[0] if item["type"] == "secret" else item["name"]
+        for item in differences
+    }
+
+
+def follow_restore_command(backup: Backup, report: dict) -> Node:
+    restored = Node(backup.directory / "restored", options=backup.original.options)
+    restored.secret_access_key = backup.original.secret_access_key
+    backup.copies.append(restored)
+    command = shlex.split(report["restore_command"].replace("NEW_DIRECTORY", str(restored.data)))
+    output = seals.stdout_of(conclave(*command[1:]))
+    assert "\n1. Start it with: " in output and "\n2. If the original is gone" in output
+    return restored.start(options=["--seal-key-file", command[command.index("--seal-key-file") + 1]])
+
+
+def assert_no_other_history(node: Node) -> None:
+    assert not {finding["code"] for finding in warnings(node)} & {REVERTED, FOREIGN}
+
+
+def test_a_revert_is_critical_and_the_printed_command_recovers_it(start: Start) -> None:
+    backup = start()
+    node = backup.original
+    lose(node)
+    finding = wait_for_finding(node.start(), REVERTED)
+    assert finding["severity"] == "critical" and series_of(backup)[0] in finding["text"]
+    report = newer_backup(node)
+    node.kill()
+    assert contents(follow_restore_command(backup, report)).keys() == {"old", "lost"}
+
+
+@LONG
+@pytest.mark.parametrize("mode", MODES)
+def test_resume_lists_both_sides_and_needs_consent(start: Start, mode: str) -> None:
+    backup = start(mode)
+    node = backup.original
+    node.client(service="iam").create_user(UserName="app")
+    key = node.client(service="iam").create_access_key(UserName="app")["AccessKey"]["AccessKeyId"]
+    take_image(node)
+    write(node.start(), "lost")
+    node.client(service="iam").delete_access_key(UserName="app", AccessKeyId=key)
+    back_up(node)
+    revert(node)
+    old_files = set(Path(backup.place).rglob("conclave-*"))
+
+    write(node.start(), "since")
+    wait_for_finding(node, REVERTED)
+    old, new = wait_for_series(backup, 2)
+    report = newer_backup(node)
+    assert (names(report["lost"]), names(report["changed_here"]), report.get("problem")) == (
+        {"lost", key},
+        {"since"},
+        None,
+    )
+    schedule(node, "--every", "1d", "--keep", 1)
+    save_snapshots(node, 2)
+    assert len(list(Path(backup.place).glob(f"{new}-*"))) > 2
+    message = refusal(backup.try_restore("--at", "latest"))
+    assert old in message and new in message
+
+    assert seals.operator(node, "resume", "--yes").returncode == 1
+    command_output(node, "operator", "resume", "--accept-data-loss")
+    wait_for_no_finding(node, REVERTED)
+    save_snapshots(node)
+    wait_for(lambda: len(list(Path(backup.place).glob(f"{new}-*"))) == 1, 30, "pruning")
+    assert set(Path(backup.place).rglob(f"{old}-*")) == old_files
+    restored = backup.try_restore("--at", "latest")
+    assert new in seals.stdout_of(restored) and old in restored.stderr
+
+
+@LONG
+@pytest.mark.parametrize("mode", MODES)
+@pytest.mark.parametrize("outage", ["missing", "unmounted"])
+def test_writing_past_the_backup_does_not_hide_a_revert(start: Start, mode: str, outage: str) -> None:
+    backup = start(mode)
+    node, place = backup.original, Path(backup.place)
+    lose(node)
+    away = place.rename(backup.directory / "away")
+    if outage == "unmounted":
+        place.mkdir()
+    write(node.start(), *(f"since{number}" for number in range(40)))
+    if outage == "unmounted":
+        back_up(node)
+        place.rename(backup.directory / "hidden")
+    else:
+        node.kill()
+        node.start()
+    away.rename(place)
+    write(node, "last")
+    wait_for_finding(node, REVERTED)
+    report = newer_backup(node)
+    assert names(report["lost"]) == {"lost"}
+    assert contents(follow_restore_command(backup, report)).keys() == {"old", "lost"}
+
+
+@LONG
+@pytest.mark.parametrize("mode", MODES)
+def test_a_revert_is_noticed_after_new_keys_and_pruning(start: Start, mode: str) -> None:
+    node = start(mode, "--keep", 1).original
+    take_image(node)
+    write(node.start(), "lost")
+    command_output(node, "operator", "rotate-keys")
+    save_snapshots(node, 3)
+    revert(node)
+    wait_for_finding(node.start(), REVERTED)
+    assert names(newer_backup(node)["lost"]) == {"lost", "cluster keys"}
+
+
+@LONG
+@pytest.mark.parametrize("mode", MODES)
+def test_a_revert_without_a_loss_goes_on_and_a_second_one_finds_the_later_series(start: Start, mode: str) -> None:
+    backup = start(mode)
+    node = backup.original
+    take_image(node)
+    contents(node.start())
+    save_snapshots(node)
+    revert(node)
+    write(node.start(), "since")
+    _, second = wait_for_series(backup, 2)
+    back_up(node)
+    assert_no_other_history(node)
+    assert backup.restored_contents("latest").keys() == {"old", "since"}
+
+    revert(node)
+    assert second in wait_for_finding(node.start(), REVERTED)["text"]
+    assert names(newer_backup(node)["lost"]) == {"since"}
+
+
+@LONG
+@pytest.mark.parametrize("end", ["reverted", "mounted", "confirmed"])
+def test_an_empty_store_at_the_start_is_no_all_clear(start: Start, end: str) -> None:
+    backup = start()
+    node, place = backup.original, Path(backup.place)
+    if end == "reverted":
+        lose(node)
+    else:
+        node.kill()
+    away = place.rename(backup.directory / "away")
+    place.mkdir()
+    write(node.start(), "since")
+    back_up(node)
+    finding = wait_for_finding(node, VANISHED)
+    assert finding["severity"] == "warning"
+    if end == "confirmed":
+        run_advice(finding, node)
+    else:
+        place.rename(backup.directory / "hidden")
+        away.rename(place)
+        write(node, "last")
+    wait_for_no_finding(node, VANISHED)
+    if end == "reverted":
+        wait_for_finding(node, REVERTED)
+    else:
+        assert_no_other_history(node)
+
+
+@LONG
+@pytest.mark.parametrize("mode", MODES)
+def test_a_store_that_cannot_be_listed_gets_snapshots(
+    start: Start,
+    store: Store,  # noqa: F811
+    proxy: S3Proxy,  # noqa: F811
+    mode: str,
+) -> None:
+    node = start(mode, url=f"s3://{store.new_bucket()}/unlisted", flags=proxy.flags).original
+    node.kill()
+    proxy.responder = lambda request: error(403, "AccessDenied") if "list-type" in request.query else request.forward()
+    save_snapshots(node.start())
+    assert "reverted machines" in wait_for_finding(node, "backup-not-pruned")["text"]
+
+
+@LONG
+def test_the_advice_fits_a_revert_and_recovers_one_value(start: Start) -> None:
+    backup = start()
+    node = backup.original
+    lose(node)
+    wait_for_finding(node.start(), REVERTED)
+    wait_for_series(backup, 2)
+    paused = wait_for_finding(node, "rotation-paused")
+    assert "older disks" in paused["text"] and "rehearsal" not in paused["advice"]
+    plan = command_output(node, "operator", "resume", "--dry-run")
+    assert "To recover these changes" in plan and "probably running" not in plan and "notifications" not in plan
+
+    snapshot = shlex.split(newer_backup(node)["restore_command"])[4]
+    words = {"NAME": "lost", "NEW_NAME": "found", "SNAPSHOT": snapshot, "DIRECTORY": node.data}
+    [command] = [line.split()[1:] for line in plan.splitlines() if "restore-secret" in line]
+    seals.stdout_of(conclave(*(words.get(word, word) for word in command)))
+    assert contents(node)["found"] == "lost"
+
+
+@LONG
+def test_the_plan_of_a_clone_says_that_the_original_still_writes(start: Start) -> None:
+    backup = start()
+    node = backup.original
+    take_image(node)
+    write(node.start(), "real")
+    back_up(node)
+    clone = start_clone(backup)
+    wait_for_finding(clone, REVERTED)
+    write(node, "later")
+    back_up(node)
+    plan = command_output(clone, "operator", "resume", "--dry-run")
+    assert "The original wrote to the backup at 2" in plan and "stop this clone" in plan
+    assert "To recover these changes" not in plan
+
+
+@LONG
+def test_a_file_name_is_no_evidence_of_a_revert(start: Start) -> None:
+    backup = start()
+    node = backup.original
+    node.kill()
+    [series], segment = series_of(backup), backup.files("log")[-1]
+    shutil.copy(segment, segment.with_name(f"{series}-log-{9_999:020}-9000-{segment.name.rpartition('-')[2]}"))
+    wait_for_finding(node.start(), FOREIGN)
+    wait_for_series(backup, 2)
+    assert not findings_with_code(node, REVERTED)
+
+
+@LONG
+def test_the_restore_command_reaches_s3(start: Start, store: Store, proxy: S3Proxy) -> None:  # noqa: F811
+    backup = start(url=f"s3://{store.new_bucket()}/reverted", flags=proxy.flags)
+    lose(backup.original)
+    wait_for_finding(backup.original.start(), REVERTED)
+    wait_for_series(backup, 2)
+    report = newer_backup(backup.original)
+    assert "--s3-endpoint-url" in report["restore_command"]
+    backup.original.kill()
+    restored = follow_restore_command(backup, report)
+    command_output(restored, "operator", "resume", "--yes")
+    wait_until_shipped(restored)
+    assert_no_other_history(restored)
+    assert backup.restored_contents("latest").keys() == {"old", "lost"}
+
+
+@LONG
+def test_an_unreadable_snapshot_is_no_all_clear(start: Start, store: Store, proxy: S3Proxy) -> None:  # noqa: F811
+    node = start(SNAPSHOTS_ONLY, url=f"s3://{store.new_bucket()}/reverted", flags=proxy.flags).original
+    lose(node)
+    proxy.responder = lambda request: error(403, "AccessDenied") if ".snapshot" in request.target else request.forward()
+    node.start()
+    wait_for(lambda: "may be newer than this cluster" in node.log.read_text(), 30, "the failure")
+    proxy.responder = Request.forward
+    wait_for_finding(node, REVERTED)
+
+
+@LONG
+def test_a_revert_during_a_held_upgrade_is_recorded_afterwards(start: Start) -> None:
+    backup = start(binary=previous_executable("--last"))
+    node = backup.original
+    command_output(node, "cluster", "upgrade", "--hold")
+    lose(node)
+    node.binary = executable()
+    node.start()
+    wait_for_series(backup, 2)
+    node.kill()
+    assert "upgrade" in wait_for_finding(node.start(), REVERTED)["text"]
+    command_output(node, "cluster", "upgrade", "--activate")
+    wait_for_series(backup, 3)
+    assert names(newer_backup(node)["lost"]) == {"lost"}
+
+
+@LONG
+@pytest.mark.parametrize("mode", MODES)
+def test_changes_of_leader_are_no_revert_but_old_disks_on_all_nodes_are(tmp_path: Path, mode: str) -> None:
+    place = tmp_path / "place"
+    place.mkdir()
+    cluster = Cluster(tmp_path, options=[*SHORT, "--snapshot-directory", str(place)]).start(3)
+
+    def restart_all(prepare: Callable[[Node], None]) -> None:
+        for node in cluster.nodes:
+            prepare(node)
+        for node in cluster.nodes:
+            node.start(same_port=True, wait=False)
+        for node in cluster.nodes:
+            node.wait_until_serving()
+
+    try:
+        schedule(cluster.leader(), "--every", "1s", "--keep", 100, mode)
+        restart_all(take_image)
+        for number in range(3):
+            leader = cluster.leader()
+            write(leader, f"lost{number}")
+            saved = set(place.glob("*.snapshot"))
+            # The leader often dies before it has recorded this snapshot.
+            wait_for(lambda saved=saved: set(place.glob("*.snapshot")) - saved, 30, "a snapshot", every=0.001)
+            leader.kill()
+            leader.start(same_port=True)
+        save_snapshots(cluster.leader())
+        assert_no_other_history(cluster.leader())
+        assert len({file.name.rpartition("-")[0] for file in place.glob("*.snapshot")}) == 1
+
+        restart_all(revert)
+        follower = cluster.leader_and_others()[1][0]
+        wait_for(lambda: findings_with_code(follower, REVERTED), 30, "the finding")
+        assert names(newer_backup(follower)["lost"]) == {"lost0", "lost1", "lost2"}
+    finally:
+        cluster.end()
+
+
+@LONG
+def test_a_reverted_standby_goes_on_by_itself(tmp_path: Path) -> None:
+    (tmp_path / "place").mkdir()
+    regions = Regions(tmp_path, options=(*SHORT, "--snapshot-directory", str(tmp_path / "place")))
+    home, standby = regions.nodes
+    try:
+        share_accounts(regions)
+        regions.region_command(home, "standby", "add", AWAY)
+        schedule(standby, "--every", "1d")
+        wait_until_shipped(standby)
+        take_image(standby)
+        regions.start(standby)
+        iam = home.client(service="iam")
+        iam.create_user(UserName="app")
+        iam.create_access_key(UserName="app")
+        home.client(service="ssm").put_parameter(Name="/setting", Value="x", Type="SecureString")
+        write(home, "replicated")
+        wait_for_value(standby, "replicated", "replicated")
+        regions.wait_until_delivered(home)
+        wait_until_shipped(standby)
+
+        regions.cut()
+        revert(standby)
+        regions.start(standby)
+        wait_for_series(Backup(standby, str(tmp_path / "place"), tmp_path), 2)
+        assert not findings_with_code(standby, REVERTED), newer_backup(standby)
+        regions.heal()
+        wait_for_value(standby, "replicated", "replicated")
+    finally:
+        regions.end()
+
+
+@LONG
+@pytest.mark.parametrize("mode", MODES)
+@pytest.mark.parametrize("image", ["current", "before a snapshot"])
+def test_a_clone_causes_a_finding_and_the_original_stays_restorable(start: Start, mode: str, image: str) -> None:
+    backup = start(mode)
+    node = backup.original
+    os.kill(node.pid, signal.SIGSTOP)
+    copy_disk(node)
+    if image != "current":
+        os.kill(node.pid, signal.SIGCONT)
+        save_snapshots(node)
+    clone = start_clone(backup)
+    write(clone, "test")
+    back_up(clone)
+    os.kill(node.pid, signal.SIGCONT)
+    # A node drops the requests that may have waited through its pause.
+    members = {"Name": "real", "SecretString": "real", "ClientRequestToken": new_token()}
+    wait_for(lambda: node.call("CreateSecret", members).status == 200, 30, "a write")
+    finding = wait_for_finding(node, FOREIGN)
+    clone.kill()
+    wait_for_series(backup, 2)
+
+    node.kill()
+    assert findings_with_code(node.start(), FOREIGN) and not findings_with_code(node, REVERTED)
+    run_advice(finding)
+    wait_for_no_finding(node, FOREIGN)
+    write(node, "later")
+    back_up(node)
+    assert_no_other_history(node)
+    node.kill()
+    assert backup.restored_contents("latest").keys() == {"old", "real", "later"}
+    assert "another history" in backup.try_restore("--at", "latest").stderr
+    for span in backup.listing().get("ranges", []):
+        source = min(Path(backup.place).glob(f"{span['timeline']}-*"))
+        seals.stdout_of(backup.try_restore("--at", span["to"], source=source))
+
+
+@LONG
+def test_a_clone_that_is_behind_leaves_the_original_alone(start: Start) -> None:
+    backup = start()
+    node = backup.original
+    take_image(node)
+    write(node.start(), "real")
+    back_up(node)
+    clone = start_clone(backup)
+    wait_for_finding(clone, REVERTED)
+    write(clone, "test")
+    back_up(clone)
+    clone.kill()
+
+    node.kill()
+    write(node.start(), "later")
+    back_up(node)
+    assert_no_other_history(node)
+    assert backup.restored_contents("latest").keys() == {"old", "real", "later"}
+
+
+@LONG
+@pytest.mark.skipif(LIBRARY is None, reason="libfaketime is missing: apt-get install faketime")
+def test_pruning_waits_after_a_jump_of_the_clock(start: Start) -> None:
+    backup = start("--keep", 1)
+    node = backup.original
+    node.kill()
+    start_with_fake_clock(node)
+    files, saved_at = set(Path(backup.place).rglob("*.snapshot")), schedule(node)["saved_at"]
+    jump_clock(node, 5)
+    wait_for(lambda: schedule(node)["saved_at"] != saved_at, 60, "the next snapshot")
+    assert all(file.exists() for file in files)
