@@ -144,6 +144,8 @@ ROWS = [
         "--standby", {"sizes": SIZES[1:], "rounds": 10, "seconds": 15}, QUICK_SIZES),
     Row("standby-reads", "processor time of a read in a standby", "standby_reads.measure_reads",
         "--standby", {"beside": None, "rounds": 10, "seconds": 2}, {"rounds": 2}),
+    Row("failover", "the gap in reads after the name has moved to a standby", "failover.measure_failover",
+        "--standby", {"rounds": 3}, {"rounds": 1}),
     Row("audit-cost", "reads and writes with and without a trail", "audit.measure_costs",
         "--audit", {"rounds": 10, "seconds": 3, "loops": LOOPS}, {"rounds": 2}),
     Row("audit-search", "searches of ten million records", "audit.measure_search",
