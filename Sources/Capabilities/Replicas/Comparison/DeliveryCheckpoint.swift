@@ -114,6 +114,15 @@ extension ComparisonQueries {
 }
 
 extension Transition {
+    /// Starts a new pairing's counter at the time. A region that was removed only here still has the counter of the
+    /// earlier pairing, and a lower one would look like a revert.
+    mutating func startCheckpoints(to region: String, in txn: inout WriteTransaction) throws {
+        guard mutation.level >= .v0_12 else { return }
+        let checkpoint = DeliveryCheckpoint(
+            timeline: try store.timeline(in: txn).id, number: UInt64(clamping: mutation.at.millisecondsSince1970))
+        try save(checkpoint, .sent, of: region, in: &txn)
+    }
+
     /// Rewrites the sent checkpoint, whose revision is ``ComparisonQueries/lastDeliveryIndex(to:)``.
     mutating func recordDelivery(to region: String, in txn: inout WriteTransaction) throws {
         let key = DeliveryCheckpoint.key(.sent, of: region)

@@ -79,6 +79,7 @@ extension Transition {
         // recognized.
         record.members = RegionMembership()
         if record != existingRecord { try save(record, in: &txn) }
+        if existingRecord == nil { try startCheckpoints(to: region.name, in: &txn) }
         return .done
     }
 
