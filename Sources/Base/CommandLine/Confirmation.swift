@@ -47,7 +47,9 @@ package struct Confirmation<Level: ConsentLevel>: ParsableArguments {
 
     private var flag: String { Level.acceptsYes ? "--yes" : "--accept-data-loss" }
 
-    private var unconfirmedMessage: String {
+    private var unconfirmedMessage: String { unconfirmedMessage(naming: flag) }
+
+    private func unconfirmedMessage(naming flag: String) -> String {
         "nothing was changed; add \(flag) to carry out the plan, or --dry-run to only see it"
     }
 
@@ -61,12 +63,15 @@ package struct Confirmation<Level: ConsentLevel>: ParsableArguments {
     /// Gets consent to the plan that the command has shown, and throws if there is none.
     ///
     /// - Parameter condition: The start of the prompt.
+    /// - Parameter losesData: With ``PlanDependentConsent``, whether `--yes` would not be enough.
     /// - Returns: False for a dry run; otherwise true.
-    package func confirm(typing word: String, _ format: OutputFormat, condition: String = "To do it")
-        throws(CommandFailure) -> Bool
-    {
+    package func confirm(
+        typing word: String, _ format: OutputFormat, condition: String = "To do it", losesData: Bool = false
+    ) throws(CommandFailure) -> Bool {
         guard !isDryRun, !hasConsentFlag else { return isConfirmed }
-        guard canAsk(format) else { throw CommandFailure(unconfirmedMessage) }
+        guard canAsk(format) else {
+            throw CommandFailure(unconfirmedMessage(naming: losesData ? "--accept-data-loss" : flag))
+        }
         FileHandles.printToStandardError("\(condition), type '\(word)':")
         guard readLine()?.trimmed == word else {
             throw CommandFailure("that was not '\(word)'; nothing was changed")
@@ -78,7 +83,7 @@ package struct Confirmation<Level: ConsentLevel>: ParsableArguments {
 }
 
 /// For the commands that were released with exit status 0 for an unconfirmed plan, which scripts use as a preview.
-/// A new command calls ``confirm(typing:_:condition:)`` instead.
+/// A new command calls ``confirm(typing:_:condition:losesData:)`` instead.
 extension Confirmation {
     /// Shows the plan, and carries it out if the operator confirms. Only warns if nobody can be asked.
     ///

@@ -1,4 +1,5 @@
 internal import CommandLine
+internal import Keyring
 internal import Node
 package import Operator
 package import Replicas
@@ -9,6 +10,11 @@ extension BackupsCapability: NewerBackupReporter {
         // The examination ends with a new series.
         let backups = try node.store.backups.record()
         return try backups.schedule != nil && node.store.backups.predatesRevert(backups)
+    }
+
+    package func foreignSeries(on node: NodeContext) throws -> String? {
+        guard let writer = try node.store.backups.foreignWriter(), !writer.isDismissed else { return nil }
+        return SnapshotName(cluster: node.store.keyring.clusterID, scheduledAt: writer.seriesStart).seriesName
     }
 
     package func report(on backup: RevertRecord.NewerBackup, afterTaking taken: [Difference], node: NodeContext) async

@@ -141,6 +141,7 @@ def follow_restore_command(backup: Backup, report: dict) -> Node:
     command = shlex.split(report["restore_command"].replace("NEW_DIRECTORY", str(restored.data)))
     output = seals.stdout_of(conclave(*command[1:]))
     assert "\n1. Start it with: " in output and "\n2. If the original is gone" in output
+    assert output.index("In a rehearsal, stop after step 1") < output.index("Nothing is backed up until")
     return restored.start(options=["--seal-key-file", command[command.index("--seal-key-file") + 1]])
 
 
@@ -154,6 +155,8 @@ def test_a_revert_is_critical_and_the_printed_command_recovers_it(start: Start) 
     lose(node)
     finding = wait_for_finding(node.start(), REVERTED)
     assert finding["severity"] == "critical" and series_of(backup)[0] in finding["text"]
+    assert REVERTED in conclave("status", **node.client_environment()).stdout
+    assert "add --accept-data-loss" in conclave("operator", "resume", "--data-dir", node.data).stderr
     report = newer_backup(node)
     node.kill()
     assert contents(follow_restore_command(backup, report)).keys() == {"old", "lost"}
@@ -527,3 +530,20 @@ def test_pruning_waits_after_a_jump_of_the_clock(start: Start) -> None:
     jump_clock(node, 5)
     wait_for(lambda: schedule(node)["saved_at"] != saved_at, 60, "the next snapshot")
     assert all(file.exists() for file in files)
+
+
+@LONG
+def test_pruning_waits_for_the_resume_after_a_revert(start: Start) -> None:
+    backup = start("--keep", 1)
+    node = backup.original
+    lose(node)
+    wait_for_finding(node.start(), REVERTED)
+    series = wait_for_series(backup, 2)[-1]
+
+    def snapshot_count() -> int:
+        return len(list(Path(backup.place).glob(f"{series}-*.snapshot")))
+
+    schedule(node, "--every", "2s", "--keep", 1)
+    wait_for(lambda: snapshot_count() >= 4, 60, "more snapshots than the schedule keeps")
+    command_output(node, "operator", "resume", "--accept-data-loss")
+    wait_for(lambda: snapshot_count() <= 2, 60, "the pruning")

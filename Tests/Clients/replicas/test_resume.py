@@ -189,6 +189,7 @@ def test_a_write_after_the_dry_run_voids_its_plan(regions: Regions) -> None:
     assert "the plan has changed" in run(home, "operator", "resume", "--yes", "--plan", plan).stderr
     done = run(home, "operator", "resume", "--yes")
     assert name in done.stdout.split("NOT taken")[1] and "repeat the revocations" in done.stderr
+    assert "may give somebody access back" in done.stderr
 
 
 @LONG

@@ -532,3 +532,53 @@ def test_reverted_cluster_learns_of_a_promotion_that_it_had_acknowledged(
     # The logs may lack these findings: only a backup shows a loss, and the rejoin can precede the standby's check.
     wait_for(lambda: not findings_with_code(home, REVERTED), 30, "the end of the revert", every=0.5)
     wait_for(lambda: not findings_with_code(away, "region-not-rejoined"), 30, "the rejoin", every=0.5)
+
+
+@LONG
+def test_pairing_again_after_a_one_sided_removal_is_no_revert(regions: Regions) -> None:
+    home, away = regions.nodes
+    regions.region_command(home, "compare", AWAY)
+    regions.region_command(home, "remove", AWAY)
+    home.client().delete_secret(SecretId="app", ForceDeleteWithoutRecovery=True)
+    regions.pair(home, away)
+    regions.create_replicated("later", "1")
+    assert not findings_with_code(home, REVERTED)
+
+
+@LONG
+def test_unmounted_backup_needs_consent_and_is_compared_after_the_mount(regions: Regions) -> None:
+    home, backups = regions.home, regions.directory / "backups"
+    start_backups(regions, home)
+    with reverted(regions, home):
+        write(home, "app", "delivered")
+        regions.wait_until_delivered(home)
+        regions.away.kill()
+        write(home, "app", "only shipped")
+        wait_until_shipped(home)
+    volume = backups.rename(regions.directory / "volume")
+    backups.mkdir()
+    regions.start(regions.away)
+    wait_for_revert(regions)
+    done = run(home, "operator", "resume", "--yes")
+    assert done.returncode == 1 and "has not been compared" in done.stdout
+
+    backups.rename(regions.directory / "hidden")
+    volume.rename(backups)
+    report = wait_for(lambda: resume(home, "--dry-run").get("newer_backup"), 120, "the backup's evidence", every=1)
+    assert item_names(report["lost"]) == ["app"]
+
+
+@LONG
+def test_foreign_files_in_the_backup_need_consent(regions: Regions) -> None:
+    home = regions.home
+    start_backups(regions, home)
+    with reverted(regions, home):
+        write(home, "app", "new")
+        wait_until_shipped(home)
+    # The lost files can no longer be authenticated, so they prove no revert.
+    for segment in (regions.directory / "backups").rglob("*-log-*"):
+        segment.write_bytes(bytes(segment.stat().st_size))
+    wait_for_revert(regions)
+    series = wait_for_finding(home, "backup-foreign-writer")["text"].split("'")[1]
+    done = run(home, "operator", "resume", "--yes")
+    assert done.returncode == 1 and series in done.stdout

@@ -150,10 +150,10 @@ extension SnapshotCommands {
                     + (restored.scheduleCommand == nil ? "" : " and its backups")
                     + " before clients write: conclave operator resume \(target)",
                 "",
-                "In a rehearsal, skip step 2. Like 'conclave rotation resume \(target)', it changes the original's passwords.",
-                restored.scheduleCommand.map {
-                    "Step 2 sets the backup schedule again. Only if you skip it:\nNothing is backed up until you run: \($0) \(target)"
-                },
+                "In a rehearsal, stop after step 1: the other commands change the original's passwords and backup.",
+                "After a real loss, if step 2 must wait:",
+                "Nothing rotates until you run: conclave rotation resume \(target)",
+                restored.scheduleCommand.map { "Nothing is backed up until you run: \($0) \(target)" },
             ]
             return lines.compactMap { $0.map { $0 + "\n" } }.joined()
         }

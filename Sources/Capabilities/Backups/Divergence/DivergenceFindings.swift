@@ -33,7 +33,7 @@ extension SharedSnapshots {
             text:
                 "After its start, the node found none of the cluster's snapshots, such as "
                 + "'\(settings.store?.address(of: name) ?? name)'. So it could not check whether the cluster has started "
-                + "from older disks, with old values and revoked keys. New backups go to that place.",
+                + "from older disks, with old values and revoked keys. New backups go to that place, unless a region shows a revert.",
             advice:
                 "Mount the backup's volume while the node runs. If the backup was moved on purpose or is lost, "
                 + "confirm that on this node: \(schedule.command) --data-dir \(directory)")

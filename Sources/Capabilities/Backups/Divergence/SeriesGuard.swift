@@ -54,7 +54,8 @@ final class SeriesGuard: Sendable {
     func revertStatus() throws -> RevertChecks.Status {
         let known = leadership.withLock { $0 }
         if known.isExaminingRevert || known.pendingRevert != nil { return .behind }
-        let hasPassed = wasBackupOwn.withLock { $0 } ?? known.hasPassed
+        // Below this level a revert is only a note in the backup, which each leader must read itself.
+        let hasPassed = try store.level() < .v0_12 ? known.hasPassed : wasBackupOwn.withLock { $0 } ?? known.hasPassed
         return try hasPassed || store.backups.record().schedule == nil || store.revert() != nil ? .passed : .unanswered
     }
 
@@ -128,12 +129,13 @@ final class SeriesGuard: Sendable {
         if try store.level() >= .v0_10, let divergence = try await search(schedule, backups, listed: listed, state) {
             guard try await respond(to: divergence, in: schedule, with: state) else { return false }
         }
+        try Task.checkCancellation()
+        updateVanishedSnapshot()
         guard try !store.backups.predatesRevert(backups) else {
+            try requireSeriesWasSeen()
             try await startSeries(after: schedule, with: state)
             return false
         }
-        try Task.checkCancellation()
-        updateVanishedSnapshot()
         let hasSeenBackup = leadership.withLock {
             $0.hasPassed = true
             return $0.search.flatMap { $0.snapshotFailure == nil ? $0.hasSeenRecordedSnapshot : nil }
@@ -141,6 +143,15 @@ final class SeriesGuard: Sendable {
         wasBackupOwn.withLock { $0 = $0 ?? hasSeenBackup }
         snapshots.checkedSeries.withLock { $0 = schedule }
         return true
+    }
+
+    /// A new series ends the search in the old one, whose lost changes an unmounted volume may still hide.
+    private func requireSeriesWasSeen() throws {
+        guard snapshots.vanishedSnapshot.withLock({ $0 != nil }) else { return }
+        wasBackupOwn.withLock { $0 = $0 ?? false }
+        throw StoreAccessFailure(
+            description: "the store lacks the snapshots from before the revert; mount its volume, or set the schedule "
+                + "again if they are lost")
     }
 
     /// Notes that this node's first check had no snapshot to compare with, or that a later one has seen them again.

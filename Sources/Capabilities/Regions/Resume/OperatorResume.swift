@@ -77,8 +77,7 @@ struct OperatorResume: AsyncParsableCommand {
         }
         guard plan.hasChanges,
             try confirmation.confirm(
-                typing: "resume", node.format,
-                condition: plan.condition)
+                typing: "resume", node.format, condition: plan.condition, losesData: plan.needsConsentToLoss)
         else { return }
 
         let result = try send(confirming: approvedID?.trimmed ?? plan.plan)

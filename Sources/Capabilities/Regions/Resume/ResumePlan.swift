@@ -40,6 +40,8 @@ package struct ResumePlan: Codable, Sendable {
     var hasUncomparedKeys: Bool?
     /// Whether the backup may be newer, but has not been read since the revert.
     var hasUncomparedBackup: Bool?
+    /// A backup series that has another writer's files, and is not compared.
+    var foreignSeries: String?
     /// See `RevertRecord.isContested`.
     var isContested: Bool?
     var clockJump: ClockJumpPlan?
@@ -53,7 +55,7 @@ package struct ResumePlan: Codable, Sendable {
     var needsConsentToLoss: Bool {
         guard isReverted == true else { return false }
         return hasUncomparedKeys == true || hasUncomparedBackup == true || isContested == true
-            || newerBackup?.losesChanges == true
+            || foreignSeries != nil || newerBackup?.losesChanges == true
             || regions.contains { !$0.lost.isEmpty || $0.state != .compared }
     }
 
@@ -111,6 +113,11 @@ package struct ResumePlan: Codable, Sendable {
         if hasUncomparedBackup == true {
             text += "The backup has not been compared yet, and may have values and revocations that this cluster "
             text += "lacks. Make sure that the leader can read it, and run this command again.\n"
+        }
+        if let foreignSeries {
+            text += "The backup series \(foreignSeries) has files that this cluster has not written, and is not "
+            text +=
+                "compared. Unless they are a clone's, its values and revocations are NOT taken: restore it instead.\n"
         }
         if hasUncomparedKeys == true {
             text += "KMS keys are not compared. If one was disabled or restricted in the lost period, repeat that "

@@ -28,6 +28,9 @@ struct RevertResumer {
         plan.isReverted = true
         plan.newerBackup = try await backupReport(afterTaking: plan.regions.flatMap(\.taken))
         if !isBackupExamined, record.backup == nil { plan.hasUncomparedBackup = true }
+        // A machine that was reverted with its memory takes its own lost files for a clone's.
+        let foreignSeries = try node.capability((any NewerBackupReporter).self).foreignSeries(on: node)
+        if foreignSeries != record.backup?.series { plan.foreignSeries = foreignSeries }
         plan.isContested = record.isContested
         let revokedKeys = plan.regions.flatMap(\.revokedKeys).subjects
         plan.newerBackup?.lost.removeAll { revokedKeys.contains($0.subject) }

@@ -32,6 +32,9 @@ package protocol NewerBackupReporter {
     /// Whether a reverted cluster has a backup in which its leader has not yet looked for newer files.
     func hasUnexaminedBackup(on node: NodeContext) throws -> Bool
 
+    /// Returns the series that has another writer's files, until the operator has dismissed that finding.
+    func foreignSeries(on node: NodeContext) throws -> String?
+
     /// - Parameter taken: The changes that the cluster is about to take from regions.
     func report(on backup: RevertRecord.NewerBackup, afterTaking taken: [Difference], node: NodeContext) async throws
         -> NewerBackupReport

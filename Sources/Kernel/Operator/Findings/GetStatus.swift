@@ -10,11 +10,11 @@ struct GetStatus: AdminQuery {
     static let name = "GetStatus"
     static let cost = CostClass.status
     static let requiresQuorum = false
-    /// Codes that every account sees: they explain why its calls are refused, and DescribeCluster reveals the same
-    /// information.
+    /// Codes that every account sees: they explain why its calls are refused, or why its values and rights are old.
     private static let outageCodes: Set = [
         ClusterFindingCode.noMajority.rawValue, ClusterFindingCode.noLeader.rawValue,
         ClusterFindingCode.clocksDisputed.rawValue, NodeFindingCode.diskLow.rawValue,
+        ClusterFindingCode.clusterReverted.rawValue,
     ]
     /// Codes for callers who may list the nodes, and so can already see which are down.
     private static let nodeFaultCodes = Set(
