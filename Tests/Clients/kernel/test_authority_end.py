@@ -96,7 +96,6 @@ def test_a_cluster_starts_grows_and_replaces_its_authority_after_the_end(tmp_pat
         rows = json.loads(conclave("cluster", "status", "--format", "json", "--data-dir", third.data).stdout or "{}")
         return any(row["id"] == 3 and row["voter"] for row in rows.get("nodes", []))
 
-    # A joining node sleeps until it has caught up, and libfaketime may never wake it: see `Clock`.
     wait_for(has_stored_its_admission, SECONDS, "the third node to join", every=0.5)
     third.kill()
     third.start(same_port=True, skew=first.skew)

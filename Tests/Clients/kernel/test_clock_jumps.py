@@ -10,13 +10,14 @@ import pytest
 
 from harness.clock import LIBRARY, Clock
 from harness.network import free_ports
-from support import audit
+from support import audit, grants
 from support.admin import admin_json, admin_output, run_admin
 from support.audit_copies import wait_until_copied
 from support.clock import DAY, jump_all_clocks, restart_on_day, shifted_executable
 from support.cluster import Cluster
 from support.continuous import start_shipping
 from support.deletions import call, existing_kinds, schedule_deletions
+from support.denials import session
 from support.dev import Dev
 from support.findings import (
     SECONDS,
@@ -88,6 +89,22 @@ def test_deletions_wait_across_a_restart_until_the_operator_confirms(single):
     assert due["secret"] in admin_output(single, "operator", "resume", "--accept-data-loss")
     restart_on_day([single], 365)
     wait_for(lambda: existing_kinds(single, due) == {"key"}, SECONDS, "the deletions", every=0.2)
+
+
+@LONG
+def test_a_revoked_session_stays_revoked_after_a_jump(single):
+    root = {"AccessKeyId": single.access_key_id, "SecretAccessKey": single.secret_access_key}
+    ended, kept = (session(single, root, "Action=GetConsoleSession") for _ in range(2))
+    assert grants.call(single, ended, "EndConsoleSession") == {}
+    key = rotating_key(single)
+    jump_all_clocks([single], 365)
+    wait_for_finding(single, "clock-jumped")
+    # A new leader sweeps at once.
+    restart_on_day([single], 365)
+    wait_for_sweep(single, key)
+    jump_all_clocks([single], 0)
+    restart_on_day([single], 0)
+    assert ["__type" in grants.call(single, each, "ListAccessGrants") for each in (ended, kept)] == [True, False]
 
 
 @LONG

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import shlex
+import subprocess
 from datetime import datetime, timedelta, timezone
 from email.utils import parsedate_to_datetime
 from pathlib import Path
@@ -69,10 +70,23 @@ def wait_until_served(nodes: list[Node]) -> None:
     wait_for(lambda: all(map(serves, nodes)), START_SECONDS, "every node to serve", every=0.1)
 
 
+def _true_timers(directory: Path) -> Path:
+    """Builds a library that keeps libfaketime from shifting timers, after which a sleeping task would never wake."""
+    library = directory / "true-timers.so"
+    source = """#include <sys/syscall.h>
+        #include <unistd.h>
+        int timerfd_settime(int fd, int flags, const void *value, void *old) {
+            return syscall(SYS_timerfd_settime, fd, flags, value, old);
+        }"""
+    if not library.exists():
+        subprocess.run(["gcc", "-shared", "-fPIC", "-xc", "-o", library, "-"], input=source, text=True, check=True)
+    return library
+
+
 def shifted_executable(directory: Path, days: float) -> str:
     """Returns a program that runs `conclave` with its clock `days` ahead."""
     script = directory / f"conclave-day-{days}"
-    variables = f"LD_PRELOAD={LIBRARY} FAKETIME={int(days * DAY):+d} DONT_FAKE_MONOTONIC=1"
+    variables = f"LD_PRELOAD={_true_timers(directory)}:{LIBRARY} FAKETIME={int(days * DAY):+d} DONT_FAKE_MONOTONIC=1"
     script.write_text(f'#!/bin/sh\nexec env {variables} env {shlex.quote(executable())} "$@"\n')
     script.chmod(0o700)
     return str(script)

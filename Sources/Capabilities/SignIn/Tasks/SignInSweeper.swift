@@ -18,6 +18,8 @@ struct SignInSweeper: LeaderTask {
     /// - Returns: How many rows were removed.
     func sweep(with state: StateHandle) async throws -> Int {
         let now = state.now
+        // A revoked session would work again when the clocks return.
+        guard try state.store.permissions(at: now).pruneByAge.isAllowed else { return 0 }
         let keys = try state.store.withIndex(ExpiringRows.self) { index, _ in
             index.entries(of: ExpiringRows(), before: now).prefix(Self.rowsPerSweepMax).map(\.key)
         }

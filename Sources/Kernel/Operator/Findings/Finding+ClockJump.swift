@@ -15,7 +15,9 @@ extension SteadyClock {
         guard let now, let jump = jumpText(at: now) else { return [] }
         let date = UTCTime(millisecondsSince1970: now.millisecondsSince1970).text.prefix(10)
         let note =
-            latestTime(now) > now ? " Rotations keep their dates, and new recovery windows are longer by as much." : ""
+            latestTime(now) > now
+            ? " Rotations keep their dates, and new recovery windows are longer by as much."
+            : " If that date is wrong, set the clocks soon: sessions and approvals that begin now keep their late end."
         return [
             Finding(
                 ClusterFindingCode.clockJumped,
