@@ -217,6 +217,8 @@ package struct ClientResponse: Sendable {
     package var retryAfter: String?
     package var entityTag: String?
     package var contentRange: String?
+    /// Whether a region has answered for another one.
+    package var isFailover = false
     /// The client's own explanation of an error response.
     package var advice: String?
 }

@@ -85,7 +85,8 @@ final class OutgoingRequestHandler: ChannelDuplexHandler {
             ClientResponse(
                 status: status, body: body, location: headers.first(name: "location"),
                 retryAfter: headers.first(name: "retry-after"),
-                entityTag: headers.first(name: "etag"), contentRange: headers.first(name: "content-range")))
+                entityTag: headers.first(name: "etag"), contentRange: headers.first(name: "content-range"),
+                isFailover: headers.contains(name: "x-conclave-region")))
     }
 
     func errorCaught(context: ChannelHandlerContext, error: any Error) { closeWithError(context, error) }

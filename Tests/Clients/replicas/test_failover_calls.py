@@ -17,6 +17,7 @@ from support.findings import findings_with_code
 from support.grants import Person, call, put_grant
 from support.identities import client_with_credentials
 from support.keys import new_account_root
+from support.launched import IDLE, run_script
 from support.marks import LONG
 from support.node import ACCOUNT, executable, new_token
 from support.operator import conclave
@@ -413,6 +414,42 @@ def test_a_rule_towards_a_lost_region_leaves_separate_items_separate(standby):
     for name, error in (("app/db", None), ("app/new", None), ("app/own", NOT_SERVED)):
         assert error_of(moved, "GetSecretValue", {"SecretId": name}) == error
         assert error_of(moved, "ssm:GetParameter", {"Name": f"/{name}"}) == error
+
+    # The first version, which showed the parameter's age, drops out of its history.
+    ssm = standby.away.client(service="ssm")
+    for number in range(100):
+        ssm.put_parameter(Name="/app/own", Value=str(number), Overwrite=True)
+    assert error_of(moved, "ssm:GetParameter", {"Name": "/app/own"}) == NOT_SERVED
+
+
+@LONG
+@pytest.mark.parametrize("prefix", ["app/", "ssm:/app/"])
+def test_run_keeps_a_variable_that_never_reached_the_standby(standby, tmp_path, prefix):
+    home, away = standby.nodes
+    standby.region_command(home, "standby", "add", AWAY, "--prefix", "app/")
+    create(home, "app/A")
+    wait_for_replicas(away, "app/A")
+    standby.cut()
+    create(home, "app/B", "2")
+    (tmp_path / "both.pem").write_text(conclave("cluster", "authority", "--data-dir", home.data).stdout)
+    options = ("--endpoint-url", f"{home.endpoint},{away.endpoint}", "--ca-bundle", str(tmp_path / "both.pem"))
+    with run_script(home, tmp_path, *options, "--restart", "--prefix", prefix, script=f"echo $A$B; {IDLE}") as app:
+        app.wait_for("12")
+        home.kill()
+        app.wait_for_log("app/B' is no longer listed")
+        assert app.lines == ["12"]
+
+
+@LONG
+def test_an_undelivered_replica_request_shares_nothing(standby):
+    moved = populate(standby)
+    standby.home.kill()
+    secrets, replicas = standby.away.client(), [{"Region": HOME}]
+    secrets.replicate_secret_to_regions(SecretId="other/own", AddReplicaRegions=replicas)
+    assert error_of(moved, "GetSecretValue", {"SecretId": "other/own"}) == NOT_SERVED
+    promote(standby)
+    secrets.create_secret(Name="other/new", SecretString="1", AddReplicaRegions=replicas)
+    assert error_of(moved, "GetSecretValue", {"SecretId": "other/new"}) == NOT_SERVED
 
 
 @LONG

@@ -200,9 +200,9 @@ extension ParameterQueries {
 }
 
 extension ParameterQueries {
-    /// Returns when the oldest retained version was written; nil if there is no such parameter.
-    package func oldestVersionTime(of id: ParameterID, in txn: borrowing ReadTransaction) throws -> Timestamp? {
-        guard let record = try parameter(id, in: txn) else { return nil }
-        return try version(record.retainedVersions.lowerBound, of: record, in: txn)?.createdAt
+    /// Returns when the first version was written; nil if that is no longer retained, or there is no such parameter.
+    package func creationTime(of id: ParameterID, in txn: borrowing ReadTransaction) throws -> Timestamp? {
+        guard let record = try parameter(id, in: txn), record.retainedVersions.contains(1) else { return nil }
+        return try version(1, of: record, in: txn)?.createdAt
     }
 }

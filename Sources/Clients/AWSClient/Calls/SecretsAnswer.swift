@@ -12,12 +12,15 @@ package struct SecretsAnswer: Sendable {
     package let status: Int
     /// The parsed body, or nil if it is not JSON.
     package let json: JSONValue?
+    /// Whether a region has answered for another one.
+    package let isFailover: Bool
     private let advice: String?
 
     /// - Parameter hasParameters: Whether `Value` members hold parameter values, which are secret, rather than tag
     ///   values.
     package init(_ answer: ClientResponse, hasParameters: Bool = false) {
         status = answer.status
+        isFailover = answer.isFailover
         advice = answer.advice
         var limits = JSONLimits()
         limits.values = Self.jsonValuesMax

@@ -59,12 +59,13 @@ extension FailoverContext {
         )
     }
 
-    private static let promotionAdvice = "Write in the primary, or have the operator promote the standby"
+    private static let promotionAdvice =
+        "Write in the primary, or move the DNS name there. Only if it is lost, have the operator promote the standby"
 
     private var regionAdvice: String {
         let local = services.scope.region
-        return
-            "Call \(region.name) directly. To use \(local)'s own resources, set the client's region and ARNs to \(local)"
+        let own = "To use \(local)'s own resources, set the client's region and ARNs to \(local)"
+        return region.isPromoted ? own : "Call \(region.name) directly. \(own)"
     }
 
     private func refusal(_ reason: String, advice: String) -> APIError {

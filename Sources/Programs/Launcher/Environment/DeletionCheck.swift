@@ -41,23 +41,25 @@ final class DeletionCheck: Sendable {
             guard try await Self.isDeleted(source, using: client) else {
                 throw ClientFailure(
                     "\(source.displayName) is no longer listed, and the cluster does not confirm that it was deleted; "
-                        + "restore your access to it, or start 'conclave run' again to go on without \(variable)")
+                        + "restore it or your access to it, or start 'conclave run' again to go on without \(variable)")
             }
         }
     }
 
+    /// A standby's "not found" is no evidence, since the item may never have reached it.
     private static func isDeleted(_ source: ValueReference.Source, using client: APIClient)
         async throws(ClientFailure) -> Bool
     {
         switch source.kind {
         case .secret:
             let answer = try await client.call("DescribeSecret") { $0.member("SecretId", source.id) }
-            return answer.code == "ResourceNotFoundException" || answer.json?["DeletedDate"] != nil
+            return answer.code == "ResourceNotFoundException" && !answer.isFailover
+                || answer.json?["DeletedDate"] != nil
         case .parameter:
             let answer = try await client.call("GetParameter", of: ParameterEntry.service) {
                 $0.member("Name", source.id)
             }
-            return answer.code == "ParameterNotFound"
+            return answer.code == "ParameterNotFound" && !answer.isFailover
         }
     }
 }

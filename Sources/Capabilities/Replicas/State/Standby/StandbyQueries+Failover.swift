@@ -58,8 +58,10 @@ extension StandbyQueries {
             return try creationTime(of: item, in: txn).map { $0 >= promotion.at } ?? false
         }
         if replica.isEstablished { return true }
-        // A lost region never answers that the name is taken, so what this one created as its standby stays separate.
+        // A lost region never answers that the name is taken. So what this one created as its standby, or outside its
+        // rules, stays separate.
         guard let rules = try rules(with: region, home, in: txn),
+            rules.outgoing.rules.contains(where: { $0.overlaps(item) }),
             !rules.asStandby.contains(where: { $0.overlaps(item) })
         else { return false }
         if replica.isRuleReplica, rules.outgoing.hasSkippedBackfill { return true }
@@ -74,8 +76,7 @@ extension StandbyQueries {
             return try store.secrets.record(SecretKey(account: item.key.account, name: name), in: txn)?.createdAt
         case .parameter:
             guard let name = try? ParameterName(item.key.name) else { return nil }
-            return try store.parameters.oldestVersionTime(
-                of: ParameterID(account: item.key.account, name: name), in: txn)
+            return try store.parameters.creationTime(of: ParameterID(account: item.key.account, name: name), in: txn)
         }
     }
 
