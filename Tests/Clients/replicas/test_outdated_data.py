@@ -134,6 +134,8 @@ def test_returning_region_refuses_what_it_lost_until_it_rejoins(standby: Regions
     assert_refuses_lost_names(old)
     assert_refuses_lost_names(old, **reader)
     assert watch(old, SecretIds=["prod/db"]) == watch(old, Prefixes=[""]) == watch(old, ParameterPaths=["/prod"]) == 503
+    for prefix, status in (("prod/none", 503), ("dev/none", 200)):
+        assert old.call("BatchGetSecretValue", {"Filters": [{"Key": "name", "Values": [prefix]}]}).status == status
     for name in ("prod/db", "prod/none", "dev/none"):
         with pytest.raises(ClientError, match="AccessDenied"):
             old.client(**stranger).get_secret_value(SecretId=name)

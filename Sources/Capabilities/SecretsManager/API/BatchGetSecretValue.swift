@@ -3,6 +3,7 @@ internal import AuditRecords
 internal import JSON
 internal import NIOCore
 internal import Secrets
+internal import State
 
 /// BatchGetSecretValue (behaviour 3.3).
 enum BatchGetSecretValue: Operation {
@@ -152,8 +153,14 @@ enum BatchGetSecretValue: Operation {
         var query = ListQuery(account: call.account)
         query.limit = limit
         let scope = call.pageScope(filters.flatMap(\.tokenParameters))
-        return try call.list(query, try FilterSet(filters), token: input.nextToken, scope).map { page in
-            (page.records.map { call.inSignedRegion(call.arn(of: $0).description) }, page.nextToken)
+        let filterSet = try FilterSet(filters)
+        return try call.list(query, filterSet, token: input.nextToken, scope).map { page throws(APIError) in
+            // The standby may have created matching secrets since it took over.
+            if page.records.isEmpty, page.nextToken == nil, input.nextToken == nil {
+                let prefix = ResourceKey(account: call.account, name: filterSet.namePrefix)
+                try call.requireNotTakenOver([ItemSelector(.secret, prefix, match: .prefix)])
+            }
+            return (page.records.map { call.inSignedRegion(call.arn(of: $0).description) }, page.nextToken)
         }
     }
 
