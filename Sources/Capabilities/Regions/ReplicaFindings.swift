@@ -211,7 +211,7 @@ struct ReplicaFindings: Sendable {
     }
 
     private static let waitAdvice =
-        "Correct the account, KMS key or disk that the finding names. The cluster then tries again within five minutes, or at the secret's next change."
+        "Correct that account, KMS key or disk. The cluster then tries again within five minutes, or at the secret's next change."
 
     private func crossAccountFindings() throws -> [Finding] {
         try store.withIndex(DeliveryGroup.self) { index, txn in

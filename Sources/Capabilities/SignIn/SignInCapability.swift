@@ -70,5 +70,8 @@ package struct SignInCapability: SimpleCapability {
     /// Nil while sign-in is disabled.
     package func issuer() throws -> String? { try node.store.get(StoredSignInSettings.key)?.settings.issuer }
 
+    /// Nil while sign-in is disabled.
+    package func publicURL() throws -> String? { try node.store.get(StoredSignInSettings.key)?.settings.publicUrl }
+
     package func close() async {}
 }

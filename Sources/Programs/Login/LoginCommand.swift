@@ -76,8 +76,12 @@ package struct LoginCommand: AsyncParsableCommand {
             var region = (try? ClientSettings.parseRegion(ARN(session)?.region ?? "")) ?? configuredRegion
         else { throw CommandFailure("the answer of \(target.client.endpoint.url) names no session") }
         if let configuredRegion, configuredRegion != region, configuredRegion == profile["region"],
-            await target.client.accepts(grant.token, region: configuredRegion)
+            await !target.client.refuses(grant.token, region: configuredRegion)
         {
+            FileHandles.printToStandardError(
+                "Region \(region) answers for the profile's region, \(configuredRegion), but serves only what the two share. "
+                    + "If \(region) is your usual region, run: conclave login \(target.endpoints[0].url) "
+                    + "--profile \(profile.name.asShellWord) --region \(region)")
             region = configuredRegion
         }
         try await LoginCache(sessionARN: session, directory: profile.cacheDirectory).write(grant.token)

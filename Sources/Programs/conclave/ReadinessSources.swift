@@ -38,5 +38,6 @@ extension ProvidersCapability: ReadinessSource {
 extension SignInCapability: ReadinessSource {
     package func addFeatures(to features: inout RegionFeatures, on node: NodeContext) throws {
         features.signInIssuer = try issuer()
+        features.signInUrl = try publicURL()
     }
 }

@@ -170,7 +170,7 @@ def test_broken_link_is_reported_and_loses_no_changes(regions, home, away, name,
         assert "has not taken the last change yet" in regions.wait_for_status(name, "Failed")["StatusMessage"]
         assert value_of(away, name) == value, "the replica is read all the same"
         unreachable = wait_for_finding(regions.home, "region-unreachable", f"region {AWAY}")
-        assert "waits" in run_advice(unreachable)
+        assert "waits" in run_advice(unreachable) and "pair again" in unreachable["advice"]
         assert wait_for_finding(regions.home, "region-lagging", f"region {AWAY}")["advice"] == unreachable["advice"]
     finally:
         regions.heal()

@@ -103,3 +103,22 @@ def test_login_and_the_chart_hand_out_both_cas(regions: Regions, tmp_path: Path)
         home.kill()
         home.start(environment=variables)
         assert wait_for(lambda: config_map.get("ca.pem"), ARRIVES_SECONDS, "the ConfigMap") == both_cas(home, away)
+
+
+@LONG
+def test_login_keeps_the_other_region_and_says_how_to_change_it(regions: Regions, tmp_path: Path) -> None:
+    home = regions.home
+    regions.region_command(home, "standby", "add", AWAY)
+    with ScriptedProvider(tmp_path) as provider:
+        provider.add_person("dev", groups=["shop"])
+        enable(home, provider)
+        assert conclave("access", "grant", "--team", "shop", "--read", "*", **home.client_environment()).returncode == 0
+        laptop = Laptop(tmp_path / "laptop", home, Browser(home, provider))
+        laptop.home.mkdir()
+        laptop.login("dev", home.endpoint, "--ca-bundle", home.ca_file)
+        # The profile of somebody who first signed in during a failover.
+        laptop.config.write_text(laptop.config.read_text().replace(f"region = {home.region}", f"region = {AWAY}"))
+        notice = laptop.login("dev", home.endpoint)
+        assert laptop.profile()["region"] == AWAY
+        laptop.login("dev", *notice.partition("run: conclave login ")[2].splitlines()[0].split())
+        assert laptop.profile()["region"] == home.region

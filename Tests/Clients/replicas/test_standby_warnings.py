@@ -17,6 +17,7 @@ from support.node import Node
 from support.notifications import running_receiver
 from support.operator import conclave
 from support.regions import ARRIVES_SECONDS, AWAY, HOME, Regions
+from support.sign_in import ScriptedProvider, enable
 from support.standby import signing_for, standby, wait_for_value  # noqa: F401
 from support.waiting import wait_for
 
@@ -182,3 +183,24 @@ def test_the_steps_name_the_items_that_did_not_arrive(standby: Regions) -> None:
     [step] = [step for step in steps if "no rule covers: 1." in step]
     run_advice({"advice": step.replace("PREFIX", "dev/")})
     signing_for(HOME, away).client().create_secret(Name="dev/db", SecretString="1")
+
+
+def test_another_public_url_for_sign_in_is_a_warning(regions: Regions, tmp_path: Path) -> None:
+    home, away = regions.nodes
+    with ScriptedProvider(tmp_path) as provider:
+        for node in regions.nodes:
+            enable(node, provider)
+        [warning] = wait_for_warnings(home, "standby-sign-in-url-differs")
+        assert warning["region"] == AWAY and away.endpoint in warning["text"]
+        enable(away, provider, public_url=home.endpoint)
+        wait_for_warnings(home, "standby-sign-in-url-differs", 0)
+
+
+def test_removing_the_last_rule_says_what_clients_lose(regions: Regions) -> None:
+    regions.region_command(regions.home, "standby", "add", AWAY, "--prefix", "app/")
+    assert "CA file" not in regions.region_command(regions.home, "standby", "remove", AWAY, "--prefix", "app/")
+    assert "CA file" in regions.region_command(regions.home, "standby", "remove", AWAY)
+
+
+def test_sharing_the_accounts_prints_the_whole_next_command(regions: Regions) -> None:
+    assert f"accounts follow {HOME}" in regions.region_command(regions.home, "accounts", "share", AWAY)

@@ -42,7 +42,8 @@ struct RegionAccountsCommands: AsyncParsableCommand {
                     "Warning: access keys that were revoked here stop working there once it follows: \(revokedKeys).")
             }
             node.printSuccess(
-                "Region \(region.trimmed) gets the accounts, once it follows this one: conclave region accounts follow")
+                "Region \(region.trimmed) gets the accounts, once it follows this one. Run there: "
+                    + "conclave region accounts follow \(try DataDirectory(flag: node.dataDir).region())")
             FileHandles.printToStandardError(
                 "Warning: it gets every access key, root keys included. "
                     + "With them, its operators can read and change all secrets here.")

@@ -245,7 +245,7 @@ struct RegionCommands: AsyncParsableCommand {
             discussion: """
                 Replicas stay where they are, read-only until they are promoted. Run this command in the other region, too.
 
-                After a failover, first give clients this region's name: calls that are signed for the removed one are refused.
+                After a failover, first set the clients to this region: calls that are signed for the removed one are refused.
 
                 Example:
                   conclave region remove eu-west-1 --data-dir /var/lib/conclave
@@ -264,8 +264,8 @@ struct RegionCommands: AsyncParsableCommand {
             node.printSuccess(
                 "Region \(region.trimmed) is removed here. Remove this one there, too."
                     + (count > 0 ? droppedWarning : "")
-                    + "\nIf the regions had a standby rule, clients that sign for \(region.trimmed) now need this "
-                    + "region's name, and all still trust its CA. \(try node.caFileAdvice())")
+                    + "\nIf the regions had a standby rule, set the clients of \(region.trimmed) to this region. "
+                    + "Clients still trust the CA of \(region.trimmed). \(try node.caFileAdvice())")
             if removal?.wereAccountsShared == true {
                 FileHandles.printToStandardError(
                     "Warning: region \(region.trimmed) keeps the shared access keys, root keys included, and they "

@@ -70,8 +70,8 @@ extension RegionPromotion {
         case StandbyFindingCode.standbyNameConflict.rawValue, ReplicasFindingCode.replicaFailed.rawValue:
             return "Replication had failed for \(item.subject). Fix: Check what this region has instead. \(source)"
         case StandbyGap.uncovered.rawValue:
-            return "\(item.text) \(source) Fix: If clients need them, create them here after adding a rule: "
-                + "conclave region standby add \(region) --prefix PREFIX --data-dir \(node.directory.path.shellQuoted)"
+            return "\(item.text) \(source) Fix: If clients need them, add a rule, and create them here at once, "
+                + "since until then they are not found: conclave region standby add \(region) --prefix PREFIX --data-dir \(node.directory.path.shellQuoted)"
         default: return nil
         }
     }

@@ -17,6 +17,8 @@ package struct RegionFeatures: Codable, Equatable, Sendable {
 
     /// Nil while sign-in is disabled.
     package var signInIssuer: String?
+    /// The public URL of sign-in. Releases before 0.12.0 omit it.
+    package var signInUrl: String?
     /// The identity providers whose keys the nodes may fetch.
     package var providerIssuers: [String] = []
     package var hasBackupSchedule = false

@@ -6,8 +6,8 @@ internal import Operator
 extension StandbyComparison {
     var clientWarnings: [StandbyReport.Item] {
         [
-            releaseWarnings, nameWarnings, uncheckedNodeWarnings, trustWarnings, receiverWarnings, policyWarnings,
-            keyPolicyWarnings, keyWarnings,
+            releaseWarnings, nameWarnings, uncheckedNodeWarnings, trustWarnings, signInWarnings, receiverWarnings,
+            policyWarnings, keyPolicyWarnings, keyWarnings,
         ].flatMap { $0 }
     }
 
@@ -65,6 +65,19 @@ extension StandbyComparison {
                 .untrusted, fixIn: standby,
                 "The CA of \(standby.region) is not valid now, so clients with the CA file of \(primary.region) refuse it.",
                 "conclave operator rotate-authority --data-dir DIRECTORY")
+        ]
+    }
+
+    private var signInWarnings: [StandbyReport.Item] {
+        guard let needed = primary.facts?.features.signInUrl, let present = standby.facts?.features.signInUrl,
+            needed != present
+        else { return [] }
+        return [
+            warning(
+                .signInURLDiffers, fixIn: standby,
+                "People sign in to \(primary.region) at \(needed), but \(standby.region) would send them on to \(present).",
+                "Run 'conclave sign-in enable' again with all its options, so that both regions have the name that moves "
+                    + "as --public-url.")
         ]
     }
 

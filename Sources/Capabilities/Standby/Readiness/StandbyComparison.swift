@@ -175,7 +175,8 @@ package struct StandbyComparison {
                 item(
                     .noSignIn, fixIn: standby, "People sign in to \(primary.region), but cannot sign in to \(name).",
                     "conclave sign-in enable --issuer \(issuer.asShellWord) --client-id CLIENT_ID "
-                        + "--client-secret-file FILE --public-url URL --data-dir DIRECTORY"))
+                        + "--client-secret-file FILE --public-url \(needed.signInUrl?.asShellWord ?? "URL") --data-dir DIRECTORY"
+                ))
         }
         let issuers = Set(needed.providerIssuers).subtracting(present.providerIssuers).filter {
             $0 != needed.signInIssuer

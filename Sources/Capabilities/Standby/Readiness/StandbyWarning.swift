@@ -7,6 +7,7 @@ package enum StandbyWarning: String, FindingCode {
     case nameMissing = "standby-certificate-name-missing"
     case unchecked = "standby-certificate-unchecked"
     case untrusted = "standby-certificate-untrusted"
+    case signInURLDiffers = "standby-sign-in-url-differs"
     case noReceiver = "standby-no-receiver"
     case policyRefuses = "standby-policy-refuses"
     case policyDeniesLess = "standby-policy-denies-less"
@@ -38,6 +39,11 @@ package enum StandbyWarning: String, FindingCode {
             Self.checkEntry(
                 "The standby's CA is not valid now, or only one region has a certificate of your own.",
                 fix: "Replace the CA, or see that clients [trust both issuers](docs/run/standby.md#one-trust-file).")
+        case .signInURLDiffers:
+            Self.checkEntry(
+                "The regions have different public URLs for sign-in, so people are sent to another address after a takeover.",
+                fix: "Enable sign-in in both with [the name that moves](docs/run/standby.md#one-name-for-both-regions)."
+            )
         case .noReceiver:
             Self.checkEntry(
                 "The primary has a [receiver](docs/run/notifications.md), and the standby has none of that name.",

@@ -100,12 +100,13 @@ package struct SignInClient: Sendable {
         return renewed
     }
 
-    /// Whether the cluster accepts the session's calls for a region, as a standby does for its primary.
-    package func accepts(_ token: LoginToken, region: String) async -> Bool {
+    /// Whether the cluster refuses the session's calls for a region. A standby accepts those for its primary, and a
+    /// call that gets no answer is no refusal.
+    package func refuses(_ token: LoginToken, region: String) async -> Bool {
         let response = try? await sendWithRetry { connection async throws(ClientFailure) in
             try await connection.query(APIClient.callerIdentityForm, of: "sts", as: token.credentials, region: region)
         }
-        return response?.status == 200
+        return response.map { 400..<500 ~= $0.status } ?? false
     }
 
     /// Ends the session and revokes all credentials issued for it.

@@ -9,7 +9,7 @@ internal import State
 enum MembershipPlan {
     /// - Parameters:
     ///   - membership: The newest committed one.
-    ///   - silent: The nodes that do not answer. They leave first, since that may give the majority for the other removals.
+    ///   - silent: The nodes that do not answer, or complete no reads. They leave first, since that may give the majority for the other removals.
     ///   - insistsOnReplacement: Wait with the removal of a voter until a learner can take its place in the same change.
     ///   - level: See ``level(_:known:isHeld:)``.
     /// - Returns: Nil when there is nothing to do.

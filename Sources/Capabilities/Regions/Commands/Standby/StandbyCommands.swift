@@ -79,9 +79,12 @@ struct StandbyCommands: AsyncParsableCommand {
         @OptionGroup var rule: RuleOptions
 
         func run() async throws {
-            try node.sendAndPrint(
-                standby: .remove(
-                    region: rule.region.trimmed, account: rule.account?.trimmed, prefixes: try rule.rulePrefixes()))
+            let region = rule.region.trimmed
+            let list = try node.sendAndPrint(
+                standby: .remove(region: region, account: rule.account?.trimmed, prefixes: try rule.rulePrefixes()))
+            guard list?.rules.contains(where: { $0.primary == region || $0.standby == region }) == false else { return }
+            FileHandles.print(
+                "This region and \(region) no longer answer each other's calls. \(try node.caFileAdvice())\n")
         }
     }
 }
@@ -91,9 +94,16 @@ extension LocalNodeOptions {
         "Hand out the CA file again: conclave cluster authority --data-dir \(try DataDirectory(flag: dataDir).path.shellQuoted) >ca.pem"
     }
 
-    fileprivate func sendAndPrint(standby request: StandbyRequest) throws {
+    /// - Returns: The rules after the request; nil if the output is JSON.
+    @discardableResult
+    fileprivate func sendAndPrint(standby request: StandbyRequest) throws -> StandbyList? {
         let answer = try sendRequest(request)
-        guard format != .json else { return FileHandles.print(answer) }
-        FileHandles.print(try JSONText.value(StandbyList.self, from: answer).text)
+        guard format != .json else {
+            FileHandles.print(answer)
+            return nil
+        }
+        let list = try JSONText.value(StandbyList.self, from: answer)
+        FileHandles.print(list.text)
+        return list
     }
 }
