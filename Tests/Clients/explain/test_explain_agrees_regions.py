@@ -219,7 +219,8 @@ def test_advice_helps_and_gives_nobody_else_a_right(world, results):
             continue
         read = world.rng.choice(refused)
         advice = []
-        for index in range(len(world.queries(read))):
+        # Advice for a path's key may be to use another role, which then needs the right to the path too.
+        for index in [*range(len(world.queries(read)))] * 2:
             answer = world.explain(read.region, world.queries(read)[index])
             if answer["decision"] != "allowed":
                 advice += answer["changes"]

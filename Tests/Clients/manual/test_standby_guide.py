@@ -8,6 +8,7 @@ from http.client import HTTPConnection
 import pytest
 from botocore.exceptions import ClientError
 
+from harness.system import write_whole
 from support.ci_repositories import SECRET
 from support.example import example_application
 from support.failover import GUIDE, FailoverSite, ops_address
@@ -50,7 +51,7 @@ def test_clients_keep_their_settings_through_a_failover_and_back(tmp_path):
         assert "conclave_endpoints" not in profile
         # A profile from before the rule loses its list of the primary's nodes.
         node_list = f"conclave_endpoints = {site.endpoint},{primary.endpoint}\n"
-        clients.laptop.config.write_text(profile.replace("login_session", node_list + "login_session"))
+        write_whole(clients.laptop.config, profile.replace("login_session", node_list + "login_session"))
         assert "Removed conclave_endpoints" in clients.laptop.login("ann", "--profile", "conclave")
 
         def write(client, word):
