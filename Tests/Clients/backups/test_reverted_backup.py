@@ -1,15 +1,14 @@
-"""A cluster that starts from older disks, or runs beside its clone, finds the other history in its backup."""
+"""A cluster that starts from older disks finds its lost history in its backup."""
+
+# Tests take the imported fixtures as arguments, which ruff reports as redefinitions.
+# ruff: noqa: F811
 
 from __future__ import annotations
 
-import json
-import os
 import shlex
 import shutil
-import signal
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 from pathlib import Path
-from typing import Any
 
 import pytest
 
@@ -19,134 +18,44 @@ from support.clock import jump_clock, start_with_fake_clock
 from support.cluster import Cluster
 from support.continuous import Backup, contents
 from support.copies import command_output
-from support.findings import WATCHED, findings_with_code, run_advice, wait_for_finding, wait_for_no_finding, warnings
+from support.findings import findings_with_code, run_advice, wait_for_finding, wait_for_no_finding
 from support.keys import SHORT
 from support.marks import LONG
-from support.node import Node, executable, new_token
+from support.node import Node, executable
 from support.operator import conclave, refusal
 from support.regions import AWAY, Regions
 from support.release import previous_executable
+from support.reverted_backups import (
+    FOREIGN,
+    MODES,
+    REVERTED,
+    SNAPSHOTS_ONLY,
+    VANISHED,
+    Start,
+    assert_no_other_history,
+    back_up,
+    follow_restore_command,
+    lose,
+    names,
+    newer_backup,
+    revert,
+    save_snapshots,
+    series_of,
+    start,  # noqa: F401
+    take_image,
+    wait_for_series,
+    write,
+)
 from support.s3 import Request, S3Proxy, Store, error
-from support.s3_backups import proxy, store  # noqa: F401 - fixtures
+from support.s3_backups import (
+    proxy,  # noqa: F401
+    store,  # noqa: F401
+)
 from support.snapshots import schedule, wait_until_shipped
 from support.standby import share_accounts, wait_for_value
 from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("backups")
-
-REVERTED = "cluster-reverted"
-FOREIGN = "backup-foreign-writer"
-VANISHED = "backup-vanished"
-SNAPSHOTS_ONLY = "--no-continuous"
-MODES = ["--continuous", SNAPSHOTS_ONLY]
-Start = Callable[..., Backup]
-
-
-@pytest.fixture
-def start(tmp_path: Path) -> Iterator[Start]:
-    """Starts a node whose backup has the secret `old`."""
-    made: list[Backup] = []
-
-    def start_node(*options: object, binary: str | None = None, url: str = "", flags: tuple[str, ...] = ()) -> Backup:
-        (tmp_path / "place").mkdir()
-        place = url or str(tmp_path / "place")
-        setting = "--snapshot-url" if url else "--snapshot-directory"
-        node = Node(tmp_path / "original", binary=binary, options=[*WATCHED, *SHORT, setting, place, *flags])
-        node.init()
-        made.append(Backup(node.start(), place, tmp_path, flags))
-        write(node, "old")
-        schedule(node, "--every", "1d", *options)
-        wait_for(lambda: schedule(node).get("proved_at"), 30, "the first drill")
-        return made[0]
-
-    yield start_node
-    for backup in made:
-        backup.end()
-
-
-def write(node: Node, *names: str) -> None:
-    for name in names:
-        node.client().create_secret(Name=name, SecretString=name)
-
-
-def save_snapshots(node: Node, count: int = 1) -> None:
-    seen = {schedule(node).get("saved_at")}
-    schedule(node, "--every", "2s")
-    wait_for(lambda: seen.add(schedule(node).get("saved_at")) or len(seen) > count, 60, "new snapshots")
-    schedule(node, "--every", "1d")
-
-
-def back_up(node: Node) -> None:
-    if schedule(node)["continuous"]:
-        wait_until_shipped(node)
-    else:
-        save_snapshots(node)
-
-
-def take_image(node: Node) -> None:
-    node.kill()
-    copy_disk(node)
-
-
-def copy_disk(node: Node) -> None:
-    shutil.copytree(node.data, node.directory / "image", ignore=shutil.ignore_patterns("*.sock", "spare-*"))
-
-
-def revert(node: Node) -> None:
-    node.kill()
-    shutil.rmtree(node.data)
-    shutil.copytree(node.directory / "image", node.data)
-
-
-def start_clone(backup: Backup) -> Node:
-    original = backup.original
-    clone = Node(backup.directory / "clone", data=original.directory / "image", options=original.options)
-    clone.secret_access_key = original.secret_access_key
-    backup.copies.append(clone)
-    return clone.start()
-
-
-def lose(node: Node, name: str = "lost") -> None:
-    """Leaves the node stopped, with disks from before it backed up a new secret."""
-    take_image(node)
-    write(node.start(), name)
-    back_up(node)
-    revert(node)
-
-
-def series_of(backup: Backup) -> list[str]:
-    return sorted({snapshot["file"].rpartition("-")[0] for snapshot in backup.listing()["snapshots"]})
-
-
-def wait_for_series(backup: Backup, count: int) -> list[str]:
-    wait_for(lambda: len(series_of(backup)) >= count, 60, f"{count} backup series", every=0.3)
-    return series_of(backup)
-
-
-def newer_backup(node: Node) -> Any:
-    return json.loads(command_output(node, "operator", "resume", "--dry-run", "--format", "json"))["newer_backup"]
-
-
-def names(differences: list[dict]) -> set[str]:
-    return {
-        item["name"].rpartition(":")[2].rpartition("-")[0] if item["type"] == "secret" else item["name"]
-        for item in differences
-    }
-
-
-def follow_restore_command(backup: Backup, report: dict) -> Node:
-    restored = Node(backup.directory / "restored", options=backup.original.options)
-    restored.secret_access_key = backup.original.secret_access_key
-    backup.copies.append(restored)
-    command = shlex.split(report["restore_command"].replace("NEW_DIRECTORY", str(restored.data)))
-    output = seals.stdout_of(conclave(*command[1:]))
-    assert "\n1. Start it with: " in output and "\n2. If the original is gone" in output
-    assert output.index("In a rehearsal, stop after step 1") < output.index("Nothing is backed up until")
-    return restored.start(options=["--seal-key-file", command[command.index("--seal-key-file") + 1]])
-
-
-def assert_no_other_history(node: Node) -> None:
-    assert not {finding["code"] for finding in warnings(node)} & {REVERTED, FOREIGN}
 
 
 def test_a_revert_is_critical_and_the_printed_command_recovers_it(start: Start) -> None:
@@ -291,8 +200,8 @@ def test_an_empty_store_at_the_start_is_no_all_clear(start: Start, end: str) -> 
 @pytest.mark.parametrize("mode", MODES)
 def test_a_store_that_cannot_be_listed_gets_snapshots(
     start: Start,
-    store: Store,  # noqa: F811
-    proxy: S3Proxy,  # noqa: F811
+    store: Store,
+    proxy: S3Proxy,
     mode: str,
 ) -> None:
     node = start(mode, url=f"s3://{store.new_bucket()}/unlisted", flags=proxy.flags).original
@@ -322,22 +231,6 @@ def test_the_advice_fits_a_revert_and_recovers_one_value(start: Start) -> None:
 
 
 @LONG
-def test_the_plan_of_a_clone_says_that_the_original_still_writes(start: Start) -> None:
-    backup = start()
-    node = backup.original
-    take_image(node)
-    write(node.start(), "real")
-    back_up(node)
-    clone = start_clone(backup)
-    wait_for_finding(clone, REVERTED)
-    write(node, "later")
-    back_up(node)
-    plan = command_output(clone, "operator", "resume", "--dry-run")
-    assert "The original wrote to the backup at 2" in plan and "stop this clone" in plan
-    assert "To recover these changes" not in plan
-
-
-@LONG
 def test_a_file_name_is_no_evidence_of_a_revert(start: Start) -> None:
     backup = start()
     node = backup.original
@@ -350,7 +243,7 @@ def test_a_file_name_is_no_evidence_of_a_revert(start: Start) -> None:
 
 
 @LONG
-def test_the_restore_command_reaches_s3(start: Start, store: Store, proxy: S3Proxy) -> None:  # noqa: F811
+def test_the_restore_command_reaches_s3(start: Start, store: Store, proxy: S3Proxy) -> None:
     backup = start(url=f"s3://{store.new_bucket()}/reverted", flags=proxy.flags)
     lose(backup.original)
     wait_for_finding(backup.original.start(), REVERTED)
@@ -366,7 +259,7 @@ def test_the_restore_command_reaches_s3(start: Start, store: Store, proxy: S3Pro
 
 
 @LONG
-def test_an_unreadable_snapshot_is_no_all_clear(start: Start, store: Store, proxy: S3Proxy) -> None:  # noqa: F811
+def test_an_unreadable_snapshot_is_no_all_clear(start: Start, store: Store, proxy: S3Proxy) -> None:
     node = start(SNAPSHOTS_ONLY, url=f"s3://{store.new_bucket()}/reverted", flags=proxy.flags).original
     lose(node)
     proxy.responder = lambda request: error(403, "AccessDenied") if ".snapshot" in request.target else request.forward()
@@ -460,63 +353,6 @@ def test_a_reverted_standby_goes_on_by_itself(tmp_path: Path) -> None:
         wait_for_value(standby, "replicated", "replicated")
     finally:
         regions.end()
-
-
-@LONG
-@pytest.mark.parametrize("mode", MODES)
-@pytest.mark.parametrize("image", ["current", "before a snapshot"])
-def test_a_clone_causes_a_finding_and_the_original_stays_restorable(start: Start, mode: str, image: str) -> None:
-    backup = start(mode)
-    node = backup.original
-    os.kill(node.pid, signal.SIGSTOP)
-    copy_disk(node)
-    if image != "current":
-        os.kill(node.pid, signal.SIGCONT)
-        save_snapshots(node)
-    clone = start_clone(backup)
-    write(clone, "test")
-    back_up(clone)
-    os.kill(node.pid, signal.SIGCONT)
-    # A node drops the requests that may have waited through its pause.
-    members = {"Name": "real", "SecretString": "real", "ClientRequestToken": new_token()}
-    wait_for(lambda: node.call("CreateSecret", members).status == 200, 30, "a write")
-    finding = wait_for_finding(node, FOREIGN)
-    clone.kill()
-    wait_for_series(backup, 2)
-
-    node.kill()
-    assert findings_with_code(node.start(), FOREIGN) and not findings_with_code(node, REVERTED)
-    run_advice(finding)
-    wait_for_no_finding(node, FOREIGN)
-    write(node, "later")
-    back_up(node)
-    assert_no_other_history(node)
-    node.kill()
-    assert backup.restored_contents("latest").keys() == {"old", "real", "later"}
-    assert "another history" in backup.try_restore("--at", "latest").stderr
-    for span in backup.listing().get("ranges", []):
-        source = min(Path(backup.place).glob(f"{span['timeline']}-*"))
-        seals.stdout_of(backup.try_restore("--at", span["to"], source=source))
-
-
-@LONG
-def test_a_clone_that_is_behind_leaves_the_original_alone(start: Start) -> None:
-    backup = start()
-    node = backup.original
-    take_image(node)
-    write(node.start(), "real")
-    back_up(node)
-    clone = start_clone(backup)
-    wait_for_finding(clone, REVERTED)
-    write(clone, "test")
-    back_up(clone)
-    clone.kill()
-
-    node.kill()
-    write(node.start(), "later")
-    back_up(node)
-    assert_no_other_history(node)
-    assert backup.restored_contents("latest").keys() == {"old", "real", "later"}
 
 
 @LONG

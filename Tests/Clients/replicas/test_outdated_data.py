@@ -6,9 +6,7 @@ import json
 import shutil
 import subprocess
 import threading
-from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
-from http.client import HTTPConnection
 from pathlib import Path
 
 import pytest
@@ -19,31 +17,18 @@ from support.copies import command_output, run
 from support.findings import WATCHED, findings_with_code, wait_for_finding, wait_for_no_finding
 from support.marks import LONG
 from support.node import Node, new_name, with_options
-from support.regions import ARRIVES_SECONDS, AWAY, HOME, THIRD, Regions
-from support.standby import secret_value, share_accounts, stale_client, standby, wait_for_value  # noqa: F401
+from support.outdated_data import assert_unavailable, health, wait_for_health
+from support.regions import AWAY, HOME, THIRD, Regions
+from support.standby import (
+    secret_value,
+    share_accounts,
+    stale_client,
+    standby,  # noqa: F401
+    wait_for_value,
+)
 from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("replicas")
-
-
-def health(node: Node) -> int:
-    connection = HTTPConnection((node.data / "ops-address").read_text().strip(), timeout=10)
-    try:
-        connection.request("GET", "/health")
-        return connection.getresponse().status
-    finally:
-        connection.close()
-
-
-def wait_for_health(node: Node, status: int) -> None:
-    wait_for(lambda: health(node) == status, ARRIVES_SECONDS, f"/health of {node.region} to answer {status}")
-
-
-def assert_unavailable(*calls: Callable[[], object]) -> None:
-    for call in calls:
-        with pytest.raises(ClientError, match="may be outdated") as refusal:
-            call()
-        assert refusal.value.response["ResponseMetadata"]["HTTPStatusCode"] == 503
 
 
 def add_rule(regions: Regions, primary: Node, target: Node, prefix: str = "prod/") -> None:

@@ -7,22 +7,31 @@ import shutil
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
-from typing import Any
 
 import pytest
 
 from support.copies import command_output, run
 from support.databases import Login, PostgreSQL, running_database
-from support.findings import findings_with_code, warnings
+from support.findings import findings_with_code
 from support.functions import command, policy, wait_for_event
 from support.identities import client_with_credentials
 from support.keys import outcome, user
 from support.marks import LONG
 from support.node import Node, new_name
-from support.regions import ARRIVES_SECONDS, AWAY, HOME, THIRD, Regions
+from support.regions import AWAY, HOME, THIRD, Regions
 from support.release import previous_executable
+from support.resume import (
+    item_names,
+    resume,
+    secret_history,
+    standbys,
+    values,
+    wait_for_values,
+    wait_until_green,
+    write,
+)
 from support.runner import running_runner
-from support.standby import secret_value, share_accounts, wait_for_value
+from support.standby import secret_value, wait_for_value
 from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("replicas", "backups")
@@ -31,54 +40,15 @@ DENY = policy({"Effect": "Deny", "Principal": "*", "Action": "secretsmanager:Rot
 TAGS = [{"Key": "team", "Value": "shop"}]
 
 
-@contextmanager
-def standbys(directory: Path, **options: Any) -> Iterator[Regions]:
-    """Regions of which all but the first are its standbys."""
-    regions = Regions(directory, **options)
-    try:
-        for node in regions.nodes[1:]:
-            share_accounts(regions, node)
-            regions.region_command(regions.home, "standby", "add", node.region)
-        yield regions
-    finally:
-        for node in regions.nodes:
-            node.kill()
-        regions.end()
-
-
 @pytest.fixture
 def regions(tmp_path: Path) -> Iterator[Regions]:
     with standbys(tmp_path) as regions:
         yield regions
 
 
-def write(node: Node, name: str, value: str) -> None:
-    """Writes a secret and a parameter with that name."""
-    if secret_value(node, name) is None:
-        node.client().create_secret(Name=name, SecretString=value)
-    else:
-        node.client().put_secret_value(SecretId=name, SecretString=value)
-    node.client(service="ssm").put_parameter(Name=name, Value=value, Type="SecureString", Overwrite=True)
-
-
 def delete(node: Node, name: str) -> None:
     node.client().delete_secret(SecretId=name, ForceDeleteWithoutRecovery=True)
     node.client(service="ssm").delete_parameter(Name=name)
-
-
-def values(node: Node, name: str) -> set[str | None]:
-    found = node.client(service="ssm").get_parameters(Names=[name], WithDecryption=True)["Parameters"]
-    return {secret_value(node, name), found[0]["Value"] if found else None}
-
-
-def wait_for_values(node: Node, name: str, value: str | None) -> None:
-    wait_for(lambda: values(node, name) == {value}, ARRIVES_SECONDS, f"{name} to be {value} in {node.region}")
-
-
-def secret_history(node: Node, name: str) -> set[str]:
-    client = node.client()
-    versions = client.list_secret_version_ids(SecretId=name, IncludeDeprecated=True)["Versions"]
-    return {client.get_secret_value(SecretId=name, VersionId=row["VersionId"])["SecretString"] for row in versions}
 
 
 @contextmanager
@@ -90,24 +60,6 @@ def missing_from_backup(regions: Regions) -> Iterator[None]:
     yield
     regions.wait_until_delivered(regions.home)
     regions.restore(regions.home, snapshot)
-
-
-def resume(node: Node, *options: str) -> Any:
-    return json.loads(command_output(node, "operator", "resume", "--format", "json", *options))
-
-
-def item_names(differences: list[dict]) -> list[str]:
-    """Returns the names of the listed secrets, and asserts that the same parameters are listed."""
-    secrets = sorted(row["name"].split(":")[-1][:-7] for row in differences if row["type"] == "secret")
-    assert secrets == sorted(row["name"].split("/")[-1] for row in differences if row["type"] == "parameter")
-    return secrets
-
-
-def wait_until_green(regions: Regions) -> None:
-    try:
-        wait_for(lambda: not any(map(warnings, regions.nodes)), 60, "no warning in any region", every=1)
-    except AssertionError:
-        pytest.fail(regions.diagnostics())
 
 
 @pytest.mark.parametrize("takes_newer", [True, False])
