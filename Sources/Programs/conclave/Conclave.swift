@@ -1,6 +1,7 @@
 internal import Agent
 internal import ArgumentParser
 internal import Audit
+internal import COpenSSL
 internal import CommandLine
 internal import Dev
 internal import EntryPoint
@@ -33,6 +34,8 @@ struct Conclave: AsyncParsableCommand, Sendable {
         ))
 
     static func main() async {
+        // Threads still use OpenSSL while the process exits, and would crash on the locks that its cleanup frees.
+        OPENSSL_init_crypto(UInt64(OPENSSL_INIT_NO_ATEXIT), nil)
         await EntryPoint.run(Self.self, rewriting: OlderSpellings.replaced, checking: SystemLibraries.check) {
             message in
             message.hasPrefix("Unknown option '--endpoint-url")

@@ -104,6 +104,20 @@ def test_node_commands_warn_of_a_fips_mode_that_has_x25519(tmp_path) -> None:
     assert done.returncode == 0 and f"Warning: {FIPS_SENTENCE}" in done.stderr, done.stderr
 
 
+def test_openssl_stays_usable_until_the_process_has_ended(tmp_path) -> None:
+    # A library's destructor runs after all exit handlers, as the last step of another thread may.
+    library = tmp_path / "late.so"
+    source = b"""#include <openssl/crypto.h>
+        #include <unistd.h>
+        __attribute__((destructor)) static void late(void) { if (!OPENSSL_init_crypto(0, NULL)) _exit(9); }"""
+    command = [system_program("cc", "gcc"), "-shared", "-fPIC", "-xc", "-o", library, "-", "-lcrypto"]
+    subprocess.run(command, input=source, check=True)
+    done = conclave(
+        "operator", "init", "--data-dir", tmp_path / "data", "--region", "us-east-1", LD_PRELOAD=str(library)
+    )
+    assert done.returncode == 0, done.stderr
+
+
 def test_admin_commands_work_in_fips_mode_unless_they_handle_shares(own_node, fips, tmp_path) -> None:
     data = ["--data-dir", own_node.data]
     for command in ("cluster status", "cluster verify", "cluster token create", "operator seal list", "audit verify"):
