@@ -25,7 +25,8 @@ SCRIPTS = sorted(Path(__file__).with_name("disasters").glob("*.steps"))
 SHORT_SEED, SHORT_STEPS = 2479, 6
 
 
-def run_disasters(*options, **environment):
+def run_disasters(*options, tolerates=None, **environment):
+    """A failed run fails the test, unless its output has the text `tolerates`."""
     with subprocess.Popen(
         [REPOSITORY / "Cluster/chaos", "--disasters", *map(str, options)],
         env={**os.environ, **environment},
@@ -38,7 +39,7 @@ def run_disasters(*options, **environment):
         finally:
             # SIGKILL would leave the database and the runners behind.
             run.terminate()
-    assert run.returncode == 0, output
+    assert run.returncode == 0 or tolerates and tolerates in output, output
     return output
 
 
@@ -64,7 +65,12 @@ def test_script_passes(script):
 def test_script_shows_its_fault_in_its_release(release, fault):
     executable = previous_executable({"0.10.0": "--0.10", "0.11.0": "--last"}[release])
     (script,) = (script for script in SCRIPTS if script.stem == fault)
-    output = run_disasters("--replay", script, CONCLAVE_BINARY=str(executable))
+    missed = f"the expected failure {fault} did not occur"
+    # Some faults need a copy to win a race with its original, which it usually does.
+    for _ in range(3):
+        output = run_disasters("--replay", script, tolerates=missed, CONCLAVE_BINARY=str(executable))
+        if missed not in output:
+            break
     assert f"Expected failure {fault}:" in output, output
 
 

@@ -6,6 +6,7 @@ import json
 import pytest
 from aws_secretsmanager_caching import InjectKeywordedSecretString, InjectSecretString, SecretCache, SecretCacheConfig
 
+from support.cluster import Cluster
 from support.grants import GrantedUser
 from support.node import new_name, new_value
 from support.waiting import wait_for
@@ -15,7 +16,12 @@ pytestmark = pytest.mark.about("secretsmanager")
 
 @pytest.fixture(scope="module")
 def reader(node):
-    return GrantedUser(node, "*").sm
+    if not isinstance(node, Cluster):
+        return GrantedUser(node, "*").sm
+    with node.calm:
+        node.wait_until_healthy()
+        key = GrantedUser(node.leader(), "*").variables
+    return node.client(aws_access_key_id=key["AWS_ACCESS_KEY_ID"], aws_secret_access_key=key["AWS_SECRET_ACCESS_KEY"])
 
 
 @pytest.fixture

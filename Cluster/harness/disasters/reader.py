@@ -46,12 +46,18 @@ class Reader:
 
         def attempt() -> bool:
             connect: Connect = site.node.client
+            unknown_key_codes: tuple[str, ...] = UNKNOWN_KEY_CODES
             if site.node.is_superseded:
                 # Only stale reads work here, and the leader's are not behind.
                 connect = partial(site.select("leader")[0].client, is_stale=True)
+                # An unknown key may be the successor's, so its holder is told to try another endpoint.
+                unknown_key_codes += ("ServiceUnavailableException",)
             try:
                 for item in items:
-                    self._read_item(site, connect, item, view)
+                    if item in ACCESS_KEYS:
+                        view.state[Fact(item, ACCESS)] = _access(connect, item, LOGIN, unknown_key_codes)
+                    else:
+                        self._read_item(site, connect, item, view)
             except (BotoCoreError, ClientError) as error:
                 errors.append(error)
                 return False
@@ -61,16 +67,15 @@ class Reader:
         try:
             wait_for(attempt, TIMEOUT_SECONDS, f"{site} to answer reads", every=0.5)
         except NotInTime as timeout:
-            raise NotInTime(f"{timeout}: {errors[-1]}") from None
+            # A revoked key's retries end up throttled, so the last error may hide the cause.
+            raise NotInTime(f"{timeout}: {errors[0]}; at last: {errors[-1]}") from None
         return view
 
     def note_write(self, site: Site, item: str, value: str) -> None:
         self._versions[site, item].add(value)
 
     def _read_item(self, site: Site, connect: Connect, item: str, view: View) -> None:
-        if item in ACCESS_KEYS:
-            view.state[Fact(item, ACCESS)] = _access(connect, item, LOGIN, UNKNOWN_KEY_CODES)
-        elif item in PARAMETERS:
+        if item in PARAMETERS:
             self._note_versions(site, item, self._read_parameter(connect, item, view), view)
         else:
             self._note_versions(site, item, self._read_secret(site, connect, item, view), view)
