@@ -115,7 +115,8 @@ let package = Package(
             .target(name: "COpenSSL", linkerSettings: [.linkedLibrary("ssl"), .linkedLibrary("crypto")]),
             .target(name: "CChecksum"),
             .target(name: "CLinux"),
-            .target(name: "CStaticStartup", dependencies: ["COpenSSL"]),
+            .target(name: "CSystemTrust"),
+            .target(name: "CStaticStartup", dependencies: ["COpenSSL", "CSystemTrust"]),
             .target(name: "CLMDB", linkerSettings: [.linkedLibrary("lmdb")]),
             .target(name: "CPCRE2", linkerSettings: [.linkedLibrary("pcre2-8")]),
             .systemLibrary(name: "CMalloc"),
@@ -215,7 +216,7 @@ let package = Package(
 
         folder("Sources/Programs", [
             module("Agent", on: ["LoopbackServer", "SecretReader"], small),
-            module("Runner", on: ["AWSClient", "LoopbackServer", "Webhooks"], unoptimized),
+            module("Runner", on: ["AWSClient", "CSystemTrust", "LoopbackServer", "Webhooks"], unoptimized),
             module("Import", on: ["SecretReader"], small),
             module("Login", on: ["AWSClient", "LoopbackServer"], small),
             module("Launcher", on: ["SecretReader", "ValueScanning"], small),

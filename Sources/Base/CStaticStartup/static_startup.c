@@ -1,5 +1,6 @@
 #include "static_startup.h"
 
+#include <CSystemTrust.h>
 #include <nss.h>
 #include <openssl/crypto.h>
 #include <unistd.h>
@@ -7,20 +8,7 @@
 // Declared in the Swift runtime's RuntimeStubs.h.
 void _swift_stdlib_overrideUnsafeArgvArgc(char **arguments, int count);
 
-static const char *const ca_bundles[] = {
-    "/etc/ssl/certs/ca-certificates.crt",                 // Debian, Ubuntu, Alpine, Arch, distroless
-    "/etc/pki/tls/certs/ca-bundle.crt",                   // RHEL 9, Amazon Linux
-    "/etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem",  // Fedora, RHEL 10
-    "/etc/ssl/ca-bundle.pem",                             // SUSE
-    "/etc/ssl/cert.pem",                                  // Alpine without the package ca-certificates
-};
-
-const char *__wrap_X509_get_default_cert_file(void) {
-    for (size_t i = 0; i < sizeof ca_bundles / sizeof *ca_bundles; i++) {
-        if (access(ca_bundles[i], F_OK) == 0) return ca_bundles[i];
-    }
-    return ca_bundles[0];
-}
+const char *__wrap_X509_get_default_cert_file(void) { return system_ca_file(); }
 
 char *__wrap_swift_copyAuxiliaryExecutablePath(const char *name) {
     (void)name;

@@ -1,4 +1,5 @@
 internal import CLinux
+internal import CSystemTrust
 internal import CommandLine
 internal import Crypto
 internal import Glibc
@@ -13,9 +14,7 @@ final class Sandbox: Sendable {
     /// The user and group ID inside the sandbox, and also outside if the runner is root. Not `nobody`, since that
     /// user's other processes could inspect the sandbox.
     static let userID: uid_t = 65_533
-    static let systemCAFile = [debianCABundlePath, caBundlePath, "/etc/ssl/cert.pem"].first { (path: String) in
-        access(path, R_OK) == 0
-    }
+    static let systemCAFile = access(system_ca_file(), R_OK) == 0 ? String(cString: system_ca_file()) : nil
     private static let debianCABundlePath = "/etc/ssl/certs/ca-certificates.crt"
     /// Address space that a process may reserve beyond its memory limit. Thread stacks count against RLIMIT_DATA even
     /// when unused.
