@@ -16,6 +16,7 @@ extension KernelAuditAction: DocumentedAuditAction {
     package var summary: String {
         switch self {
         case .createJoinToken: "An operator created a join token."
+        case .revokeJoinToken: "An operator revoked a join token."
         case .removeNode: "An operator removed a node."
         case .transferLeadership: "An operator moved the leadership."
         case .rotateClusterKeys: "An operator started a rotation of the cluster's keys."

@@ -4,6 +4,7 @@ internal import AuditRecords
 package enum KernelAuditAction: String, AuditAction {
     // Operator commands
     case createJoinToken = "CreateJoinToken"
+    case revokeJoinToken = "RevokeJoinToken"
     case removeNode = "RemoveNode"
     case transferLeadership = "TransferLeadership"
     case rotateClusterKeys = "RotateClusterKeys"

@@ -12,6 +12,7 @@ private enum ClusterCommandTag: UInt8 {
     case refoundBySurvivor = 6
     case refoundByNewcomer = 7
     case authority = 8
+    case revokeJoinToken = 9
 }
 
 extension ByteWriter {
@@ -28,6 +29,9 @@ extension ByteWriter {
             write(ClusterCommandTag.createJoinToken)
             write(hash)
             write(expiresAt)
+        case .revokeJoinToken(let hash):
+            write(ClusterCommandTag.revokeJoinToken)
+            write(hash)
         case .admitNode(let tokenHash, let node):
             write(ClusterCommandTag.admitNode)
             write(tokenHash)
@@ -76,6 +80,7 @@ extension ByteReader {
                     authorityPEM: try text(max: StateLimits.certificateBytesMax),
                     sealedAuthorityKey: try field(max: StateLimits.sealedPrivateKeyBytesMax), firstNode: try newNode()))
         case .createJoinToken: return .createJoinToken(hash: try digest(), expiresAt: try timestamp())
+        case .revokeJoinToken: return .revokeJoinToken(hash: try digest())
         case .admitNode: return .admitNode(tokenHash: try digest(), try newNode())
         case .updateNode:
             return .updateNode(

@@ -24,6 +24,7 @@ extension ClusterCommand: StateCommand {
         switch self {
         case .createCluster, .createJoinToken, .admitNode, .updateNode, .removeNode, .refound: .v0_1
         case .authority: .v0_9
+        case .revokeJoinToken: .v0_12
         }
     }
 
@@ -32,13 +33,13 @@ extension ClusterCommand: StateCommand {
         case .authority(.beginRotation), .authority(.advancePhase):
             CommandEffects(resource: nil, otherResources: [], permissions: .unchanged, commit: .withSync)
         case .authority(.confirmTrust), .authority(.trustPairedCluster): .none
-        case .createCluster, .createJoinToken, .admitNode, .updateNode, .removeNode, .refound: .none
+        case .createCluster, .createJoinToken, .revokeJoinToken, .admitNode, .updateNode, .removeNode, .refound: .none
         }
     }
 
     package var lowDiskExemption: Revocation? {
         switch self {
-        case .removeNode: .credential
+        case .removeNode, .revokeJoinToken: .credential
         case .authority(.confirmTrust), .authority(.trustPairedCluster): .fromPairedCluster
         case .authority(.beginRotation), .authority(.advancePhase), .createCluster, .createJoinToken, .admitNode,
             .updateNode,
@@ -74,7 +75,7 @@ extension ClusterCommand: StateCommand {
                 transition.recordSystemEvent(
                     founder.isNewcomer ? KernelAuditAction.clusterRestored : .clusterRecovered, ["node": "\(id)"])
             }
-        case .createCluster, .createJoinToken, .removeNode, .authority: break
+        case .createCluster, .createJoinToken, .revokeJoinToken, .removeNode, .authority: break
         }
     }
 

@@ -18,6 +18,8 @@ package enum ClusterCommand: Equatable, Sendable {
     case refound(by: Founder)
     /// From ``FeatureLevel/v0_9`` on.
     case authority(CACommand)
+    /// Deletes a token that no node has used. From ``FeatureLevel/v0_12`` on.
+    case revokeJoinToken(hash: Digest)
 }
 
 /// The node that a cluster begins anew with.

@@ -29,6 +29,13 @@ extension StateStore {
         }
     }
 
+    /// Returns the join tokens that are remembered, each with the node that has used it.
+    package func joinTokenUses() throws -> [(hash: Digest, createdAt: Timestamp, expiresAt: Timestamp, node: NodeID?)] {
+        try environment.read { txn in
+            try joinTokens(in: txn).map { (Digest(bytes32: $0.key.span.bytes), $0.record.createdAt, $0.record.expiresAt, $0.record.use?.node) }
+        }
+    }
+
     /// Hashes of the join tokens that are remembered, used ones included.
     package func joinTokenHashes() throws -> [Digest] {
         try environment.read { txn in try joinTokens(in: txn).map { Digest(bytes32: $0.key.span.bytes) } }

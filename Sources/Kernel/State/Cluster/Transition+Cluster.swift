@@ -9,12 +9,20 @@ extension Transition {
         switch command {
         case .createCluster(let members): try createCluster(members, in: &txn)
         case .createJoinToken(let hash, let expiresAt): try createJoinToken(hash, expiresAt: expiresAt, in: &txn)
+        case .revokeJoinToken(let hash): try revokeJoinToken(hash, in: &txn)
         case .admitNode(let tokenHash, let node): try admitNode(node, tokenHash: tokenHash, in: &txn)
         case .updateNode(let members): try updateNode(members, in: &txn)
         case .removeNode(let id): try removeNode(id, in: &txn)
         case .refound(let founder): try refound(by: founder, in: &txn)
         case .authority(let command): try execute(command, in: &txn)
         }
+    }
+
+    private mutating func revokeJoinToken(_ hash: Digest, in txn: inout WriteTransaction) throws -> Outcome {
+        guard let token = try store.joinToken(hash, in: txn) else { throw StoreFailure.cluster(.joinTokenUnknown) }
+        guard token.use == nil else { throw StoreFailure.cluster(.joinTokenUsed) }
+        try delete(tables.joinTokens, key: hash.bytes.span.bytes, in: &txn)
+        return .done
     }
 
     private mutating func createCluster(_ command: CreateCluster, in txn: inout WriteTransaction) throws -> Outcome {

@@ -78,6 +78,15 @@ struct ClusterRegistryTests {
         #expect(try fixture.admit("a", token: "t", at: end) == .node(NodeID(2)), "the lost answer of a node that was admitted in time")
     }
 
+    @Test("a revoked token admits nobody, and a used one cannot be revoked")
+    func revocation() throws {
+        for token in ["t1", "t2"] { #expect(try fixture.cluster(.createJoinToken(hash: .of(token), expiresAt: fixture.now.adding(days: 1))) == .done) }
+        #expect(try fixture.cluster(.revokeJoinToken(hash: .of("t1"))) == .done)
+        #expect(try fixture.admit("a", token: "t1") == refused(.joinTokenUnknown))
+        #expect(try fixture.admit("a", token: "t2") == .node(NodeID(2)))
+        #expect(try fixture.cluster(.revokeJoinToken(hash: .of("t2"))) == refused(.joinTokenUsed))
+    }
+
     @Test("tokens are forgotten a day behind their end, when the next is made")
     func purge() throws {
         let end = fixture.now.adding(milliseconds: 1_000)
