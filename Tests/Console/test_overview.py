@@ -180,7 +180,7 @@ def test_empty_account_is_green_only_while_all_findings_are_known(window, fresh_
     console = window(fresh_node)
     console.page.clock.install()
     console.load().sign_in().assert_text(
-        "No secrets yet", "Nothing that you can see needs attention", "conclave cluster account set"
+        "No secrets yet", "not checked", "Nothing that you can see needs attention", "conclave cluster account set"
     )
     expect(console.page.locator("main .good")).to_have_count(0)
     admin_output(fresh_node, "cluster", "account", "set", ACCOUNT)

@@ -3,15 +3,18 @@ internal import Crypto
 package import Encodings
 internal import Glibc
 
-/// Builds the `conclave serve` command that the operator is told to run next.
+/// Builds the command with which the operator is told to start the node.
 extension DataDirectory {
+    static let serviceStartCommand = "sudo systemctl enable --now \(PackagedNode.serviceName)"
+
     /// Returns the command that starts the node that was just created in this directory.
     ///
     /// - Parameter keyFile: The path of the node's seal key.
     /// - Parameter api: The address that clients connect to.
     /// - Parameter peers: The address that other nodes connect to.
     package func startCommand(sealKeyFile keyFile: String, api: NodeAddress, peers: NodeAddress) -> String {
-        "conclave serve --data-dir \(path.shellQuoted)"
+        if isPackaged, keyFile == packagedSealKeyFile { return Self.serviceStartCommand }
+        return "conclave serve --data-dir \(path.shellQuoted)"
             + (keyFile == sealKeyFile ? "" : " --seal-key-file \(keyFile.shellQuoted)")
             + Self.addressFlags("listen", "api-advertise", api)
             + Self.addressFlags("peer-listen", "peer-advertise", peers)
@@ -29,7 +32,8 @@ extension DataDirectory {
 
     /// The start command for an existing node, as far as it can be derived from the directory.
     var startHint: String {
-        "conclave serve --data-dir \(path.shellQuoted)"
+        if isPackaged { return Self.serviceStartCommand }
+        return "conclave serve --data-dir \(path.shellQuoted)"
             + (access(sealKeyFile, F_OK) == 0 ? "" : " --seal-key-file FILE")
     }
 }

@@ -10,18 +10,33 @@ package struct DataDirectory: Sendable {
     package static let nodeOnlyHint = "this command does not work over the API, so run it on a node's machine"
 
     package let path: String
+    /// True if nothing named a directory, so that the package's was taken.
+    package private(set) var isPackageDefault = false
 
     package init(path: String) { self.path = path }
 
     /// Resolves the data directory of a command.
     ///
-    /// - Parameter flag: The value of `--data-dir`. If nil, the environment variable that `serve` reads is used.
+    /// - Parameter flag: The value of `--data-dir`. If nil, the environment variable that `serve` reads is used, or
+    ///   else the package's directory.
     package init(flag: String?) throws(CommandFailure) {
         guard let path = flag ?? EnvironmentVariables.text(EnvironmentVariables.name(of: "data-dir")) else {
-            let hint = EnvironmentVariables.text("AWS_ENDPOINT_URL") == nil ? "" : "; \(Self.nodeOnlyHint)"
-            throw CommandFailure("no data directory: give --data-dir, or CONCLAVE_DATA_DIR\(hint)")
+            guard let node = try PackagedNode.asDefault() else { throw Self.missingDirectoryError }
+            self.path = node.dataDirectory
+            isPackageDefault = true
+            return
         }
         self.path = try RawSetting(text: path, origin: "--data-dir").parse(SettingParser.path)
+    }
+
+    private static var missingDirectoryError: CommandFailure {
+        if let node = PackagedNode.installed {
+            return CommandFailure(
+                "no data directory: your variables name a cluster, but this command does not work over the API; "
+                    + "for this machine's node, give --data-dir \(node.dataDirectory.asShellWord)")
+        }
+        let hint = EnvironmentVariables.text("AWS_ENDPOINT_URL") == nil ? "" : "; \(nodeOnlyHint)"
+        return CommandFailure("no data directory: give --data-dir, or CONCLAVE_DATA_DIR\(hint)")
     }
 
     /// Resolves the seal key file from the flag, the environment or the default; compare ``init(flag:)``.
@@ -42,12 +57,14 @@ package struct DataDirectory: Sendable {
     /// The seal key's path inside the directory. In production the key belongs on another disk.
     var sealKeyFile: String { path + "/seal.key" }
     /// The seal key file to use if none is named: the one in this directory or, if that is missing, the systemd
-    /// credential.
+    /// credential, or the package's key.
     package var defaultSealKeyFile: String {
-        guard access(sealKeyFile, F_OK) != 0, let credentials = EnvironmentVariables.text("CREDENTIALS_DIRECTORY")
-        else { return sealKeyFile }
-        let credential = credentials + "/seal.key"
-        return access(credential, F_OK) == 0 ? credential : sealKeyFile
+        if isPackageDefault, let file = packagedSealKeyFile { return file }
+        guard access(sealKeyFile, F_OK) != 0 else { return sealKeyFile }
+        let credential = EnvironmentVariables.text("CREDENTIALS_DIRECTORY").map { $0 + "/seal.key" }
+        // A new node in a directory that was named gets a key of its own.
+        let candidates = [credential, hasNode ? packagedSealKeyFile : nil]
+        return candidates.compactMap(\.self).first { access($0, F_OK) == 0 } ?? sealKeyFile
     }
     /// The replicated state.
     package var stateDirectory: String { path + "/state" }
@@ -150,7 +167,9 @@ package struct DataDirectory: Sendable {
     package func checkHasNode() throws(CommandFailure) {
         guard !hasNode else { return }
         // Without permission to enter it, the directory would appear to have no node.
-        guard errno != EACCES else { throw wrongOwnerError }
+        let isDenied = errno == EACCES
+        if let problem = packageAccessProblem { throw problem }
+        guard !isDenied else { throw wrongOwnerError }
         throw CommandFailure(
             "'\(path)' holds no node; make a cluster with: conclave operator init --data-dir '\(path)' --region us-east-1, or join one "
                 + "with: conclave serve --data-dir '\(path)' --join HOST:PORT")
@@ -168,7 +187,7 @@ package struct DataDirectory: Sendable {
     }
 
     private var wrongOwnerError: CommandFailure {
-        CommandFailure("'\(path)' belongs to another user; run conclave as its owner")
+        CommandFailure("'\(path)' belongs to another user; run conclave \(isPackaged ? "with sudo" : "as its owner")")
     }
 
     /// Locks a directory that may have no node yet.

@@ -10,10 +10,12 @@ internal import Launcher
 package enum EntryPoint {
     /// - Parameter rewrite: Changes the command line before it is parsed.
     /// - Parameter check: Throws if the parsed command cannot run on this system.
+    /// - Parameter prepare: Runs just before the parsed command.
     /// - Parameter explainParseError: Given the parser's message, returns a better one, or nil to keep it.
     package static func run<Root: AsyncParsableCommand & Sendable>(
         _ root: Root.Type, rewriting rewrite: ([String]) -> [String] = { $0 },
         checking check: @Sendable (any ParsableCommand.Type) throws -> Void = { _ in },
+        preparing prepare: (any ParsableCommand) throws -> Void = { _ in },
         explainParseError: @Sendable (String) -> String? = { _ in nil }
     ) async {
         let isRunCommand = RunCommand.saveInitialProcessState()
@@ -24,6 +26,7 @@ package enum EntryPoint {
         do {
             var command = try await parse(arguments, under: root, check, explainParseError)
             try RepeatedOptions.check(arguments, of: type(of: command))
+            try prepare(command)
             if var command = command as? any AsyncParsableCommand {
                 try await command.run()
             } else {

@@ -8,13 +8,13 @@ internal import Seals
 
 /// `conclave operator check`: tests whether a node can start with these settings. Changes nothing, so it is safe while the node
 /// runs.
-struct CheckCommand: AsyncParsableCommand {
+struct CheckCommand: AsyncParsableCommand, NodeFilesCommand {
     static let configuration = CommandConfiguration(
         commandName: "check",
         abstract: "Check whether a node can start with these settings, and list the settings given.",
         discussion: """
             Takes the options of 'conclave serve', and reads the files that they name: certificates, the seal key, and the keys of the data directory. \
-            Nothing is changed, and the node may run meanwhile. The state and the log are not read: 'conclave cluster verify' checks those.
+            Without them, it checks the package's configuration. Nothing is changed, and the node may run meanwhile. The state and the log are not read: 'conclave cluster verify' checks those.
 
             Example:
               conclave operator check --config /etc/conclave/conclave.yaml
@@ -32,8 +32,12 @@ struct CheckCommand: AsyncParsableCommand {
         let from: String
     }
 
+    var nodeDirectory: DataDirectory? {
+        get throws { try settingsSource().rawSetting("data-dir").map { DataDirectory(path: $0.text) } }
+    }
+
     func run() async throws {
-        let source = try flags.source()
+        let source = try settingsSource()
         let settings = try ServeSettings(source)
         if ["snapshot-url", "audit-archive-url"].contains(where: { source.rawSetting($0) != nil }) {
             try S3Settings(source).checkFiles()
@@ -53,6 +57,17 @@ struct CheckCommand: AsyncParsableCommand {
         {
             FileHandles.printToStandardError("The variable \(name) is not a setting and is ignored.")
         }
+    }
+
+    /// Checks the package's configuration if nothing names another, or a directory.
+    private func settingsSource() throws -> SettingsSource {
+        var flags = flags
+        if flags.configurationPath == nil, try flags.source().rawSetting("data-dir") == nil,
+            PrivateFile.exists(PackagedNode.configurationFile)
+        {
+            flags.config = PackagedNode.configurationFile
+        }
+        return try flags.source()
     }
 
     /// Reads and validates everything that a node reads at startup before it changes anything.

@@ -15,7 +15,7 @@ internal import struct Raft.NodeID
 
 /// `conclave cluster recover`: recovers a cluster that has permanently lost its quorum. It never prompts, since the
 /// operator must compare the plans of all survivors first.
-struct ClusterRecover: AsyncParsableCommand {
+struct ClusterRecover: AsyncParsableCommand, NodeFilesCommand {
     static let configuration = CommandConfiguration(
         commandName: "recover",
         abstract:
@@ -30,12 +30,14 @@ struct ClusterRecover: AsyncParsableCommand {
             Example:
               conclave cluster recover --dry-run --data-dir /var/lib/conclave
             """)
-    @Option(help: "Directory of the survivor, which is stopped. (or CONCLAVE_DATA_DIR)")
+    @Option(help: "Directory of the survivor, which is stopped. (or CONCLAVE_DATA_DIR; default: the package's)")
     var dataDir: String?
     @OptionGroup var seal: SealOptions
     @OptionGroup var confirmation: Confirmation<DataLossConsent>
     @Option(help: "Output: text or json.")
     var format = OutputFormat.text
+
+    var nodeDirectory: DataDirectory? { get throws { try DataDirectory(flag: dataDir) } }
 
     func run() async throws {
         let directory = try DataDirectory(flag: dataDir)

@@ -36,11 +36,13 @@ struct Conclave: AsyncParsableCommand, Sendable {
     static func main() async {
         // Threads still use OpenSSL while the process exits, and would crash on the locks that its cleanup frees.
         OPENSSL_init_crypto(UInt64(OPENSSL_INIT_NO_ATEXIT), nil)
-        await EntryPoint.run(Self.self, rewriting: OlderSpellings.replaced, checking: SystemLibraries.check) {
-            message in
-            message.hasPrefix("Unknown option '--endpoint-url")
-                ? "--endpoint-url does not apply: \(DataDirectory.nodeOnlyHint), with --data-dir" : nil
-        }
+        await EntryPoint.run(
+            Self.self, rewriting: OlderSpellings.replaced, checking: SystemLibraries.check,
+            preparing: { try ($0 as? any NodeFilesCommand)?.switchToServiceUser() },
+            explainParseError: { message in
+                message.hasPrefix("Unknown option '--endpoint-url")
+                    ? "--endpoint-url does not apply: \(DataDirectory.nodeOnlyHint), with --data-dir" : nil
+            })
     }
 }
 

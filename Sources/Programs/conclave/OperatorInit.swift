@@ -18,7 +18,7 @@ internal import Telemetry
 internal import struct Raft.NodeID
 
 /// `conclave operator init`: creates a new cluster's keys, certificate authority, account and first access key.
-struct OperatorInit: AsyncParsableCommand {
+struct OperatorInit: AsyncParsableCommand, NodeFilesCommand {
     static let configuration = CommandConfiguration(
         commandName: "init",
         abstract: "Create a cluster and its first node: keys, certificates, the account and its root access key.",
@@ -31,7 +31,8 @@ struct OperatorInit: AsyncParsableCommand {
               conclave operator init --region us-east-1 --data-dir /var/lib/conclave
             """)
 
-    @Option(help: "Directory for everything the node stores; it is created. (or CONCLAVE_DATA_DIR)")
+    @Option(
+        help: "Directory for everything the node stores; it is created. (or CONCLAVE_DATA_DIR; default: the package's)")
     var dataDir: String?
 
     @Option(help: "The cluster's region name, as in AWS: us-east-1.")
@@ -51,7 +52,7 @@ struct OperatorInit: AsyncParsableCommand {
 
     @Option(
         help:
-            "File of the 32-byte seal key, made unless it is there; put it on another disk than the data. (default: DATA-DIR/seal.key)"
+            "File of the 32-byte seal key, made unless it is there; put it on another disk than the data. (default: DATA-DIR/seal.key, or the package's)"
     )
     var sealKeyFile: String?
 
@@ -59,6 +60,8 @@ struct OperatorInit: AsyncParsableCommand {
 
     @Option(help: "Output: text or json.")
     var format = OutputFormat.text
+
+    var nodeDirectory: DataDirectory? { get throws { try DataDirectory(flag: dataDir) } }
 
     func run() async throws {
         let account = try accountID()

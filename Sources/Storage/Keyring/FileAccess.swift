@@ -22,6 +22,8 @@ package struct FileAccess: Equatable, Sendable {
     package struct Identity: Sendable {
         package var user: uid_t
         package var groups: Set<gid_t>
+        /// The user who has started the process with sudo, and could read its keys in any case.
+        var sudoUser: uid_t?
 
         package init(user: uid_t, groups: Set<gid_t>) {
             self.user = user
@@ -32,7 +34,9 @@ package struct FileAccess: Equatable, Sendable {
         package static var current: Identity {
             var groups = [gid_t](repeating: 0, count: Int(max(0, getgroups(0, nil))))
             let count = getgroups(CInt(groups.count), &groups)
-            return Identity(user: geteuid(), groups: Set(groups.prefix(Int(max(0, count)))).union([getegid()]))
+            var identity = Identity(user: geteuid(), groups: Set(groups.prefix(Int(max(0, count)))).union([getegid()]))
+            identity.sudoUser = getenv("SUDO_UID").flatMap { uid_t(String(cString: $0)) }
+            return identity
         }
     }
 
@@ -45,7 +49,7 @@ package struct FileAccess: Equatable, Sendable {
 
     /// Returns nil if the file is private enough for a process with the given identity.
     package func violation(for process: Identity) -> PrivacyViolation? {
-        if owner != process.user && owner != 0 { return .ownedByOtherUser }
+        if owner != process.user && owner != 0 && owner != process.sudoUser { return .ownedByOtherUser }
         if mode & S_IRWXO != 0 { return .worldAccessible }
         // Group 0 is allowed because it is root's. Also, on a file with an ACL, such as a systemd credential, the group
         // bits are the ACL mask rather than the group's permissions (acl(5)).

@@ -61,6 +61,7 @@ def test_a_second_account_sees_nothing_of_the_first(deployment):
     assert {row["state"] for row in reports["audit verify"]["nodes"]} == {"intact"}
     report = reports["status"]
     assert "cluster" not in report and report["findings"] == [] and "cluster account set" in report["notice"]
+    assert "not checked" in run_remote(node, tenant, "status").stdout.splitlines()[0]
     assert "cluster account set" in refusal(run_remote(node, tenant, "operator", "snapshot", "list"))
     assert all(
         b"cluster account set" in call(node, tenant, operation, {}).body

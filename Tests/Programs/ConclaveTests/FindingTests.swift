@@ -93,6 +93,18 @@ struct FindingTests {
         #expect(try JSONDecoder().decode([Finding].self, from: JSONEncoder().encode(findings)) == findings)
     }
 
+    @Test("advice is short only for the package's directory")
+    func packagedAdvice() {
+        let advice =
+            "Run: conclave a /mnt/conclave --data-dir DIRECTORY && conclave b --data-dir '/d' or 'conclave c --data-dir ITS_DIRECTORY'"
+        #expect(
+            DataDirectory.fillingIn(advice, path: "/d", isPackaged: true)
+                == "Run: sudo conclave a /mnt/conclave && sudo conclave b or 'conclave c --data-dir ITS_DIRECTORY'")
+        #expect(
+            DataDirectory.fillingIn(advice, path: "/d", isPackaged: false)
+                == advice.replacing(" DIRECTORY", with: " '/d'"))
+    }
+
     @Test("a subject cannot forge a line, and the advice can be pasted")
     func text() {
         var report = StatusReport(findings: [finding("a\nb", since: 0)])

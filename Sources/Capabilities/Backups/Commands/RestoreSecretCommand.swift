@@ -16,7 +16,7 @@ internal import State
 internal import Telemetry
 
 extension SnapshotCommands {
-    struct RestoreSecret<Main: Program>: AsyncParsableCommand {
+    struct RestoreSecret<Main: Program>: AsyncParsableCommand, NodeFilesCommand {
         static var configuration: CommandConfiguration {
             CommandConfiguration(
                 commandName: "restore-secret",
@@ -56,6 +56,8 @@ extension SnapshotCommands {
                 throw ValidationError("give a time with --at, or a snapshot with --from")
             }
         }
+
+        var nodeDirectory: DataDirectory? { get throws { try node.directory } }
 
         func run() async throws {
             var point = try at.map { try RestorePoint($0, option: "--at") }

@@ -117,7 +117,7 @@ struct SnapshotReport: Encodable {
 }
 
 extension SnapshotCommands {
-    struct Save<Main: Program>: AsyncParsableCommand {
+    struct Save<Main: Program>: AsyncParsableCommand, NodeFilesCommand {
         static var configuration: CommandConfiguration {
             CommandConfiguration(
                 commandName: "save",
@@ -125,7 +125,7 @@ extension SnapshotCommands {
                 discussion: """
                     The file is encrypted: a restore needs a seal of the cluster, which is not in the file. The command reads the file back before \
                     it replaces an older one. To send the snapshot to standard output, give - in place of a name; a pipe or a device may be named, \
-                    too. Then only the exit status tells whether the snapshot is complete. Run this as the user who runs the node.
+                    too. Then only the exit status tells whether the snapshot is complete. Run this as the user who runs the node, or with sudo.
 
                     Example:
                       conclave operator snapshot save conclave.snapshot --data-dir /var/lib/conclave
@@ -136,14 +136,17 @@ extension SnapshotCommands {
         var file: String
         @Option(help: "Output: text or json.")
         var format = OutputFormat.text
-        @Option(help: "Directory of a node that runs on this machine. (or CONCLAVE_DATA_DIR)")
+        @Option(help: "Directory of a node that runs on this machine. (or CONCLAVE_DATA_DIR; default: the package's)")
         var dataDir: String?
-        @Option(help: "File with the node's seal key. (default: DATA-DIR/seal.key)")
+        @Option(help: "File with the node's seal key. (default: DATA-DIR/seal.key, or the package's)")
         var sealKeyFile: String?
         @Flag(
             name: .customLong("local"),
             help: "Save this node's data without checking that it is up to date: for a cluster without a majority.")
         var isLocal = false
+
+        var nodeDirectory: DataDirectory? { get throws { try DataDirectory(flag: dataDir) } }
+        var outputFile: String? { file }
 
         func run() async throws {
             let target = try SnapshotTarget(file)
@@ -191,7 +194,7 @@ extension SnapshotCommands {
         }
     }
 
-    struct Inspect<Main: Program>: AsyncParsableCommand {
+    struct Inspect<Main: Program>: AsyncParsableCommand, NodeFilesCommand {
         static var configuration: CommandConfiguration {
             CommandConfiguration(
                 commandName: "inspect", abstract: "Verify a whole snapshot, and show what it holds.",
@@ -201,8 +204,20 @@ extension SnapshotCommands {
         @OptionGroup var arguments: SnapshotArguments
         @OptionGroup var seal: SealOptions
 
+        /// The package's directory, if the snapshot is to be opened with its key.
+        var nodeDirectory: DataDirectory? {
+            get throws {
+                guard !seal.isKeyFileOverridden, let directory = try? DataDirectory(flag: nil),
+                    let packagedKey = directory.packagedSealKeyFile
+                else { return nil }
+                let key = try DataDirectory.explicitSealKeyFile(flag: seal.sealKeyFile) ?? packagedKey
+                return DataDirectory.isSameFile(key, packagedKey) ? directory : nil
+            }
+        }
+
         func run() async throws {
-            let path = try DataDirectory.explicitSealKeyFile(flag: seal.sealKeyFile)
+            let path =
+                try DataDirectory.explicitSealKeyFile(flag: seal.sealKeyFile) ?? nodeDirectory?.packagedSealKeyFile
             guard path != nil || seal.isKeyFileOverridden else {
                 throw CommandFailure("no seal key: give --seal-key-file, CONCLAVE_SEAL_KEY_FILE, --shares or --seal")
             }

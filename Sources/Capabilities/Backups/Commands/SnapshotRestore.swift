@@ -25,7 +25,7 @@ extension SnapshotCommands {
     /// and join tokens are dropped. The node created here has a new ID, key and certificate, so a member of the old
     /// cluster that is still running cannot authenticate to the new one. Sessions are not restored either: each cluster
     /// refuses the other's. Rotations and paired regions are paused.
-    struct Restore<Main: Program>: AsyncParsableCommand {
+    struct Restore<Main: Program>: AsyncParsableCommand, NodeFilesCommand {
         static var configuration: CommandConfiguration {
             CommandConfiguration(
                 commandName: "restore",
@@ -35,7 +35,7 @@ extension SnapshotCommands {
                     authority are as they were then; what changed later is lost, and what was deleted later is back. With a time, the command lists the \
                     access keys, rights and rotations that it has undone. Nodes of the old cluster do \
                     not belong to the new one: let new ones join. The new node goes on with the seal that has opened the backup, and with those \
-                    that all nodes shared. Sessions of the old cluster do not work in the new one. It is a copy until you run 'conclave \
+                    that all nodes shared; in the package's directory, without --data-dir, it gets this machine's seal key. Sessions of the old cluster do not work in the new one. It is a copy until you run 'conclave \
                     operator resume'. With --salvage, <file> may also be the data directory of a stopped node.
                     Example:
                       conclave operator snapshot restore s3://backups/conclave/ --at latest --s3-credentials-file credentials --data-dir /var/lib/conclave
@@ -47,7 +47,7 @@ extension SnapshotCommands {
         @OptionGroup var arguments: SnapshotArguments
         @Option(
             help:
-                "Directory for everything the node stores; it is created, or empty but for the seal key. (or CONCLAVE_DATA_DIR)"
+                "Directory for everything the node stores; it is created, or empty but for the seal key. (or CONCLAVE_DATA_DIR; default: the package's)"
         )
         var dataDir: String?
         @Option(
@@ -64,8 +64,14 @@ extension SnapshotCommands {
         )
         var isSalvage = false
 
+        /// Set by `conclave setup`, which takes the next steps itself.
+        @Flag(name: .customLong("setup-step"), help: .private)
+        var isSetupStep = false
+
         @OptionGroup var seal: SealOptions
         @OptionGroup var firstNode: FirstNodeOptions
+
+        var nodeDirectory: DataDirectory? { get throws { try DataDirectory(flag: dataDir) } }
 
         func run() async throws {
             let point = try moment.map { try RestorePoint($0, option: "--at") }
@@ -80,6 +86,9 @@ extension SnapshotCommands {
                 && access(sourceDirectory.defaultSealKeyFile, F_OK) == 0
             let sealPath = try (isKeyInSource ? sourceDirectory : directory).sealKeyFile(flag: seal.sealKeyFile)
             let node = try firstNode.parse()
+            // The package's service starts with this machine's key, whichever seal opens the backup.
+            let serviceKeyPath = directory.isPackageDefault ? directory.packagedSealKeyFile : nil
+            let serviceKey = try serviceKeyPath.map { try SealKey(keyFile: $0) }
             // Never overwrite existing files: they may be more valuable than the snapshot.
             if let existingEntry = directory.entryNames(excluding: sealPath).min() {
                 let isLeftover =
@@ -107,8 +116,13 @@ extension SnapshotCommands {
                 (restored, store) = try await restore(source, as: node, to: directory, undo: directorySetup.undo)
                 regions = try store.pairedClusters().map(\.name)
                 // The keyring file marks a directory as a node's, so it is written last.
-                try source.keyring.write(
-                    to: directory.keyringFile, restoredWith: source.sealKey, isInitialSeal: !seal.isKeyFileOverridden)
+                if let serviceKey {
+                    try source.keyring.write(to: directory.keyringFile, restoredUnder: serviceKey)
+                } else {
+                    try source.keyring.write(
+                        to: directory.keyringFile, restoredWith: source.sealKey,
+                        isInitialSeal: !seal.isKeyFileOverridden)
+                }
             } catch {
                 directorySetup.undo()
                 guard let damage = error as? StateDamage else { throw error }
@@ -125,8 +139,9 @@ extension SnapshotCommands {
                 itemsMax: isText ? UndoneChanges.textItemsMax : .max)
             if let warning = restored.undone?.warning { FileHandles.printToStandardError(warning) }
             guard isText else { return FileHandles.print(JSONText.line(restored)) }
+            if isSetupStep { return }
             let startCommand = directory.startCommand(
-                sealKeyFile: sealPath, api: node.apiAddress, peers: node.peerAddress)
+                sealKeyFile: serviceKeyPath ?? sealPath, api: node.apiAddress, peers: node.peerAddress)
             FileHandles.print(
                 (restored.undone?.text ?? "")
                     + nextSteps(after: restored, in: directory, startCommand: startCommand, pausedRegions: regions))
@@ -136,7 +151,7 @@ extension SnapshotCommands {
         private func nextSteps(
             after restored: RestoreResult, in directory: DataDirectory, startCommand: String, pausedRegions: [String]
         ) -> String {
-            let target = "--data-dir '\(directory.path)'"
+            let target = "--data-dir DIRECTORY"
             let regions = pausedRegions.joined(separator: ", ")
             let lines: [String?] = [
                 "This is node \(restored.node), and the only one. Rotations are paused, as are functions, scheduled "
@@ -145,7 +160,8 @@ extension SnapshotCommands {
                     ? nil : "Replicas in other regions (\(regions)) get nothing from this cluster until it is resumed.",
                 "",
                 "1. Start it with: \(startCommand)",
-                seal.shares.hasShareSource ? "   Then open it with: conclave operator open --shares \(target)" : nil,
+                seal.shares.hasShareSource && !directory.isPackageDefault
+                    ? "   Then open it with: conclave operator open --shares \(target)" : nil,
                 "2. If the original is gone for good, resume this cluster"
                     + (restored.scheduleCommand == nil ? "" : " and its backups")
                     + " before clients write: conclave operator resume \(target)",
@@ -155,7 +171,7 @@ extension SnapshotCommands {
                 "Nothing rotates until you run: conclave rotation resume \(target)",
                 restored.scheduleCommand.map { "Nothing is backed up until you run: \($0) \(target)" },
             ]
-            return lines.compactMap { $0.map { $0 + "\n" } }.joined()
+            return lines.compactMap { $0.map { directory.fillingIn($0) + "\n" } }.joined()
         }
 
         /// - Returns: The result to print, and the new node's state.

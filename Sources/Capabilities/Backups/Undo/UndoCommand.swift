@@ -11,7 +11,7 @@ internal import State
 internal import Telemetry
 
 /// `conclave operator undo`: returns secrets and parameters to an earlier state, in the running cluster.
-struct UndoCommand<Main: Program>: AsyncParsableCommand {
+struct UndoCommand<Main: Program>: AsyncParsableCommand, NodeFilesCommand {
     static var configuration: CommandConfiguration {
         CommandConfiguration(
             commandName: "undo", abstract: "Put secrets and parameters back as they were at an earlier time.",
@@ -64,6 +64,8 @@ struct UndoCommand<Main: Program>: AsyncParsableCommand {
         let lists = [prefix.map { NameSelection($0).folderText }, principal]
         return [since] + lists.map { $0.isEmpty ? nil : $0.sorted().joined(separator: " ") }
     }
+
+    var nodeDirectory: DataDirectory? { get throws { try node.directory } }
 
     func run() async throws {
         let now = WallClock.now

@@ -34,7 +34,7 @@ extension RegionPromotion {
             steps.append(
                 "When \(region) is back, keep the clients here, and run there: conclave region rejoin \(localRegion)")
         }
-        nextSteps = steps
+        nextSteps = steps.map(node.directory.fillingIn)
     }
 
     private func gapSteps(on node: NodeContext) async -> [String] {
@@ -71,7 +71,8 @@ extension RegionPromotion {
             return "Replication had failed for \(item.subject). Fix: Check what this region has instead. \(source)"
         case StandbyGap.uncovered.rawValue:
             return "\(item.text) \(source) Fix: If clients need them, add a rule, and create them here at once, "
-                + "since until then they are not found: conclave region standby add \(region) --prefix PREFIX --data-dir \(node.directory.path.shellQuoted)"
+                + "since until then they are not found: "
+                + node.directory.commandLine("region standby add \(region) --prefix PREFIX")
         default: return nil
         }
     }

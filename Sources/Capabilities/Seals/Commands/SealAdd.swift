@@ -45,7 +45,7 @@ extension SealCommands {
             subcommands: [File.self, Credential.self, Shares.self, KMS.self, TPM.self])
     }
 
-    struct File: ParsableCommand {
+    struct File: NodeFilesCommand {
         static let configuration = CommandConfiguration(
             commandName: "file", abstract: "A file of 32 random bytes, for this node.",
             discussion:
@@ -54,6 +54,9 @@ extension SealCommands {
         @Argument(help: "The key file. It is created if it does not exist.")
         var file: String
         @OptionGroup var seal: AddSealOptions
+
+        var nodeDirectory: DataDirectory? { get throws { try seal.node.directory } }
+        var outputFile: String? { file }
 
         func run() throws {
             let path = try AddSealOptions.absolutePath(file, "the file")

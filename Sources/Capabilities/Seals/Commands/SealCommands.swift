@@ -19,11 +19,13 @@ struct SealCommands: ParsableCommand {
             "that is not the name of a seal; shares are never arguments, so give --shares alone and then enter them")
     }
 
-    struct List: ParsableCommand {
+    struct List: NodeFilesCommand {
         static let configuration = CommandConfiguration(
             commandName: "list", abstract: "Show the seals of this node and, while it is open, those of the others.",
             discussion: "Example:\n  conclave operator seal list --data-dir /var/lib/conclave")
         @OptionGroup var node: LocalNodeOptions
+
+        var nodeDirectory: DataDirectory? { get throws { try node.directory } }
 
         func run() throws {
             let directory = try DataDirectory(flag: node.dataDir)
@@ -40,7 +42,7 @@ struct SealCommands: ParsableCommand {
         }
     }
 
-    struct Check: ParsableCommand {
+    struct Check: NodeFilesCommand {
         static let configuration = CommandConfiguration(
             commandName: "check", abstract: "Check whether seals would open this node, without a restart.",
             discussion: """
@@ -53,6 +55,8 @@ struct SealCommands: ParsableCommand {
         var name: String?
         @OptionGroup var shares: ShareOptions
         @OptionGroup var node: LocalNodeOptions
+
+        var nodeDirectory: DataDirectory? { get throws { try node.directory } }
 
         func run() throws {
             try SealCommands.validateSealName(name: name)
@@ -82,7 +86,7 @@ struct SealCommands: ParsableCommand {
         }
     }
 
-    struct Remove: ParsableCommand {
+    struct Remove: NodeFilesCommand {
         static let configuration = CommandConfiguration(
             commandName: "remove", abstract: "Remove a seal of this node, or one that all nodes share.",
             discussion: """
@@ -95,6 +99,8 @@ struct SealCommands: ParsableCommand {
         var name: String
         @OptionGroup var shares: ShareOptions
         @OptionGroup var node: LocalNodeOptions
+
+        var nodeDirectory: DataDirectory? { get throws { try node.directory } }
 
         func run() throws {
             try SealCommands.validateSealName(name: name)

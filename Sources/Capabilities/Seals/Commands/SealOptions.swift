@@ -7,7 +7,7 @@ package import Operator
 package struct SealOptions: ParsableArguments {
     @Option(
         help:
-            "File with a seal key; for a snapshot, that of any node that was in the cluster then. (or CONCLAVE_SEAL_KEY_FILE; default: DATA-DIR/seal.key)"
+            "File with a seal key; for a snapshot, that of any node that was in the cluster then. (or CONCLAVE_SEAL_KEY_FILE; default: DATA-DIR/seal.key, or the package's)"
     )
     package var sealKeyFile: String?
 

@@ -76,7 +76,7 @@ package struct StandbyReport: Codable, Sendable {
         func filled(_ item: Item) -> Item {
             var item = item
             if let dataDirectory {
-                item.advice.replace("--data-dir DIRECTORY", with: "--data-dir \(dataDirectory.shellQuoted)")
+                item.advice = DataDirectory(path: dataDirectory).fillingIn(item.advice)
             }
             if let endpoint {
                 item.advice = AWSCommand.fillingPlaceholder(item.advice, endpoint: endpoint)

@@ -64,6 +64,12 @@ package struct AdminClient: Sendable {
     var isNodeRunning: Bool { (try? connectSocket()).map { close($0) } != nil }
 
     private func connectSocket() throws -> CInt {
+        do { return try connectSocketFile() } catch {
+            throw directory.packageAccessProblem.map { NodeNotRunning(description: $0.description) } ?? error
+        }
+    }
+
+    private func connectSocketFile() throws -> CInt {
         let directory = try SocketDirectory(of: directory.adminSocket)
         let descriptor = socket(AF_UNIX, CInt(SOCK_STREAM.rawValue) | CInt(SOCK_CLOEXEC.rawValue), 0)
         guard descriptor >= 0 else { throw AdminResponseReader.errnoFailure("cannot make a socket") }
@@ -88,10 +94,11 @@ package struct AdminClient: Sendable {
             }
             // A node that has stopped leaves no socket, and one that has crashed leaves a socket that refuses.
             let reason = code == ENOENT || code == ECONNREFUSED ? "" : " (\(String(cString: strerror(code))))"
-            throw NodeNotRunning(
-                description:
-                    "no node runs in '\(self.directory.path)'\(reason); start it as you did before, or with the command that 'conclave operator init' printed"
-            )
+            let remedy =
+                self.directory.isPackaged
+                ? "start it with: \(self.directory.startHint)"
+                : "start it as you did before, or with the command that 'conclave operator init' printed"
+            throw NodeNotRunning(description: "no node runs in '\(self.directory.path)'\(reason); \(remedy)")
         }
         return descriptor
     }

@@ -4,13 +4,15 @@ package import Crypto
 
 /// The options of a command that sends requests to the node on this machine.
 package struct LocalNodeOptions: ParsableArguments {
-    @Option(help: "Directory of a node that runs on this machine. (or CONCLAVE_DATA_DIR)")
+    @Option(help: "Directory of a node that runs on this machine. (or CONCLAVE_DATA_DIR; default: the package's)")
     package var dataDir: String?
 
     @Option(help: "Output: text or json.")
     package var format = OutputFormat.text
 
     package init() {}
+
+    package var directory: DataDirectory { get throws(CommandFailure) { try DataDirectory(flag: dataDir) } }
 
     package func sendRequest(_ request: some AdminRequest) throws -> SecretBytes {
         try AdminClient(directory: DataDirectory(flag: dataDir)).sendRequest(request)

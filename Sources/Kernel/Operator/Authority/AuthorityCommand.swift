@@ -19,7 +19,7 @@ struct AuthorityCommand: ParsableCommand {
             Example:
               conclave cluster authority --data-dir /var/lib/conclave > ca.pem
             """)
-    @Option(help: "Directory of a node on this machine. (or CONCLAVE_DATA_DIR)")
+    @Option(help: "Directory of a node on this machine. (or CONCLAVE_DATA_DIR; default: the package's)")
     var dataDir: String?
 
     func run() throws {

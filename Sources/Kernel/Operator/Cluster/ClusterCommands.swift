@@ -75,33 +75,6 @@ extension ClusterCommands {
         }
     }
 
-    struct Token: AsyncParsableCommand {
-        static let configuration = CommandConfiguration(
-            commandName: "token", abstract: "Tokens that let a node join.", subcommands: [Create.self])
-
-        struct Create: AsyncParsableCommand {
-            static let configuration = CommandConfiguration(
-                commandName: "create", abstract: "Create a token that lets one node join. The token is shown once.",
-                discussion: """
-                    Give the token to the new node in the environment variable \(EnvironmentVariables.joinToken) or in a file that only its owner can read.
-
-                    Example:
-                      conclave cluster token create --valid-for 1h --data-dir /var/lib/conclave
-                    """)
-            @OptionGroup var node: LocalNodeOptions
-            @Option(
-                help: ArgumentHelp("How long the token is valid, like 30m or 2h, up to 30d.", valueName: "duration"))
-            var validFor = "1h"
-
-            func run() async throws {
-                try node.show(
-                    tokenIn: try node.sendRequest(
-                        ClusterRequest.createToken(
-                            validSeconds: try DurationText.seconds(validFor, option: "--valid-for"))))
-            }
-        }
-    }
-
     struct Add: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "add", abstract: "Print the commands that add a node.",
@@ -113,12 +86,21 @@ extension ClusterCommands {
             let members = status.nodes.filter(\.isReachable).map(\.peerAddress)
             let steps = Steps(
                 join: members,
-                tokenCommand:
-                    "conclave cluster token create --data-dir \(try DataDirectory(flag: node.dataDir).path.shellQuoted)",
+                tokenCommand: try DataDirectory(flag: node.dataDir).commandLine("cluster token create"),
                 serveCommand:
                     "conclave serve --data-dir DIRECTORY --listen HOST:PORT --peer-listen HOST:PORT --join \(members.joined(separator: ","))"
             )
             if node.format == .json { return FileHandles.print(JSONText.line(steps)) }
+            if try DataDirectory(flag: node.dataDir).isPackaged {
+                return FileHandles.print(
+                    """
+                    On this machine, print a token that lets one node in:
+                        sudo conclave setup --next node
+                    On the new machine, install the package, and give the token to:
+                        sudo conclave setup --join
+
+                    """)
+            }
             FileHandles.print(
                 """
                 On this machine, make a token that lets one node in:

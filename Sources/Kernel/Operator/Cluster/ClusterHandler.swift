@@ -25,6 +25,8 @@ struct ClusterHandler: Sendable {
         case .findings: Response(json: try await node.statusReport())
         case .caAdditions: try await caAdditions()
         case .createToken(let seconds): try await createToken(validSeconds: seconds)
+        case .listTokens: try await listTokens()
+        case .revokeToken(let id): try await revokeToken(id: id)
         case .rotateKeys: try await rotateKeys(endsSessions: false)
         case .rotateKeysAndEndSessions: try await rotateKeys(endsSessions: true)
         case .rotateAuthority(let finishing): try await rotateAuthority(finishing: finishing)
@@ -58,22 +60,6 @@ struct ClusterHandler: Sendable {
             .rekey(replacesSessionKey ? .requestWithSessionKey(endsSessions: endsSessions) : .requestRotation))
         guard outcome == .done else { return Response(error: "the key rotation cannot begin: \(outcome)") }
         return Response(json: RotateKeys.Response(replacesSessionKey: replacesSessionKey))
-    }
-
-    // MARK: Tokens
-
-    private func createToken(validSeconds: Int64) async throws -> Response {
-        let expiresAt = try AdminHandler.tokenExpiry(validSeconds: validSeconds)
-        guard let record = try member.registry()?.cluster else {
-            return Response(error: "this node has not caught up with the cluster yet; try again")
-        }
-        let token = JoinToken.make(caCertificate: try Certificate(pem: record.authorityPEM))
-        let outcome = try await member.proposeAndWait(
-            .cluster(.createJoinToken(hash: token.secretHash, expiresAt: expiresAt)))
-        guard case .done = outcome else {
-            return Response(error: "the token cannot be made: \(outcome.failureReason)")
-        }
-        return Response(token: token.text(), expiresAt: expiresAt)
     }
 
     // MARK: Nodes
@@ -157,6 +143,7 @@ extension Outcome {
         case .nodeRemoved(let id): "node \(id) was removed already"
         case .lastNode: "it is the only node of the cluster"
         case .tooManyJoinTokens: "too many tokens are waiting to be used; use them or let them expire"
+        case .joinTokenUsed: "a node has used it meanwhile; see 'conclave cluster token list'"
         case .clusterNotFound: "this node has not caught up with the cluster yet"
         default: "\(failure)"
         }

@@ -10,6 +10,9 @@ package enum ClusterRequest: AdminRequest {
     /// The response body is an ``AuthorityCommand/Additions``.
     case caAdditions
     case createToken(validSeconds: Int64)
+    /// The response body is a ``JoinTokenList``.
+    case listTokens
+    case revokeToken(id: String)
     case removeNode(UInt64)
     case transferLeadership(to: UInt64?)
     /// The response body is an encrypted snapshot of the state. With `isLocal`, the node uses its own state without
@@ -44,12 +47,13 @@ package enum ClusterRequest: AdminRequest {
 
     package var auditFields: AuditFields? {
         switch self {
-        case .status, .findings, .caAdditions, .verify, .repairStates(_, false): nil
+        case .status, .findings, .caAdditions, .listTokens, .verify, .repairStates(_, false): nil
         case .repairStates(let source, true):
             AuditFields(.write, KernelAuditAction.repairStates, ["source": "\(source)"])
         case .compact: AuditFields(.write, KernelAuditAction.compactState)
         case .createToken(let seconds):
             AuditFields(.write, KernelAuditAction.createJoinToken, ["validSeconds": "\(seconds)"])
+        case .revokeToken(let id): AuditFields(.write, KernelAuditAction.revokeJoinToken, ["id": id])
         case .rotateKeys: AuditFields(.write, KernelAuditAction.rotateClusterKeys)
         case .rotateKeysAndEndSessions:
             AuditFields(.write, KernelAuditAction.rotateClusterKeys, ["endSessions": "true"])

@@ -4,7 +4,7 @@ internal import Node
 internal import State
 
 extension ClusterCommands {
-    struct Upgrade: AsyncParsableCommand {
+    struct Upgrade: AsyncParsableCommand, NodeFilesCommand {
         static let configuration = CommandConfiguration(
             commandName: "upgrade", abstract: "Show the state of an upgrade; hold the upgrade, or finish it.",
             discussion: """
@@ -32,6 +32,8 @@ extension ClusterCommands {
         func validate() throws {
             if hold && activate { throw ValidationError("choose one of --hold and --activate") }
         }
+
+        var nodeDirectory: DataDirectory? { get throws { try node.directory } }
 
         func run() async throws {
             if hold || activate {

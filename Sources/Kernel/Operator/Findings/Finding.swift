@@ -48,7 +48,7 @@ package struct Finding: Hashable, Sendable {
     /// Describes the problem and its consequences, in whole sentences.
     package let text: String
     /// The command that fixes it, or a sentence if no command does. `conclave status` replaces `DIRECTORY` in
-    /// `--data-dir DIRECTORY` with the directory that it was given. A command that must run on one particular node says
+    /// `--data-dir DIRECTORY` with its node's directory. A command that must run on one particular node says
     /// `--data-dir ITS_DIRECTORY`. ``AWSCommand`` writes the commands of the AWS CLI.
     package internal(set) var advice: String
     /// When the finding began. If the capability leaves it nil, the node fills in the time when it first saw the

@@ -58,9 +58,8 @@ package struct StatusReport: Codable, Sendable {
 
     /// Replaces the `DIRECTORY` placeholder, so that the commands in the advice can be pasted.
     mutating func fillIn(dataDirectory path: String) {
-        for index in findings.indices {
-            findings[index].advice.replace("--data-dir DIRECTORY", with: "--data-dir \(path.shellQuoted)")
-        }
+        let directory = DataDirectory(path: path)
+        for index in findings.indices { findings[index].advice = directory.fillingIn(findings[index].advice) }
     }
 
     mutating func fillIn(endpoint: String) {
@@ -77,11 +76,10 @@ package struct StatusReport: Codable, Sendable {
             text +=
                 "Cluster \(cluster.id), region \(cluster.region): \(cluster.nodesAnswering) of \(cluster.nodes) \(nodes), \(leader)."
             text += LineWrapping.outputWidth == nil ? " " : "\n"
+        } else if notice != nil {
+            text += "Nodes, backups and regions: \("not checked", .warning). "
         }
-        text +=
-            needsAttention
-            ? "\(attentionCountText).\n"
-            : "\(notice == nil ? "Nothing is wrong" : "Nothing that you may see is wrong", .good).\n"
+        text += "\(verdict).\n"
         if let verification = cluster?.verification { text += "\(LineWrapping.wrap(verification.summaryLine))\n" }
         // A reverted cluster's new backup series lacks the lost changes.
         let isReverted = findings.contains { $0.code == ClusterFindingCode.clusterReverted.rawValue }
@@ -96,6 +94,11 @@ package struct StatusReport: Codable, Sendable {
             text += "\(LineWrapping.wrap(finding.text.asOneLine, after: "    "))\n"
             text += "\(LineWrapping.wrap(finding.advice.asOneLine, after: "    Fix: "))\n"
         }
+        if PackagedNode.installed != nil, findings.contains(where: { $0.advice.contains("ITS_DIRECTORY") }) {
+            let hint =
+                "Run a fix with ITS_DIRECTORY on the node concerned. With the package, use sudo and omit --data-dir."
+            text += "\n\(LineWrapping.wrap(hint))\n"
+        }
         if let notice { text += "\n\(LineWrapping.wrap(notice))\n" }
         return text
     }
@@ -108,6 +111,13 @@ package struct StatusReport: Codable, Sendable {
             codes.append(finding.code)
         }
         return "\(attentionCountText) (\(codes.joined(separator: ", "))). Run 'conclave status' for details.\n"
+    }
+
+    /// Green only if the report covers the cluster.
+    private var verdict: ColouredText {
+        if needsAttention { return attentionCountText }
+        if notice == nil { return ColouredText("Nothing is wrong", .good) }
+        return cluster == nil ? "No finding in your account" : ColouredText("Nothing that you may see is wrong", .good)
     }
 
     private var attentionCountText: ColouredText {

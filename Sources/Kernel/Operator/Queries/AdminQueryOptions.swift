@@ -9,7 +9,7 @@ internal import NIOCore
 package struct AdminQueryOptions: ParsableArguments {
     @Option(
         help:
-            "Directory of a node that runs on this machine. (or CONCLAVE_DATA_DIR) Without one, the command calls the API."
+            "Directory of a node that runs on this machine. (or CONCLAVE_DATA_DIR) Without one, the command calls the API if a profile or an endpoint is set, and else asks the package's node."
     )
     package var dataDir: String?
 
@@ -41,9 +41,13 @@ package struct AdminQueryOptions: ParsableArguments {
         }
         let source = try identity.settingsSource()
         guard source.hasClusterSettings else {
-            throw CommandFailure(
-                "no data directory: give --data-dir, or CONCLAVE_DATA_DIR; from another machine give --endpoint-url, or AWS_ENDPOINT_URL"
-            )
+            let remoteHint = "from another machine give --endpoint-url, or AWS_ENDPOINT_URL"
+            guard identity.firstSetFlag == nil, try PackagedNode.asDefault() != nil else {
+                throw CommandFailure("no data directory: give --data-dir, or CONCLAVE_DATA_DIR; \(remoteHint)")
+            }
+            let directory = try DataDirectory(flag: nil)
+            if let problem = directory.packageAccessProblem { throw CommandFailure("\(problem); \(remoteHint)") }
+            return .adminSocket(AdminClient(directory: directory))
         }
         var client = try APIClient(source, retryPolicy: .query)
         // A query may scan the audit trails of all nodes.

@@ -32,4 +32,9 @@ extension Keyring {
             : seals.first { $0.recipient == key.recipient && !$0.label.isShared }
         try changeSeals(at: path) { seals in (openingSeal.map { [$0] } ?? []) + seals.filter(\.label.isShared) }
     }
+
+    /// Writes the keyring file of a restored node that has a seal key of its own, in place of all old per-node seals.
+    package func write(to path: String, restoredUnder key: SealKey) throws(KeyringError) {
+        try changeSeals(at: path) { [Seal(.initial, recipient: key.recipient)] + $0.filter(\.label.isShared) }
+    }
 }

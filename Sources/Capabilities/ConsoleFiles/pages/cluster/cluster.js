@@ -88,6 +88,7 @@ function health(cluster, regions, status) {
   if (cluster.health !== "healthy" || faults.length || regionTones.includes("warn") || regionTones.includes("bad")) {
     return [toneOf(faults), "The cluster needs attention."];
   }
+  if (!status.cluster) return ["", "The nodes answer, but not all findings are known. Backups and regions: not checked."];
   if (status.notice || !isComplete(status)) return ["", "The nodes are healthy, but not all findings are known."];
   if (regions.some(({ state }) => state[0] === "Not known")) return ["", "The nodes are healthy, but not all regions are known to answer."];
   return ["good", "The cluster is healthy."];

@@ -56,7 +56,7 @@ function parts(status, backups, waiting, { isEmpty, hasClusterPage }) {
     h(
       ".stack.to-do",
       waitingCard(waiting),
-      card("Needs attention", [], faults.length ? findingList(faults) : nothingWrong(status, waiting.length ? "Nothing else" : "Nothing"), status.notice && h("small", status.notice)),
+      card("Needs attention", [], uncheckedCluster(status), faults.length ? findingList(faults) : nothingWrong(status, waiting.length ? "Nothing else" : "Nothing"), status.notice && h("small", status.notice)),
       advice.length > 0 && h(".advice", card("Advice", [], findingList(advice))),
     ),
     (expiring.length > 0 || !isEmpty) && expiringCard(expiring, status),
@@ -64,6 +64,8 @@ function parts(status, backups, waiting, { isEmpty, hasClusterPage }) {
 }
 
 const isAllKnown = (status) => isComplete(status) && !status.notice;
+
+const uncheckedCluster = (status) => !status.cluster && !status.isUnknown && notice("", "Nodes, backups and regions: not checked.");
 
 function nothingWrong(status, nothing) {
   if (isAllKnown(status)) return notice("good", `${nothing} needs attention.`, h("p", "All nodes have reported, and none has found a fault."));

@@ -91,7 +91,7 @@ struct StandbyCommands: AsyncParsableCommand {
 
 extension LocalNodeOptions {
     func caFileAdvice() throws -> String {
-        "Hand out the CA file again: conclave cluster authority --data-dir \(try DataDirectory(flag: dataDir).path.shellQuoted) >ca.pem"
+        "Hand out the CA file again: \(try DataDirectory(flag: dataDir).commandLine("cluster authority")) >ca.pem"
     }
 
     /// - Returns: The rules after the request; nil if the output is JSON.
