@@ -90,14 +90,46 @@ struct SetupTests {
     }
 
     @Test func directoryStaysTextInTheDropIn() throws {
-        #expect(try SystemdService.dropIn(writingTo: "/a b%h") == "[Service]\nReadWritePaths=\"-/a b%%h\"\n")
+        let location = BackupLocation("/usr/share/x", shares: ["/usr/share"])
+        #expect(try BackupDropIn.text(for: location).hasSuffix("\n[Service]\nReadWritePaths=\"-/usr\"\n"))
+        #expect(try BackupDropIn.formerText(for: "/a b%h") == "[Service]\nReadWritePaths=\"-/a b%%h\"\n")
         for path in ["/a\nUser=root", "/a\" /etc", "/a\\"] {
-            #expect(throws: CommandFailure.self) { try SystemdService.dropIn(writingTo: path) }
+            #expect(throws: CommandFailure.self) { try BackupDropIn.formerText(for: path) }
         }
     }
 
     @Test(arguments: [
+        ("/usr/share", "/usr/share", "/usr"), ("/usr/share/deep/er", "/usr/share", "/usr"), ("/usr/share", "/usr", "/"),
+        ("/usr/share/not-mounted", "", "/usr"), ("/usr/share", "", "/usr"), ("/absent/backups", "", "/"),
+        ("/usr/./lib/../share/x", "/usr/share", "/usr"), ("/proc/self/root/usr/share/x", "/usr/share", "/usr"),
+    ])
+    func dropInOpensOnlyTheDirectoryAboveTheShare(directory: String, share: String, parent: String) throws {
+        let location = BackupLocation(directory, shares: [share])
+        #expect(location.localParent == parent)
+        let text = try BackupDropIn.text(for: location)
+        #expect(text.hasSuffix(parent == "/" ? "ProtectSystem=full\n" : "ReadWritePaths=\"-\(parent)\"\n"))
+        #expect(!BackupDropIn.namesShare(text, directory: directory, at: location))
+        for line in ["ReadWritePaths=-\(directory)", " ReadWritePaths=/srv/x \"\(location.path)/\"\r"] {
+            #expect(BackupDropIn.namesShare("[Service]\n\(line)\n", directory: directory, at: location))
+            #expect(!BackupDropIn.namesShare("#\(line)\n", directory: directory, at: location))
+        }
+    }
+
+    @Test func mountPointsAreUnescaped() {
+        let table = "1 0 8:1 / / rw - ext4 /dev/a rw\n2 1 0:5 / /mnt/my\\040share rw shared:1 - nfs s:/x rw\n"
+        #expect(BackupLocation.mountPoints(in: table) == ["/", "/mnt/my share"])
+    }
+
+    @Test(arguments: [(100, 64), (2_048, 512), (8_192, 1_024), (102_400, 10_240), (4 << 20, 65_536)])
+    func auditTrailGrowsWithTheDisk(freeMiB: Int, trailMiB: Int) throws {
+        var requested = try RequestedSettings(flags: [:], host: nil)
+        requested.sizeAuditTrail(freeByteCount: freeMiB << 20)
+        #expect(requested.defaults["audit-keep-bytes"] == "\(trailMiB << 20)")
+    }
+
+    @Test(arguments: [
         "--create --token-file=t", "--join --region=r", "--runner --snapshot-url=u", "--join --share-count=3",
+        "--create --at=latest", "--join --shares", "--restore --region=r",
     ])
     func optionOfAnotherRoleIsRefused(line: String) throws {
         let command = try SetupCommand.parse(line.split(separator: " ").map(String.init))

@@ -1,6 +1,7 @@
 internal import AWSClient
 internal import CommandLine
 internal import Crypto
+internal import Encodings
 internal import IAM
 internal import Keyring
 internal import Operator
@@ -10,6 +11,8 @@ internal import Seals
 struct InstalledNode {
     private static let sealName = "setup-shares"
     private static let startTimeout = Swift.Duration.seconds(90)
+    /// How long the other nodes get to connect to a new one.
+    private static let firewallTimeout = Swift.Duration.seconds(20)
     /// How long a KMS or a TPM gets to open the node.
     private static let unsealTimeout = Swift.Duration.seconds(5)
 
@@ -46,9 +49,7 @@ struct InstalledNode {
     }
 
     /// Returns a command for the operator to run on this node.
-    func commandLine(_ words: String) -> String {
-        "sudo -u conclave conclave \(words) --data-dir \(directory.path.asShellWord)"
-    }
+    func commandLine(_ words: String) -> String { directory.commandLine(words) }
 
     func members() throws -> Members {
         try JSONText.value(Members.self, from: AdminClient(directory: directory).status().json)
@@ -61,6 +62,7 @@ struct InstalledNode {
 
     func waitUntilServing() async throws {
         let unsealDeadline = ContinuousClock.now + Self.unsealTimeout
+        let firewallDeadline = ContinuousClock.now + Self.firewallTimeout
         let deadline = ContinuousClock.now + Self.startTimeout
         while ContinuousClock.now < deadline {
             if let members = try? members(), members.leader != nil, PrivateFile.exists(directory.apiAddressFile),
@@ -72,10 +74,21 @@ struct InstalledNode {
             if .now > unsealDeadline, AdminClient(directory: directory).isNodeSealed {
                 throw CommandFailure("the node is sealed; open it with: " + commandLine("operator open --shares"))
             }
+            if .now > firewallDeadline { try checkPeerPortIsOpen() }
             try await Task.sleep(for: .milliseconds(250))
         }
         throw service.failure(
             "runs, but the node does not serve yet: it is still copying data, or the nodes do not reach each other")
+    }
+
+    /// Throws if the node has joined, which took a connection to a member, but no leader has connected to it.
+    private func checkPeerPortIsOpen() throws {
+        guard let members = try? members(), members.leader == nil, members.own?.voter != true,
+            let address = settings["peer-advertise"].flatMap({ NodeAddress($0) })
+        else { return }
+        throw CommandFailure(
+            "this node has joined, but no leader reaches it at \(address); open TCP port \(address.port) in this "
+                + "machine's firewall, and check that the other nodes resolve its name and have a majority")
     }
 
     func accounts() throws -> [AccountOverview] {

@@ -27,14 +27,19 @@ enum MachineChecks {
         }
     }
 
-    static func checkDisk(_ settings: ServeSettings) throws {
-        let path = settings.dataDirectory
+    /// Asks the parent of a directory that does not exist yet.
+    static func freeByteCount(in path: String) throws -> Int {
         var status = statvfs()
         guard
             statvfs(path, &status) == 0
                 || statvfs(String(path[...(path.lastIndex(of: "/") ?? path.startIndex)]), &status) == 0
         else { throw CommandFailure(attempt: "inspect '\(path)'") }
-        let free = Int(clamping: status.f_bavail * status.f_frsize)
+        return Int(clamping: status.f_bavail * status.f_frsize)
+    }
+
+    static func checkDisk(_ settings: ServeSettings) throws {
+        let path = settings.dataDirectory
+        let free = try freeByteCount(in: path)
         guard free > settings.reserveFreeByteCount else {
             throw CommandFailure(
                 "'\(path)' has only \(free >> 20) MiB free, so the cluster would refuse writes; make room")
@@ -82,7 +87,8 @@ enum MachineChecks {
             }
         }
         throw CommandFailure(
-            "no node answers at \(peers.map(\.description).joined(separator: ", ")); check DNS and firewalls")
+            "no node answers at \(peers.map(\.description).joined(separator: ", ")); check DNS, and open TCP port "
+                + "\(peers.first?.port ?? 0) in the firewall of each node")
     }
 
     /// Lists the backup's bucket, if there is one.
@@ -142,6 +148,11 @@ enum MachineChecks {
                 "the output is closed or discarded, so the root key and shares would be lost; send it to a terminal or a file"
             )
         }
+    }
+
+    static func isSameFileSystem(_ one: String, _ other: String) -> Bool {
+        var (first, second) = (stat(), stat())
+        return stat(one, &first) == 0 && stat(other, &second) == 0 && first.st_dev == second.st_dev
     }
 
     static func resolves(_ host: String, family: CInt = AF_UNSPEC) -> Bool {

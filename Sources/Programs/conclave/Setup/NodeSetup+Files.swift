@@ -1,7 +1,6 @@
 internal import ArgumentParser
 internal import CommandLine
 internal import Crypto
-internal import FoundationEssentials
 internal import Glibc
 internal import Keyring
 internal import SecretReader
@@ -64,54 +63,6 @@ extension NodeSetup {
             }
             try PackageFiles.write(SecretBytes(utf8: newFile.text), to: path)
         }
-    }
-
-    func planBackupPlace(_ settings: [String: String], _ plan: inout SetupPlan) throws {
-        guard let path = settings["snapshot-directory"] else {
-            if settings["snapshot-url"] == nil {
-                MachineChecks.warn("the node has no place for backups; they need snapshot-directory or snapshot-url")
-            } else if settings["s3-credentials-file"] == nil, settings["s3-role-arn"] == nil {
-                MachineChecks.warn(
-                    "the service does not inherit your AWS variables; backups may need s3-credentials-file")
-            }
-            return
-        }
-        let dropIn = try SystemdService.dropIn(writingTo: path)
-        // Creating the directory would hide a missing mount.
-        guard access(path + "/.", F_OK) == 0 else {
-            throw CommandFailure("there is no directory '\(path)'; mount the nodes' shared backup directory there")
-        }
-        if options.role == .create, Self.isEmpty(path) == false {
-            MachineChecks.warn("'\(path)' is not empty; a new cluster does not restore the backups of another")
-        }
-        try planWriteAccess(
-            to: path, mayChangeOwner: options.settings.settingValues["snapshot-directory"] != nil, &plan)
-        try plan.addFile(
-            SecretBytes(utf8: dropIn), at: PackageFiles.dropIn,
-            summary: "Let the service write to \(path), in \(PackageFiles.dropIn)")
-    }
-
-    /// Hands an empty directory of root's, such as a new mount, to the service's user. Any other must be writable.
-    func planWriteAccess(to path: String, mayChangeOwner: Bool, _ plan: inout SetupPlan) throws {
-        guard !SystemdService.hides(path) else {
-            throw CommandFailure("systemd hides '\(path)' from the service; choose a directory under /mnt or /srv")
-        }
-        if service.canWrite(path) { return }
-        let failure = CommandFailure(
-            "the user conclave (uid \(service.user)) cannot write to '\(path)'; give it access, "
-                + "and for a shared directory the same uid on all nodes")
-        var status = stat()
-        guard mayChangeOwner, lstat(path, &status) == 0, status.st_mode & S_IFMT == S_IFDIR, status.st_uid == 0,
-            Self.isEmpty(path) == true
-        else { throw failure }
-        plan.add("Make the user conclave the owner of the empty directory \(path)") {
-            guard lchown(path, service.user, service.group) == 0, service.canWrite(path) else { throw failure }
-        }
-    }
-
-    /// Nil if root cannot list the directory, as on many NFS mounts.
-    private static func isEmpty(_ directory: String) -> Bool? {
-        (try? FileManager.default.contentsOfDirectory(atPath: directory))?.allSatisfy { $0 == "lost+found" }
     }
 }
 

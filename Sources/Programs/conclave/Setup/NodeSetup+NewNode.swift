@@ -17,12 +17,13 @@ extension NodeSetup {
     /// Checks a machine that has no node, and plans the steps that create one. Returns the node's settings.
     func planNewNode(_ plan: inout SetupPlan) async throws -> [String: String] {
         let founding = options.role == .create ? try checkFounding() : nil
-        let token = founding == nil ? try readNodeToken() : nil
+        let token = options.role == .join ? try readNodeToken() : nil
         try planDataDirectory(&plan)
         var requested = try RequestedSettings(
             flags: options.settings.settingValues, host: options.host,
             isIPv6Only: options.host.map { !MachineChecks.resolves($0, family: AF_INET) } ?? false,
             inherited: token?.details.settings ?? [:], configured: file.operatorSettings)
+        requested.sizeAuditTrail(freeByteCount: try MachineChecks.freeByteCount(in: directory.path))
         // These name the operator's files, since their copies do not exist yet.
         let given = requested.defaults.merging(file.operatorSettings) { $1 }.merging(requested.required) { $1 }
         let settings = try ServeSettings(SettingsSource(flags: given))
@@ -41,8 +42,11 @@ extension NodeSetup {
         if token != nil { try await MachineChecks.checkAnyIsReachable(settings.joinAddresses) }
         try MachineChecks.checkDisk(settings)
         MachineChecks.checkClock()
+        if given["proxy-protocol-from"] != nil, given["ops-listen"] == nil {
+            MachineChecks.warn("the load balancer has no port for its health check; give --ops-listen 0.0.0.0:9100")
+        }
         try planBackupPlace(given, &plan)
-        try await MachineChecks.checkBucket(given, isRequired: founding != nil)
+        try await MachineChecks.checkBucket(given, isRequired: token == nil)
         try planConfiguration(newFile, &plan)
         if let token {
             planJoin(with: token, &plan)
@@ -55,6 +59,8 @@ extension NodeSetup {
                     "--peer-listen=\(peerAddress)",
                 ])
             }
+        } else {
+            try planRestore(settings: given, api: apiAddress, peer: peerAddress, &plan)
         }
         return newFile.settings
     }
@@ -62,8 +68,9 @@ extension NodeSetup {
     private func checkFounding() throws -> SetupProgress.Founding {
         guard (progress?.phase ?? .preparing) == .preparing else {
             throw CommandFailure(
-                "this machine was a node, and '\(directory.path)' has lost its data; mount its disk, or rejoin "
-                    + "with --join. To create a new, empty cluster instead, first delete '\(PackageFiles.progress)'")
+                "this machine was a node, and '\(directory.path)' has lost its data; mount its disk, rejoin "
+                    + "with --join, or use --restore. To create a new, empty cluster instead, first delete '\(PackageFiles.progress)'"
+            )
         }
         guard file.operatorSettings["join"] == nil else {
             throw CommandFailure(
@@ -108,9 +115,24 @@ extension NodeSetup {
                     ["flock", "--timeout=30", DirectoryLock.file(in: directory.path), "sh", "-c", script, draft]
                         + leftovers)
             }
+        } else if progress?.phase == .preparing, progress?.restore != nil,
+            PrivateFile.exists(DirectoryLock.file(in: directory.path))
+        {
+            // A restore starts only in an empty directory, and writes the keyring last.
+            plan.add("Remove the unfinished restore of the interrupted run") {
+                let script =
+                    #"test -e "$0/keyring" || find "$0/" -mindepth 1 -maxdepth 1 ! -name lost+found ! -name '*.key' "#
+                    + "-exec rm -rf -- {} +"
+                try service.runAsUser(
+                    [
+                        "flock", "--timeout=30", DirectoryLock.file(in: directory.path), "sh", "-c", script,
+                        directory.path,
+                    ])
+            }
         } else {
             try directory.checkHasNoNode()
         }
+        guard !SystemdService.hides(directory.path) else { throw Self.hiddenDirectoryError(directory.path) }
         if PrivateFile.exists(directory.path) {
             try planWriteAccess(to: directory.path, mayChangeOwner: true, &plan)
         } else {
@@ -158,7 +180,7 @@ extension NodeSetup {
         {
             throw CommandFailure(
                 "the token is used up or has expired; \(SetupToken.advice(for: .node))\n"
-                    + "If you have not used it, look for an unknown node in 'conclave cluster members'.")
+                    + "If you have not used it, look for an unknown node in 'sudo conclave cluster members'.")
         }
     }
 }

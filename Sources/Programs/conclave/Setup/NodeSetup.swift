@@ -53,6 +53,10 @@ struct NodeSetup {
             }
         }
         if isFounding {
+            plan.add("Let the first account see the whole cluster") {
+                guard let account = try SetupProgress.read()?.founding?.account else { return }
+                try node.run("cluster", "account", "set", account)
+            }
             plan.add("Create the root access key and the shares" + (isNew ? "" : ", which replace any shown before")) {
                 result.keys = try SetupProgress.read()?.founding.map(node.makeFirstKeys)
             }
@@ -65,8 +69,13 @@ struct NodeSetup {
                 "the lost node \(predecessor.id) had this address; remove it with: "
                     + node.commandLine("cluster replace --node \(predecessor.id) --with \(members.node)"))
         }
-        try result.show(
-            options.format, members: members, caFile: node.caFile, sealKeyFile: isUnfinished ? sealKeyFile : nil)
+        if isUnfinished {
+            result.newNode = SetupResult.NewNode(
+                settings: settings, sealKeyFile: sealKeyFile,
+                isSealKeyBesideData: MachineChecks.isSameFileSystem(sealKeyFile, directory.path),
+                restore: try SetupProgress.read()?.restore)
+        }
+        try result.show(options.format, members: members, caFile: node.caFile)
         if isUnfinished { try SetupProgress.update { $0 = SetupProgress(phase: .done) } }
     }
 
@@ -90,7 +99,11 @@ struct NodeSetup {
         if options.role == .join, file.settings["join"] == nil {
             throw CommandFailure("this machine has a cluster of its own; \(startOverAdvice)")
         }
+        if options.role == .restore, progress?.restore == nil {
+            throw CommandFailure("this machine is a node already, so nothing is restored; \(startOverAdvice)")
+        }
         try planOwnCA(try options.readCABundle(), settings: file.settings, &plan)
+        try BackupDropIn.planRepair(file, &plan)
         return file.settings
     }
 

@@ -1,23 +1,26 @@
+internal import CSystemTrust
 internal import CommandLine
 internal import Crypto
 internal import Files
 internal import FoundationEssentials
 internal import Glibc
+internal import Operator
 internal import SecretReader
 
 /// The paths that the Debian packages' units use. Only root can write to their directories.
 enum PackageFiles {
     static let directory = "/etc/conclave"
-    static let configuration = directory + "/conclave.yaml"
-    static let sealKey = directory + "/seal.key"
+    static let configuration = PackagedNode.configurationFile
+    static let sealKey = PackagedNode.defaultSealKeyFile
     static let ca = directory + "/ca.pem"
     static let progress = directory + "/setup.json"
-    static let dropIn = "/etc/systemd/system/conclave.service.d/setup.conf"
+    static let dropInDirectory = "/etc/systemd/system/conclave.service.d"
+    static let dropIn = dropInDirectory + "/setup.conf"
     static let lockDirectory = "/run/conclave-setup"
     static let runnerEnvironment = "/etc/conclave-runner/runner.env"
     static let runnerCredentials = "/etc/conclave-runner/credentials"
     static let runnerCA = "/etc/conclave-runner/ca.pem"
-    static let systemCAs = "/etc/ssl/certs/ca-certificates.crt"
+    static let systemCAs = String(cString: system_ca_file())
 
     /// Writes a file atomically. One that exists keeps its owner, group and mode.
     static func write(_ content: SecretBytes, to path: String, mode: mode_t = 0o644, group: gid_t = 0) throws {

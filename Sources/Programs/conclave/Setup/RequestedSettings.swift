@@ -5,6 +5,9 @@ internal import FoundationEssentials
 
 /// Derives a node's settings from setup's flags and token.
 struct RequestedSettings {
+    /// Holds 400 days, the default age, at about 100 reads a second.
+    private static let auditTrailGiBMax = 64
+
     /// What the flags demand. Paths are absolute.
     var required: [String: String]
     /// What applies unless a flag or the configuration file says otherwise.
@@ -37,6 +40,14 @@ struct RequestedSettings {
             }
             required[advertised] = address.description
         }
+    }
+
+    /// Gives the trail a tenth of the free space, so that the trails of five nodes take at most half of it.
+    mutating func sizeAuditTrail(freeByteCount: Int) {
+        let gibibytes = min((freeByteCount / 10) >> 30, Self.auditTrailGiBMax)
+        // A small disk keeps the default of 1 GiB while three trails of that size fit.
+        let smallSize = max(64, min((freeByteCount / 4) >> 20, 1_024)) << 20
+        defaults["audit-keep-bytes"] = "\(gibibytes > 0 ? gibibytes << 30 : smallSize)"
     }
 
     /// Selects the settings that a token passes on: those with a flag, except listeners on one machine's address.

@@ -30,13 +30,8 @@ struct RunnerSetup {
         guard !options.isDryRun else { return plan.show(options.format) }
         try await plan.perform()
         guard service.isActive else { throw service.failure("has stopped") }
-        let advice = """
-
-            The runner is running. On a node, set up backups, sign-in and access with 'conclave apply', and then run:
-
-                sudo -u conclave conclave status --data-dir /var/lib/conclave
-
-            """
+        for warning in service.warnings() { MachineChecks.warn("the runner reports: \(warning)") }
+        let advice = "\nThe runner is running. On a node, \(SetupResult.applyAdvice)\n"
         FileHandles.print(options.format == .json ? JSONText.line(["done": true]) : advice)
     }
 

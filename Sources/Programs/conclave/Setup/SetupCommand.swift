@@ -12,11 +12,14 @@ internal import S3
 struct SetupCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "setup", abstract: "Turn this machine into a node or a runner, and start its service.",
-        usage: "conclave setup [--create | --join | --runner] [<options>]",
+        usage: "conclave setup [--create | --join | --restore | --runner] [<options>]",
         discussion: """
             Run it with sudo on each machine that has the Debian package. On a terminal it asks for what is missing. \
             The first node shows the root access key and the seal's shares, once. Each node ends with a token for the \
             next machine, which also carries the settings that nodes share.
+
+            --restore makes the first node from the backup in --snapshot-directory or --snapshot-url, and asks for \
+            shares unless you name another seal. The cluster is a copy until you run 'conclave operator resume'.
 
             A second run continues, or changes nothing. Data and your own lines in conclave.yaml are never overwritten.
 
@@ -24,15 +27,17 @@ struct SetupCommand: AsyncParsableCommand {
               conclave setup --create --region us-east-1 --host node-1.example.org --snapshot-directory /mnt/conclave
               conclave setup --join --host node-2.example.org
               conclave setup --runner
+              conclave setup --restore --host node-1.example.org --snapshot-directory /mnt/conclave
             """)
 
     enum Role: String, EnumerableFlag {
-        case create, join, runner
+        case create, join, restore, runner
 
         static func help(for role: Self) -> ArgumentHelp? {
             switch role {
             case .create: "Create a new cluster, with this machine as its first node."
             case .join: "Join a cluster as a node, with a token."
+            case .restore: "Restore a cluster from its backup, with this machine as its first node."
             case .runner: "Run a cluster's rotation functions, with a token. Needs the package conclave-runner."
             }
         }
@@ -79,13 +84,19 @@ struct SetupCommand: AsyncParsableCommand {
     var format = OutputFormat.text
 
     @OptionGroup var settings: SetupSettingFlags
+    @OptionGroup(title: "With --restore") var restore: SetupRestoreOptions
 
     /// Set in the child process that joins as the service's user.
     @Flag(name: .customLong("join-step"), help: .private)
     var isJoinStep = false
 
+    /// Set by the package after an upgrade, before it restarts the service.
+    @Flag(name: .customLong("upgrade-step"), help: .private)
+    var isUpgradeStep = false
+
     func run() async throws {
         if isJoinStep { return try await NodeSetup.joinAsServiceUser() }
+        if isUpgradeStep { return try await BackupDropIn.repairAfterUpgrade() }
         try refuseUnusedOptions(for: role)
         guard geteuid() == 0 else {
             throw CommandFailure("setup writes to /etc and starts a service; run it with sudo")
@@ -107,14 +118,16 @@ struct SetupCommand: AsyncParsableCommand {
 
     func refuseUnusedOptions(for role: Role?) throws {
         guard let role else { return }
-        let nodes: [Role] = [.create, .join]
-        let options: [(name: String, isGiven: Bool, roles: [Role])] =
+        let nodes: [Role] = [.create, .join, .restore]
+        var options: [(name: String, isGiven: Bool, roles: [Role])] =
             [
                 ("host", host != nil, nodes), ("next", next != nil, nodes), ("account", account != nil, nodes),
                 ("token-file", tokenFile != nil, [.join, .runner]), ("endpoint-url", endpointUrl != nil, [.runner]),
                 ("region", region != nil, [.create]), ("share-count", shareCount != nil, [.create]),
                 ("share-threshold", shareThreshold != nil, [.create]),
-            ] + settings.settingValues.keys.sorted().map { ($0, true, nodes) }
+            ]
+        options += settings.settingValues.keys.sorted().map { ($0, true, nodes) }
+        options += restore.givenNames.map { ($0, true, [.restore]) }
         if let unused = options.first(where: { $0.isGiven && !$0.roles.contains(role) }) {
             throw ValidationError("--\(unused.name) does not apply to --\(role); leave it out")
         }

@@ -7,6 +7,8 @@ internal import SecretReader
 struct SetupPlan {
     private var steps: [(summary: String, perform: () async throws -> Void)] = []
 
+    var isEmpty: Bool { steps.isEmpty }
+
     mutating func add(_ summary: String, _ perform: @escaping () async throws -> Void) {
         steps.append((summary, perform))
     }

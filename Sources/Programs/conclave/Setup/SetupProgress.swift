@@ -19,8 +19,14 @@ struct SetupProgress: Codable {
         let shareThreshold: Int
     }
 
+    struct Restore: Codable {
+        /// False after a restore to an earlier time.
+        let isLatest: Bool
+    }
+
     var phase = Phase.done
     var founding: Founding?
+    var restore: Restore?
     /// The IDs of the root keys that setup has created, and has neither shown nor deactivated.
     var unshownRootKeys: [String] = []
 

@@ -22,25 +22,55 @@ extension SetupCommand {
                 _ = try RawSetting(text: $0, origin: "--host").parse(SettingParser.certificateName)
             }
         }
-        guard options.role == .create else { return options }
-        options.region =
-            try region
-            ?? ask("Region name", default: "us-east-1", orGive: "--region") { try SettingParser.checkNewRegion($0) }
-        let hasBackupPlace = ["snapshot-directory", "snapshot-url"].contains {
-            settings.settingValues[$0] ?? file.operatorSettings[$0] != nil
+        guard options.role != .join else { return options }
+        if options.role == .create {
+            options.region =
+                try region
+                ?? ask("Region name", default: "us-east-1", orGive: "--region") { try SettingParser.checkNewRegion($0) }
         }
-        if role == nil, !hasBackupPlace {
-            let place = try ask(
-                "Place for backups: a directory that all nodes share, or s3://BUCKET/PREFIX", default: "none",
-                orGive: "--snapshot-directory")
-            let flag = place.hasPrefix("s3://") ? "--snapshot-url" : "--snapshot-directory"
-            if place != "none" { options.settings.backups = try BackupFlags.parse(["\(flag)=\(place)"]) }
-            let hasS3Settings = (Array(settings.settingValues.keys) + file.operatorSettings.keys).contains {
-                $0.hasPrefix("s3-")
-            }
-            if place.hasPrefix("s3://"), !hasS3Settings { options.settings.s3 = try askForS3() }
+        let known = file.operatorSettings.merging(settings.settingValues) { $1 }
+        if known["snapshot-directory"] ?? known["snapshot-url"] == nil, role == nil || options.role == .restore {
+            try options.askForBackupPlace(known)
+        }
+        guard role == nil else { return options }
+        try options.askForBalancer(known)
+        if options.role == .restore, restore.givenNames.allSatisfy({ $0 == "at" }) {
+            let answer = try ask("File with the seal key of an old node", default: "enter shares", orGive: "--shares")
+            if answer != "enter shares" { options.restore.sealKeyFile = answer }
         }
         return options
+    }
+
+    private mutating func askForBackupPlace(_ known: [String: String]) throws {
+        let place = try ask(
+            "Place \(role == .restore ? "of the" : "for") backups: a directory that all nodes share, or s3://BUCKET/PREFIX",
+            default: role == .restore ? nil : "none", orGive: "--snapshot-directory or --snapshot-url")
+        guard place != "none" else { return }
+        let isBucket = place.hasPrefix("s3://")
+        settings.backups = try BackupFlags.parse(["\(isBucket ? "--snapshot-url" : "--snapshot-directory")=\(place)"])
+        if isBucket, !known.keys.contains(where: { $0.hasPrefix("s3-") }) { settings.s3 = try askForS3() }
+    }
+
+    /// - Parameter known: The settings that need no question.
+    private mutating func askForBalancer(_ known: [String: String]) throws {
+        func answer(_ question: String, _ setting: String, default defaultAnswer: String) throws -> String? {
+            guard known[setting] == nil else { return nil }
+            let text = try ask(question, default: defaultAnswer, orGive: "--\(setting)") {
+                guard $0 != "none" else { return }
+                _ = try ServeSettings(SettingsSource(flags: ["data-dir": "/", setting: $0]))
+            }
+            return text == "none" ? nil : text
+        }
+        let nameQuestion = "Public name by which clients call the cluster, such as a load balancer's"
+        if let names = try answer(nameQuestion, "tls-names", default: "none") { settings.tlsNames = [names] }
+        guard known["tls-names"] != nil || !settings.tlsNames.isEmpty else { return }
+        let balancerQuestion =
+            "IP address of the load balancer, if it sends the PROXY protocol as the guide's HAProxy does"
+        if let addresses = try answer(balancerQuestion, "proxy-protocol-from", default: "none") {
+            settings.proxyProtocolFrom = [addresses]
+        }
+        let healthQuestion = "Address and port for its health check, without TLS, or none"
+        settings.opsListen = try answer(healthQuestion, "ops-listen", default: "0.0.0.0:9100") ?? settings.opsListen
     }
 
     /// Reads the token from its file, a pipe, or a prompt without echo.
@@ -49,6 +79,12 @@ extension SetupCommand {
             // Keeps a misplaced token out of the error message.
             guard !tokenFile.contains(SetupToken.prefix) else {
                 throw CommandFailure("--token-file takes a file's name; leave it out to paste the token")
+            }
+            var status = stat()
+            if stat(tokenFile, &status) == 0, status.st_mode & S_IFMT == S_IFREG, status.st_mode & S_IROTH != 0 {
+                MachineChecks.warn(
+                    "every user may have read the token in '\(tokenFile)'; keep such files at mode 600, and delete this one"
+                )
             }
             return try SetupToken(text: ValueInput.read(file: tokenFile))
         }
@@ -63,8 +99,9 @@ extension SetupCommand {
         if PrivateFile.exists(PackageFiles.runnerCredentials) { return .runner }
         while true {
             let answer = try ask(
-                "Type 'create' for a new cluster, 'join' to add this machine as a node, or 'runner'",
-                orGive: "--create for a new cluster, --join or --runner")
+                "Type 'create' for a new cluster, 'join' to add this machine as a node, 'runner', or 'restore' "
+                    + "to start from a backup",
+                orGive: "--create for a new cluster, --join, --runner or --restore")
             if let role = Role(rawValue: answer.lowercased()) { return role }
         }
     }

@@ -13,13 +13,30 @@ struct SetupResult {
         let shares: [SecretBytes]
     }
 
+    /// What the operator of a new node has to know.
+    struct NewNode {
+        let settings: [String: String]
+        let sealKeyFile: String
+        let isSealKeyBesideData: Bool
+        let restore: SetupProgress.Restore?
+    }
+
+    static let applyAdvice = """
+        describe backups, sign-in and access in a file (docs/run/production.md), and run:
+
+            sudo conclave apply cluster.yaml
+            sudo conclave status
+
+        """
+
     var keys: Keys?
     var token: SetupToken?
+    var newNode: NewNode?
 
-    /// - Parameter sealKeyFile: Set for a new node, whose key the operator should copy.
-    func show(_ format: OutputFormat, members: InstalledNode.Members, caFile: String?, sealKeyFile: String?) throws {
+    func show(_ format: OutputFormat, members: InstalledNode.Members, caFile: String?) throws {
+        if keys != nil || token != nil { Self.restrictOutputFile() }
         let url = "https://\(members.own?.apiAddress ?? "")"
-        let pieces = format == .json ? json(members, url, caFile) : text(members, url, caFile, sealKeyFile)
+        let pieces = format == .json ? json(members, url, caFile) : text(members, url, caFile)
         let isWritten = SecretBytes(joining: pieces).withUnsafeBytes { FileHandles.write($0) }
         // A file may be the only copy of the keys. Terminals and pipes cannot be synced.
         guard isWritten, fsync(STDOUT_FILENO) == 0 || errno == EINVAL else {
@@ -28,16 +45,24 @@ struct SetupResult {
         }
     }
 
-    private func text(_ members: InstalledNode.Members, _ url: String, _ caFile: String?, _ sealKeyFile: String?)
-        -> [SecretBytes]
-    {
+    /// A shell creates the file of `>out.json` readable for every user.
+    private static func restrictOutputFile() {
+        var status = stat()
+        guard fstat(STDOUT_FILENO, &status) == 0, status.st_mode & S_IFMT == S_IFREG, status.st_mode & 0o077 != 0 else {
+            return
+        }
+        MachineChecks.warn(
+            fchmod(STDOUT_FILENO, 0o600) == 0
+                ? "the output holds secrets, so only its owner can read that file now; delete it after use"
+                : "the output holds secrets, and other users can read that file; delete it after use")
+    }
+
+    private func text(_ members: InstalledNode.Members, _ url: String, _ caFile: String?) -> [SecretBytes] {
         var pieces: [SecretBytes] = []
         func add(_ line: String) { pieces.append(SecretBytes(utf8: line + "\n")) }
         add("\nNode \(members.node) of the region \(members.region) serves at \(url)")
         if let caFile { add("Clients need the CA certificate in \(caFile).") }
-        if let sealKeyFile {
-            add("The seal key \(sealKeyFile) opens this node's data. Keep a copy offline, away from the backups.")
-        }
+        newNode?.notes.forEach(add)
         if let keys {
             add("\nThe root access key of the account \(keys.founding.account) is shown only once. Store it safely:\n")
             add("    unset \(EnvironmentVariables.profile) AWS_PROFILE AWS_SESSION_TOKEN")
@@ -62,8 +87,10 @@ struct SetupResult {
             add("\nIt asks for this token, which gives one machine access to secrets. It is valid for an hour:\n")
             pieces.append(SecretBytes("    ", token.text, "\n"))
         }
+        if let newNode { add("\n" + newNode.nextStep(isFirst: keys != nil, isMachineToFollow: token != nil)) }
         add(
-            "\nTo change a setting, edit the end of \(PackageFiles.configuration) and run: sudo systemctl restart conclave"
+            (newNode == nil ? "\n" : "")
+                + "To change a setting, edit the end of \(PackageFiles.configuration) and run: sudo systemctl restart conclave"
         )
         add("For a new token, run here: sudo conclave setup --next node (or --next runner)")
         return pieces
@@ -83,5 +110,47 @@ struct SetupResult {
         }
         if let token { pieces.append(SecretBytes(#","token":""#, token.text, "\"")) }
         return pieces + [SecretBytes(utf8: "}\n")]
+    }
+}
+
+extension SetupResult.NewNode {
+    private func port(of listener: String) -> Int? {
+        settings[listener].flatMap { try? SettingParser.listenAddress($0).port }
+    }
+
+    fileprivate var notes: [String] {
+        var lines: [String] = []
+        if let names = settings["tls-names"], let health = port(of: "ops-listen"),
+            let api = port(of: "listen")
+        {
+            lines.append(
+                "Let the load balancer of \(names) forward to port \(api), and check /health on port \(health).")
+        }
+        if let size = settings["audit-keep-bytes"].flatMap({ Int($0) }) {
+            let amount = size.isMultiple(of: 1 << 30) ? "\(size >> 30) GiB" : "\(size >> 20) MiB"
+            lines.append("The audit trail of each node may take \(amount) of this disk (audit-keep-bytes).")
+        }
+        lines.append("The seal key \(sealKeyFile) opens this node's data. Keep a copy offline, away from the backups.")
+        if isSealKeyBesideData {
+            lines.append(
+                "That key shares a disk with the data, so an image of the disk opens every secret. To replace it, add a "
+                    + "seal with 'sudo conclave operator seal add tpm' or 'add kms', and run "
+                    + "'sudo conclave operator seal remove file' (docs/run/seals.md).")
+        }
+        return lines
+    }
+
+    fileprivate func nextStep(isFirst: Bool, isMachineToFollow: Bool) -> String {
+        if let restore {
+            return """
+                This cluster is a copy: it serves, but does not rotate, save backups, replicate or notify.
+                If the original is gone for good, run this now, before clients write. Never run it in a rehearsal:
+
+                    sudo conclave operator resume\(restore.isLatest ? "" : " --keep-restored")
+
+                """
+        }
+        guard isFirst || isMachineToFollow else { return "Next, check the cluster:\n\n    sudo conclave status\n" }
+        return (isMachineToFollow ? "After the last machine, " : "Next, ") + SetupResult.applyAdvice
     }
 }

@@ -9,6 +9,8 @@ internal import SecretReader
 /// Setup writes to the data directory only through programs that run as this user. Root thus follows no link there,
 /// and leaves no file that the node cannot read.
 struct SystemdService {
+    private static let probeTimeoutSeconds = 10
+
     let name: String
     let user: uid_t
     let group: gid_t
@@ -49,22 +51,48 @@ struct SystemdService {
     static func hides(_ path: String) -> Bool {
         let resolved = realpath(path, nil)
         defer { free(resolved) }
-        return [path, resolved.map { String(cString: $0) } ?? path].contains { path in
-            ["/home/", "/root/", "/run/user/", "/tmp/", "/var/tmp/"].contains { (path + "/").hasPrefix($0) }
-        }
+        return [path, resolved.map { String(cString: $0) } ?? path].contains(where: isInHiddenDirectory)
     }
 
-    /// Returns a drop-in that lets the unit write to a directory, which may be absent at boot.
-    static func dropIn(writingTo directory: String) throws -> String {
-        guard directory.utf8.allSatisfy({ $0 >= 0x20 && !"\"\\\u{7F}".utf8.contains($0) }) else {
-            throw CommandFailure(
-                "the backup directory's name has a quote, backslash or control character; choose another")
+    static func isInHiddenDirectory(_ path: String) -> Bool {
+        ["/home/", "/root/", "/run/user/", "/tmp/", "/var/tmp/"].contains { (path + "/").hasPrefix($0) }
+    }
+
+    /// Returns the warnings that the running service has logged, each once.
+    func warnings() -> [String] {
+        struct Line: Decodable {
+            let level: String
+            let message: String
+            let reason: String?
         }
-        return "[Service]\nReadWritePaths=\"-\(directory.replacing("%", with: "%%"))\"\n"
+        _ = try? Self.run(["journalctl", "--sync"])
+        guard let id = try? Self.run(["systemctl", "show", "--property=InvocationID", "--value", name]).unwipedString,
+            let log = try? Self.run([
+                "journalctl", "_SYSTEMD_INVOCATION_ID=\(id.trimmed)", "--output=cat", "--lines=200",
+            ])
+        else { return [] }
+        let lines = log.unwipedString.split(separator: "\n").compactMap {
+            try? JSONText.value(Line.self, from: SecretBytes(utf8: String($0)))
+        }
+        return Set(lines.filter { $0.level == "warning" }.map { $0.message + ($0.reason.map { ": \($0)" } ?? "") })
+            .sorted()
     }
 
     func canRead(_ path: String) -> Bool { !Self.hides(path) && (try? runAsUser(["test", "-r", path])) != nil }
-    func canWrite(_ path: String) -> Bool { (try? runAsUser(["test", "-w", path])) != nil }
+    func canWrite(_ path: String) -> Bool { (try? probe(["test", "-w", path])) != nil }
+
+    /// Returns the owner of a file, as the user sees it. Root may have no access to a share.
+    func owner(of path: String) throws -> String {
+        try probe(["stat", "--dereference", "--format=%u", path]).unwipedString.trimmed
+    }
+
+    /// Runs a short command as the user, and gives up if its file system hangs.
+    private func probe(_ command: [String]) throws -> SecretBytes {
+        let deadline = ContinuousClock.now + .seconds(Self.probeTimeoutSeconds)
+        do { return try runAsUser(["timeout", "--signal=KILL", "\(Self.probeTimeoutSeconds)"] + command) } catch {
+            throw .now < deadline ? error : CommandFailure("it does not answer")
+        }
+    }
 
     @discardableResult
     func conclave(_ arguments: [String], input: SecretBytes? = nil) throws -> SecretBytes {
