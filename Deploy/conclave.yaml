@@ -1,6 +1,6 @@
 # Settings of this node. A line that begins with # shows a default, or an example where there is none.
 # After a change, this says whether the node can start with it; then restart the node:
-#   sudo -u conclave conclave operator check --config /etc/conclave/conclave.yaml --seal-key-file /etc/conclave/seal.key
+#   sudo conclave operator check
 # A flag or a variable of the service wins over what stands here.
 
 # ---- Data and keys
@@ -13,7 +13,8 @@ data-dir: /var/lib/conclave
 #seal-key-file: /etc/conclave/seal.key
 
 # A directory that all nodes share, for `conclave operator snapshot schedule`. The service may write there after systemctl edit conclave, with the two
-# lines [Service] and ReadWritePaths=-/mnt/conclave
+# lines [Service] and ReadWritePaths=-/mnt
+# Name the directory above the share. If you name the share itself, the node does not start while the share is away.
 #snapshot-directory: /mnt/conclave
 
 # In place of the directory: a prefix in S3.
