@@ -131,10 +131,14 @@ def test_recovery_from_the_loss_of_all_nodes(make_cluster: Callable[..., Product
     wait_for(lambda: json.loads(lost.run(status)).get("lag", {}).get("seconds") == 0, 60, "no lag", every=0.2)
     lost.power_off()
 
-    restore, open_node, resume = blocks(PAGE, "All nodes are lost")
+    # The page's restore needs systemd, so Tests/Deploy runs it. These are the steps without `conclave setup`.
+    _, resume = blocks(PAGE, "All nodes are lost")
+    (restore,) = blocks("docs/run/backup.md", "Restore a snapshot")
     node = cluster.site.machine(1).with_addresses()
-    node.run(restore, typed=cluster.shares)
-    node.wait_until("sealed").run(open_node, typed=cluster.shares)
+    node.run(restore.replace("--seal-key-file seal.key.copy", "--shares"), typed=cluster.shares)
+    node.run("sudo systemctl enable --now conclave\n")
+    node.wait_until("sealed").run("sudo conclave operator open --shares", typed=cluster.shares)
+    node.run("sudo conclave operator seal add file /etc/conclave/seal.key")
     node.run(allow_backups)
     node.wait_until("ok").confirm(resume, "resume")
     client = client_for(node.wait_until("ok"), ca=lost.path("/var/lib/conclave/tls/ca.pem"))

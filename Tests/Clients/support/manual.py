@@ -57,6 +57,8 @@ class Terminal:
         programs = directory / ".programs"
         programs.mkdir(parents=True)
         (programs / "conclave").symlink_to(Path(executable()).resolve())
+        (programs / "sudo").write_text('#!/bin/sh\nexec "$@"\n')
+        (programs / "sudo").chmod(0o755)
         self.programs = programs
         self.environment = (
             plain_environment(

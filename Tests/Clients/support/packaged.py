@@ -1,7 +1,7 @@
 """Simulates machines with the Debian packages, using folders and loopback addresses, to test the operator's manual.
 
 A page's commands run as printed, except that paths map into the machine's folder and host names map to loopback. `sudo`
-does not change the user, and `systemctl` runs the commands of the real unit file. Tests/Deploy covers the real systemd.
+only names the package's directory and key, and `systemctl` runs the commands of the real unit file. Tests/Deploy covers the real systemd.
 """
 
 from __future__ import annotations
@@ -26,6 +26,7 @@ DEPLOY = REPOSITORY / "Deploy"
 SUDO = """#!/bin/bash
 [[ $1 == -u ]] && shift 2
 [[ "${*:1:5}" == "install -o root -g conclave" ]] && set -- install "${@:6}"
+[[ $1 == conclave ]] && export CONCLAVE_DATA_DIR=/var/lib/conclave CONCLAVE_SEAL_KEY_FILE=/etc/conclave/seal.key
 exec "$@"
 """
 
@@ -85,8 +86,7 @@ class Machine:
         self.address = f"{site.network}.{number}"
         self.home = root / "home"
         self.terminal = Terminal(self.home, NO_PROXY="*")
-        (self.terminal.programs / "sudo").write_text(SUDO)
-        (self.terminal.programs / "sudo").chmod(0o755)
+        (self.terminal.programs / "sudo").write_text(self.local(SUDO))
         self.services: dict[str, subprocess.Popen] = {}
         # Create the folders and files that the packages install.
         for folder in ("/etc/conclave", "/etc/conclave-runner", "/var/lib/conclave", "/var/cache/conclave-runner"):
@@ -172,7 +172,7 @@ class Machine:
             environment |= re.findall(r"^(\w+)=(.*)$", Path(service["EnvironmentFile"]).read_text(), flags=re.M)
 
         def command(line: str) -> list[str]:
-            return ["bash", "-c", "exec " + line.replace("/usr/bin/", "").replace("%d", str(credentials))]
+            return ["bash", "-c", "exec " + line.replace("/usr/bin/", "")]
 
         with open(self.root / f"{unit}.log", "ab") as log:
             options = {"env": environment, "stdin": subprocess.DEVNULL, "stdout": log, "stderr": log}
