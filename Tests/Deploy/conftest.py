@@ -9,6 +9,7 @@ from typing import Callable
 
 import pytest
 
+from installation import build_released_packages
 from machine import Failure, Machine, bootstrap, missing_requirement, run
 from support.node import REPOSITORY, executable
 
@@ -26,6 +27,22 @@ def files(tmp_path_factory: pytest.TempPathFactory) -> Path:
 def package(files: Path) -> Path:
     (found,) = files.glob("conclave_*.deb")
     return found
+
+
+@pytest.fixture(scope="session")
+def released_packages(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    """The folder with the packages of the last release."""
+    return build_released_packages(tmp_path_factory.mktemp("released"))
+
+
+@pytest.fixture(scope="session")
+def installed(debian: Path, files: Path, package: Path, tmp_path_factory: pytest.TempPathFactory) -> Path:
+    """A root file system with both packages."""
+    root = tmp_path_factory.mktemp("installed") / "root"
+    run("cp", "--archive", "--reflink=auto", debian, root)
+    for file in (package, *files.glob("conclave-runner_*.deb")):
+        Machine(root).install(file)
+    return root
 
 
 def make_root(root: Path, release: str | None = None) -> Path:

@@ -173,3 +173,11 @@ def test_an_upgrade_restarts_the_node_once_and_keeps_everything(
     assert contents() == before
     log = output_of(machine, "journalctl", "--unit=conclave", "--output=cat", "--no-pager")
     assert log.count("Started conclave.service") == 2 and "leadership is handed over" in log
+
+
+def test_no_package_has_a_conffile(files: Path) -> None:
+    """dpkg asks at an upgrade if both the package and the machine have changed one."""
+    packages = list(files.glob("*.deb"))
+    assert len(packages) == 2
+    for package in packages:
+        assert "conffiles" not in run("dpkg-deb", "--info", package).stdout

@@ -9,11 +9,11 @@ import pty
 import re
 import select
 import shlex
+import shutil
 import subprocess
 import sys
 from contextlib import contextmanager
 from datetime import datetime, timedelta, timezone
-from pathlib import Path
 
 import pytest
 
@@ -32,16 +32,6 @@ def addresses(number: int) -> str:
 
 
 CREATE = f"--create --region eu-test-1 {addresses(1)}"
-
-
-@pytest.fixture(scope="module")
-def installed(debian: Path, files: Path, package: Path, tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """Installs both packages once, for all machines of this file."""
-    root = tmp_path_factory.mktemp("installed") / "root"
-    run("cp", "--archive", "--reflink=auto", debian, root)
-    for file in (package, *files.glob("conclave-runner_*.deb")):
-        Machine(root).install(file)
-    return root
 
 
 @pytest.fixture
@@ -281,7 +271,7 @@ def test_half_created_cluster_is_created_again(first):
 
 def test_questions_hide_the_token_and_a_sealed_node_is_reported(first, another):
     host = {"reach this machine": "https://127.0.0.1:8443", "is not a DNS name": "127.0.0.1"}
-    shown = converse(first, {"Type 'create'": "create", **host, "Region": "", "for backups": ""})
+    shown = converse(first, {"Type 'create'": "create", **host, "Region": "", "for backups": "", "Public name": ""})
     exports = "\n".join(re.findall(r"export [^\r]*", shown))
     assert ":root" in shell(first, f"{exports}\nconclave whoami").stdout
     token = set_up(first, "--next runner")["token"]
@@ -345,3 +335,77 @@ def test_own_certificate_and_s3_key_are_checked_and_copied_for_the_service(first
     assert "Warning: cannot list" in shell(second, f"conclave setup {join}", typed=created["token"]).stdout
     set_up(second, "--runner", set_up(first, "--next runner")["token"])
     assert_rotates(first, created)
+
+
+def test_questions_lead_to_a_node_behind_a_balancer_and_to_its_restore(first, another):
+    machine = {"reach this machine": "127.0.0.1", "backups: a directory": "/srv/backups"}
+    balancer = {
+        "Public name": "secrets.example.org",
+        "PROXY protocol": "balancer",
+        "is not": "192.0.2.9",
+        "health check": "",
+    }
+    shell(first, "mkdir /srv/backups")
+    shown = converse(first, {"Type 'create'": "create", "Region": "", **machine, **balancer})
+    said = " ".join(shown.split())
+    for hint in ("/health on port 9100", "shares a disk with the data", "seal add tpm", "sudo conclave apply"):
+        assert hint in said
+    settings = (first.root / CONFIG).read_text()
+    for line in ('tls-names: "secrets.example.org"', 'proxy-protocol-from: "192.0.2.9"', 'ops-listen: "0.0.0.0:9100"'):
+        assert line in settings
+    assert (
+        int(re.search(r'^audit-keep-bytes: "(\d+)"', settings, flags=re.M)[1])
+        <= shutil.disk_usage(first.root).total / 4
+    )
+    back_up(first)
+
+    second = another()
+    run("cp", "--archive", first.root / "srv/backups", second.root / "srv")
+    shares = "\n".join(re.findall(r"conclave-share\S+", shown)[:3])
+    answers = {"Type 'create'": "restore", **machine, "Public name": "", "seal key of": "", "Enter a share": shares}
+    shown = converse(second, answers)
+    assert "sudo conclave operator resume" in shown and "conclave-setup-v1." in shown
+    assert shares[-20:] not in shown
+
+
+def back_up(machine: Machine) -> None:
+    """Saves a backup, and stops the node."""
+    operate(machine, "operator snapshot schedule --every 6h --keep 2")
+    wait_for(lambda: operate(machine, "operator snapshot schedule").get("lag", {}).get("seconds") == 0, 60, "a backup")
+    shell(machine, "systemctl stop conclave")
+
+
+def test_restore_with_a_seal_key_continues_after_a_failure_and_restarts_without_that_key(first, another):
+    shell(first, "mkdir /srv/backups")
+    created = set_up(first, f"{CREATE} --snapshot-directory /srv/backups")
+    as_client(first, created, "secret set token", typed="kept")
+    flags = f"--restore {addresses(1)} --snapshot-directory /srv/backups"
+    assert "is a node already" in refusal(first, flags)
+    back_up(first)
+
+    second = another()
+    run("cp", "--archive", first.root / "srv/backups", second.root / "srv")
+    shell(second, "useradd --create-home ann; install -o ann -m 600 /etc/conclave/seal.key /home/ann/old.key")
+    assert "give --snapshot-directory" in refusal(second, f"--restore {addresses(1)}")
+    assert "does not open" in refusal(second, f"{flags} --seal-key-file /etc/conclave/seal.key")
+    # A power cut during the restore leaves this.
+    shell(second, "cd /var/lib/conclave; sudo -u conclave sh -c 'mkdir -p state; touch lock state/data.mdb'")
+    shutil.copyfile(first.root / "etc/conclave/seal.key", second.root / "home/ann/old.key")
+    shell(
+        second,
+        f"SUDO_UID=$(id -u ann) conclave setup {flags} --seal-key-file /home/ann/old.key --format json >/srv/out",
+    )
+    assert output_of(second, "stat", "--format=%a", "/srv/out") == "600"
+    assert json.loads((second.root / "srv/out").read_text())["next"] == "node"
+
+    shell(second, "rm /home/ann/old.key; systemctl restart conclave; conclave setup")
+    assert as_client(second, created, "secret get token").strip() == "kept"
+    assert "restored" in shell(second, "conclave status", check=False).stdout
+    assert not shell(second, "find /var/lib/conclave ! -user conclave").stdout
+
+
+def test_runner_without_a_sandbox_is_reported(first):
+    token = set_up(first, f"{CREATE} --next runner")["token"]
+    shell(first, "ln -sf false /usr/bin/bwrap; umask 022; cat >/srv/token", typed=token)
+    said = shell(first, "conclave setup --runner --token-file /srv/token").stdout
+    assert "database functions will fail" in said and "every user may have read the token" in said
