@@ -31,6 +31,8 @@ package final class HTTPServer: Sendable {
         package var anonymousOutputBytesMax = 32 << 20
         /// Whether an IP address is that of a load balancer, whose connections must start with a PROXY header. Nil if there is none.
         package var isTrustedProxy: (@Sendable (String) -> Bool)?
+        /// Whether any connection may start with a PROXY header, whose content is ignored.
+        package var skipsProxyHeader = false
         package var connection = HTTPConnectionConfiguration()
 
         package init() {}
@@ -105,6 +107,7 @@ package final class HTTPServer: Sendable {
                     guard let (timers, pacer, arrivals, waiting) = sharedByLoop.first(where: { $0.eventLoop === channel.eventLoop })?.value else {
                         preconditionFailure("a connection runs on one of the server's event loops")
                     }
+                    if configuration.skipsProxyHeader { try channel.pipeline.syncOperations.addHandler(ProxyHeaderHandler()) }
                     try connect(
                         channel, registry: registry, tls: tls, timers: timers, stalls: arrivals.stalls, isTrustedProxy: configuration.isTrustedProxy
                     ) { client, connection, handshakeCompleted in

@@ -44,6 +44,8 @@ extension NodeProcess {
         configuration.port = address.port
         configuration.connectionsMax = budget.opsConnectionsMax
         configuration.connection.listener = .ops
+        // Some balancers, such as AWS's NLB, send the header on health checks too.
+        configuration.skipsProxyHeader = true
         let server = try await Self.startListener("ops-listen", address.host, address.port) {
             try await HTTPServer.start(
                 configuration, tls: nil, responder: responder, group: MultiThreadedEventLoopGroup.singleton,

@@ -6,7 +6,9 @@ import json
 import re
 import socket
 import ssl
+import struct
 import subprocess
+import time
 from pathlib import Path
 
 import pytest
@@ -102,6 +104,49 @@ def test_unfinished_header_times_out(proxied):
     with socket.create_connection(("127.0.0.1", proxied.port), 60, (BALANCER, 0)) as connection:
         connection.sendall(header(CLIENT)[:-1])
         assert connection.recv(1) == b""
+
+
+def binary_header(command: int, transport: int, block: bytes) -> bytes:
+    return b"\r\n\r\n\0\r\nQUIT\n" + struct.pack("!BBH", command, transport, len(block)) + block
+
+
+ADDRESSES = socket.inet_aton(CLIENT) + socket.inet_aton("127.0.0.1") + struct.pack("!HH", 1000, 443)
+HEALTH = b"GET /health HTTP/1.1\r\nHost: node\r\nConnection: close\r\n\r\n"
+OPS_PREFACES = {
+    "none": b"",
+    "version 1": header(CLIENT),
+    "unknown": b"PROXY UNKNOWN\r\n",
+    "version 2": binary_header(0x21, 0x11, ADDRESSES),
+    "local": binary_header(0x20, 0, b""),
+    # The ID of an AWS VPC endpoint, and padding.
+    "extensions": binary_header(0x21, 0x11, ADDRESSES + b"\xea\0\x07\x01vpce-1" + b"\x04\0\x03\0\0\0"),
+}
+
+
+def ops_status(node: Node, *packets: bytes, source: str = STRANGER) -> int:
+    host, _, port = (node.data / "ops-address").read_text().strip().rpartition(":")
+    with socket.create_connection((host, int(port)), 20, (source, 0)) as connection:
+        connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        for packet in packets:
+            connection.sendall(packet)
+            # Keeps the packets apart.
+            time.sleep(0.002)
+        return int(connection.makefile("rb").readline().split()[1])
+
+
+@pytest.mark.parametrize("preface", OPS_PREFACES.values(), ids=OPS_PREFACES)
+def test_ops_port_skips_a_header_from_any_address(proxied, preface):
+    wait_for(lambda: ops_status(proxied, HEALTH) == 200, 30, "a healthy node")
+    for source in (BALANCER, STRANGER):
+        assert ops_status(proxied, preface + HEALTH, source=source) == 200
+    assert ops_status(proxied, *(bytes([byte]) for byte in preface), HEALTH) == 200
+
+
+def test_ops_port_takes_anything_else_for_http(proxied):
+    post = HEALTH.replace(b"GET", b"POST")
+    assert ops_status(proxied, post[:1], post[1:]) == ops_status(proxied, post) != 400
+    for preface in (header("nonsense"), header(CLIENT) * 2, binary_header(0x2F, 0, b"")):
+        assert ops_status(proxied, preface + HEALTH) == 400
 
 
 def test_only_the_listeners_read_a_sockets_address():
