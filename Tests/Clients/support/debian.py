@@ -68,6 +68,12 @@ def find_promtool() -> str:
     )
 
 
+def nginx_command(folder: Path) -> list[str]:
+    """Returns a command that runs nginx in the foreground, with `folder`/nginx.conf."""
+    program = unpack_packages("nginx") / "usr/sbin/nginx"
+    return [str(program), "-p", str(folder), "-c", "nginx.conf", "-e", "stderr", "-g", "daemon off;"]
+
+
 def haproxy_command() -> list[str]:
     """Returns the start of a command that runs HAProxy in the foreground."""
     root = unpack_packages("haproxy", "liblua5.3-0", "libopentracing-c-wrapper0", "libopentracing1")
