@@ -21,7 +21,7 @@ enum CreateAccessKey: IAMOperation {
         func write(to xml: inout XMLWriter) {
             xml.element("AccessKey") {
                 $0.accessKeyMetadata(key)
-                $0.element("SecretAccessKey", secret.withUnsafeBytes { String(decoding: $0, as: UTF8.self) })
+                $0.element("SecretAccessKey", base64Text: secret)
             }
         }
     }

@@ -177,7 +177,7 @@ package struct NewSession: Sendable {
     func write(to xml: inout XMLWriter) {
         xml.element("Credentials") {
             $0.element("AccessKeyId", credentials.accessKeyID)
-            $0.element("SecretAccessKey", credentials.secret.withUnsafeBytes { String(decoding: $0, as: UTF8.self) })
+            $0.element("SecretAccessKey", base64Text: credentials.secret)
             $0.element("SessionToken", credentials.sessionToken)
             $0.element("Expiration", secondsSince1970: credentials.expiresAt)
         }

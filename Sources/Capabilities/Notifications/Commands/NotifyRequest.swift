@@ -2,7 +2,6 @@ internal import API
 internal import AuditRecords
 internal import CommandLine
 internal import Crypto
-internal import FoundationEssentials
 internal import HTTPClient
 internal import Encodings
 internal import Node
@@ -26,6 +25,15 @@ enum NotifyRequest: AdminRequest {
         let signingKey: String?
         /// Whether the cluster is a restored one that has not been resumed.
         let paused: Bool
+
+        /// Encodes a response that has no `signingKey`, and adds the key without making a string of it.
+        func json(withSigningKey key: SecretBytes) -> SecretBytes {
+            let keyText = SecretBytes(count: Base64.encodedCount(key.count)) { text in
+                key.withUnsafeBytes { Base64.encode($0, into: text) }
+            }
+            let otherMembers = String(decoding: JSONText.bytes(self).dropFirst(), as: UTF8.self)
+            return SecretBytes(#"{"signing_key":""# + StandardWebhook.keyPrefix, keyText, #"","# + otherMembers)
+        }
     }
 
     struct ListResponse: Codable {
@@ -109,13 +117,10 @@ enum NotifyRequest: AdminRequest {
                 name: name, id: Receiver.newID(), kind: kind, host: endpoint.hostHeader, caCertificates: caCertificates,
                 addedAt: handle.now, wrappedSecrets: [])
             receiver.wrap(url: url, with: node.store.keyring)
-            let key = try receiver.unwrap(with: node.store.keyring).signingKey.withUnsafeBytes { Data($0) }
+            let key = try receiver.unwrap(with: node.store.keyring).signingKey
             try await Self.propose(.add(receiver), on: node)
-            return AdminHandler.Response(
-                json: AddResponse(
-                    name: name, host: receiver.host,
-                    signingKey: kind == .webhook ? StandardWebhook.keyPrefix + key.base64EncodedString() : nil,
-                    paused: isPaused))
+            let response = AddResponse(name: name, host: receiver.host, signingKey: nil, paused: isPaused)
+            return kind == .webhook ? .init(body: response.json(withSigningKey: key)) : .init(json: response)
         case .list:
             let rows = try receivers.map {
                 ListResponse.Row(
