@@ -5,6 +5,7 @@ block controller of the kernel's control groups; device-mapper is not needed.
 """
 from __future__ import annotations
 
+import contextlib
 import errno
 import os
 import shutil
@@ -39,6 +40,30 @@ class Disk(Protocol):
     def remove(self) -> None: ...
 
 
+def enable_io_controller(root: Path) -> None:
+    """Lets the groups below a root of version 2 limit writes.
+
+    A container's root is an inner group of its host, which cannot both have processes and pass on a controller
+    (cgroups(7), "no internal processes"). Its processes then move to a group of their own.
+    """
+
+    def is_enabled() -> bool:
+        try:
+            (root / "cgroup.subtree_control").write_text("+io")
+            return True
+        except OSError as error:
+            if error.errno != errno.EBUSY:
+                raise
+        (root / "init").mkdir(exist_ok=True)
+        for pid in (root / "cgroup.procs").read_text().split():
+            with contextlib.suppress(ProcessLookupError):
+                (root / "init/cgroup.procs").write_text(pid)
+        return False
+
+    # A process may fork while the others move.
+    wait_for(is_enabled, RELEASE_SECONDS, f"the control group {root} to be empty")
+
+
 class Throttle:
     """A control group whose writes to one device are limited. Of version 1 or 2, whichever the machine has."""
 
@@ -49,7 +74,7 @@ class Throttle:
             self._limit = "blkio.throttle.write_iops_device"
             self._off, self._on = f"{device} 0", f"{device} "
         else:
-            (CGROUP_ROOT / "cgroup.subtree_control").write_text("+io")
+            enable_io_controller(CGROUP_ROOT)
             self._group = CGROUP_ROOT / name
             self._limit = "io.max"
             self._off, self._on = f"{device} wiops=max", f"{device} wiops="
@@ -189,7 +214,7 @@ def disk_faults_work(scratch: Path, group: str) -> tuple[str, str]:
             throttle.free()
         finally:
             throttle.remove()
-    except OSError as error:
+    except (HarnessError, OSError) as error:
         slow = f"no control group for writes: {error}"
     disk.remove()
     shutil.rmtree(folder)

@@ -1,6 +1,7 @@
 """Disks that are filled and slowed, and clocks that jump."""
 from __future__ import annotations
 
+import errno
 import os
 import shutil
 import subprocess
@@ -11,7 +12,7 @@ from pathlib import Path
 import pytest
 
 from harness import clock
-from harness.disk import ImageDisk, disk_faults_work
+from harness.disk import ImageDisk, disk_faults_work, enable_io_controller
 
 MIB = 1024 * 1024
 
@@ -95,3 +96,21 @@ def test_a_clock_jumps_while_a_program_runs_and_the_monotonic_one_does_not(tmp_p
             assert time.monotonic() < deadline, "the clock did not jump"
         assert abs(off()[1]) < 5
         asking.close()
+
+
+def test_processes_leave_a_containers_root_group_before_it_passes_on_a_controller(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Imitates the kernel, since the machine's own root group is exempt from the rule."""
+    members = tmp_path / "cgroup.procs"
+    write_text = Path.write_text
+    write_text(members, "1 7")
+
+    def write_to_group(file: Path, text: str) -> None:
+        if file.name == "cgroup.subtree_control" and members.read_text():
+            raise OSError(errno.EBUSY, "the group has processes")
+        if file == tmp_path / "init/cgroup.procs":
+            write_text(members, " ".join(pid for pid in members.read_text().split() if pid != text))
+        write_text(file, text)
+
+    monkeypatch.setattr(Path, "write_text", write_to_group)
+    enable_io_controller(tmp_path)
+    assert (tmp_path / "cgroup.subtree_control").read_text() == "+io"
