@@ -4,6 +4,7 @@ internal import Operator
 enum SealsFindingCode: String, FindingCode {
     case sealFailing = "seal-failing"
     case sealKeyWithData = "seal-key-with-data"
+    case sealKeyOnDataDisk = "seal-key-on-data-disk"
 
     static let topic = "Seals"
 
@@ -25,6 +26,14 @@ enum SealsFindingCode: String, FindingCode {
                     Add a seal elsewhere, and remove that one. Move its key file to a safe place: older snapshots need \
                     it.
                     """)
+        case .sealKeyOnDataDisk:
+            FindingEntry(
+                .advice,
+                meaning: """
+                    A seal's key file is on the file system of the node's data, so one copy of that disk opens every \
+                    secret.
+                    """,
+                fix: "[Replace the key file](docs/run/seals.md#replace-the-key-file) with a TPM or KMS seal.")
         }
     }
 }

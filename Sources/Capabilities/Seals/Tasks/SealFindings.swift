@@ -1,10 +1,15 @@
+internal import CommandLine
+internal import Glibc
 internal import Keyring
 internal import Node
 internal import Operator
 internal import State
 
 extension SealTask {
-    /// Reports seals that failed their last test, and a seal key that is stored in the data directory.
+    /// The file that the package's unit passes as the credential `seal.key`.
+    private static let packagedKeyFile = "/etc/conclave/seal.key"
+
+    /// Reports seals that failed their last test, and a seal key that is stored with the data. Blocks on the key files.
     func findings() -> [Finding] {
         let node = "node \(member.node.id)"
         let seals = store.keyring.seals
@@ -30,8 +35,43 @@ extension SealTask {
                         + "and losing the disk also loses the key of the snapshots. Choose a FILE on another volume.",
                     advice: "conclave operator seal add file FILE --name outside --data-dir ITS_DIRECTORY"
                         + " && conclave operator seal remove \(seal.label.name) --data-dir ITS_DIRECTORY"))
+        } else if let (name, path) = keyFileOnDataDisk(among: seals) {
+            findings.append(
+                Finding(
+                    SealsFindingCode.sealKeyOnDataDisk, subject: node,
+                    text: "The key of the seal '\(name)', '\(path)', is on the same disk as the data, so a copy of "
+                        + "that disk opens every secret. A TPM or KMS seal replaces it.",
+                    advice: "Add a seal with 'conclave operator seal add tpm' or 'conclave operator seal add kms', "
+                        + "keep shares for restores, and remove the seal '\(name)'. The steps are in the manual's "
+                        + "run/seals.md, under 'Replace the key file'."))
         }
         return findings
+    }
+
+    private func keyFileOnDataDisk(among seals: [Seal]) -> (sealName: String, path: String)? {
+        guard let dataDevice = Self.device(of: directory.stateDirectory) else { return nil }
+        for seal in seals {
+            if let path = storedKeyFile(of: seal), Self.device(of: path) == dataDevice {
+                return (seal.label.name, path)
+            }
+        }
+        return nil
+    }
+
+    /// Returns where a file seal's key rests. A credential of systemd is only a copy in memory.
+    private func storedKeyFile(of seal: Seal) -> String? {
+        guard case .file(let ownPath) = seal.label.source else { return nil }
+        let path = ownPath ?? keyProvider.keyFile
+        guard let credentials = EnvironmentVariables.text("CREDENTIALS_DIRECTORY"), path == "\(credentials)/seal.key"
+        else { return path }
+        // The unit may name another source. A file that the service cannot read is taken to be the source.
+        let packagedKey = try? SealKey(keyFile: Self.packagedKeyFile)
+        return packagedKey.map { $0.recipient == seal.recipient } == false ? nil : Self.packagedKeyFile
+    }
+
+    private static func device(of path: String) -> dev_t? {
+        var status = stat()
+        return stat(path, &status) == 0 ? status.st_dev : nil
     }
 
     private func isInDataDirectory(_ label: SealLabel) -> Bool {
