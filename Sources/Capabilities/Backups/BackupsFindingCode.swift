@@ -57,12 +57,12 @@ enum BackupsFindingCode: String, FindingCode {
             FindingEntry(
                 .warning,
                 meaning: """
-                    A node cannot use its `snapshot-directory` or `snapshot-url`, or does not see the newest snapshot \
-                    there.
+                    A node could not take over the backup: it cannot write to its `snapshot-directory` or \
+                    `snapshot-url`, or the newest snapshot there is missing, unreadable or archived.
                     """,
                 fix: """
-                    Mount the same directory on every node, or fix what the text says about S3. If the file is lost, \
-                    the leader saves a new one within five minutes.
+                    Mount the same directory on every node, and run all nodes as [one uid](docs/run/backup.md#in-a-shared-directory). \
+                    For S3, fix what the text says. If the file is lost, the leader saves a new one within five minutes.
                     """)
         case .backupVanished:
             FindingEntry(

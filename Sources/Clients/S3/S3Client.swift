@@ -190,6 +190,9 @@ final class S3Client: Sendable {
             case "SecondLevelDomainForbidden", "PathStyleDomainForbidden": "set s3-addressing-style to virtual"
             case "PermanentRedirect", "AuthorizationHeaderMalformed", "IllegalLocationConstraintException":
                 "set s3-region to the bucket's region"
+            case "InvalidObjectState":
+                "the object is archived: retrieve it first, as with 'aws s3api restore-object', and exempt this prefix "
+                    + "from the bucket's archiving rules"
             case "RequestTimeTooSkewed": "check the clock of this machine"
             default: nil
             }

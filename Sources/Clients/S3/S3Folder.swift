@@ -27,16 +27,14 @@ package struct S3Folder: Sendable {
         _ = try await listPage(of: "", [("max-keys", "1")], attemptsMax: 1)
     }
 
-    /// Checks with a single request whether the object exists. Throws if the caller may not read it.
+    /// Checks with a single request whether the object exists. Throws if it cannot be read, as when it is archived.
     package func contains(_ name: String) async throws -> Bool {
         do {
             _ = try await client.send(
                 .init(method: .GET, key: address.key(of: name), headers: [("range", "bytes=0-0")], attemptsMax: 1))
             return true
-        } catch let failure as ClientFailure
-            where ["NoSuchKey", "InvalidRange", "InvalidObjectState"].contains(failure.code)
-        {
-            // An empty object has no first byte, and an archived one must be restored before it is read.
+        } catch let failure as ClientFailure where ["NoSuchKey", "InvalidRange"].contains(failure.code) {
+            // An empty object has no first byte.
             return failure.code != "NoSuchKey"
         }
     }
@@ -139,6 +137,32 @@ package struct S3Folder: Sendable {
                 method: .PUT, key: address.key(of: name), headers: [("content-type", type)], body: content,
                 createsObject: true, completesObject: true))
         guard answer.entityTag != nil else { throw client.notS3Failure }
+    }
+
+    /// Checks that the store accepts a write to `name`, by uploading one byte and aborting the upload. That leaves no
+    /// object, version or delete marker, and so works under Object Lock too.
+    ///
+    /// - Parameter openUploadID: An upload that the last check could not abort. It is used again, so that none pile up.
+    package func checkWritable(_ name: String, openUploadID: inout String?) async throws {
+        let key = address.key(of: name)
+        if openUploadID == nil {
+            let response = try await client.send(
+                .init(method: .POST, key: key, query: [("uploads", "")], createsObject: true, attemptsMax: 1))
+            openUploadID = XMLAnswer(body: response.body).text("UploadId")
+        }
+        guard let uploadID = openUploadID else { throw client.notS3Failure }
+        do {
+            let query = [("partNumber", "1"), ("uploadId", uploadID)]
+            _ = try await client.send(.init(method: .PUT, key: key, query: query, body: [0], attemptsMax: 1))
+        } catch let failure as ClientFailure where failure.code == "NoSuchUpload" {
+            openUploadID = nil
+            throw failure
+        }
+        // Errors ignored: a node can take over the backup without the right to abort or to list uploads.
+        guard (try? await abortUpload(uploadID, of: key, attemptsMax: 1)) != nil else { return }
+        openUploadID = nil
+        // A crash or a lost response may have left others.
+        try? await abortUploads(name) { $0 == name }
     }
 
     /// Performs a multipart upload; the store checks each part's hash. The object appears only once the upload is

@@ -245,9 +245,7 @@ def test_an_unreadable_snapshot_does_not_stop_later_ones(saver: Saver, status: i
         for line in saver.node.log.read_text()[logged:].splitlines()
         if '"level":"warning"' in line and code in line
     ]
-    assert bool(warnings) == (code != "InvalidObjectState"), (
-        "an archived snapshot is in order, and an unreadable one is not"
-    )
+    assert warnings
 
 
 @LONG

@@ -27,7 +27,7 @@ struct BackupHandler: Sendable {
             status.scheduleBeforeRestore = try snapshots.store.backups.scheduleBeforeRestore()
             if try snapshots.store.permissions().ship.hold == .copy { status.isCopy = true }
             if record.schedule != nil {
-                do { try await snapshots.check(record) } catch { status.nodeProblem = "\(error)" }
+                do { try await snapshots.checkTakeover(record) } catch { status.nodeProblem = "\(error)" }
             }
             return Answer(json: status)
         case .schedule(let seconds, let count, let isContinuous):

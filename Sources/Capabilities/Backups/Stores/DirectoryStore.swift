@@ -11,27 +11,7 @@ struct DirectoryStore: SnapshotStore {
     var reserve: (directory: String, byteCount: Int)?
     let missingSnapshotHint = "is its directory the same on every node, and mounted?"
     let probeInterval = Swift.Duration.seconds(4)
-
-    func checkReachable() async throws {
-        try await SharedDirectory.runWithTimeout {
-            // The trailing dot makes the check fail if the path is not a directory.
-            guard access("\(address)/.", R_OK | W_OK | X_OK) == 0 else {
-                let advice =
-                    switch errno {
-                    case ENOENT: "create the directory, or mount its file system"
-                    case EACCES, EROFS: "let the user who runs this node write there"
-                    default: "name another in the configuration of every node"
-                    }
-                throw CommandFailure(
-                    "cannot use the snapshot-directory '\(address)': \(String(cString: strerror(errno))); \(advice)")
-            }
-        }
-    }
-
-    func contains(_ name: String) async throws -> Bool {
-        try await checkReachable()
-        return try await SharedDirectory.runWithTimeout { access(address(of: name), F_OK) == 0 }
-    }
+    let writeProbeInterval = Swift.Duration.seconds(15)
 
     func list(_ prefix: String) async throws -> [(name: String, byteCount: Int)] {
         try await SharedDirectory.runWithTimeout {

@@ -26,6 +26,8 @@ final class S3Store: SnapshotStore {
     private let reserveFreeByteCount: Int
     /// Objects that differ from what was uploaded and have not been deleted yet.
     private let corruptObjects = Mutex<Set<String>>([])
+    /// The upload that the last write probe could not abort.
+    private let openProbeUploadID = Mutex<String?>(nil)
 
     /// - Parameter scratchDirectory: Where uploads and downloads are staged.
     /// - Parameter reserveFreeByteCount: The disk space that a download must leave free there.
@@ -39,9 +41,29 @@ final class S3Store: SnapshotStore {
     let missingSnapshotHint = "is snapshot-url the same on every node, and does a rule of the bucket delete snapshots?"
     /// Longer than for a directory, because each probe is a request that the store logs and bills.
     let probeInterval = Swift.Duration.seconds(10)
+    let writeProbeInterval = Swift.Duration.seconds(600)
 
     func checkReachable() async throws { try await probe { try await self.folder.checkConnection() } }
-    func contains(_ name: String) async throws -> Bool { try await probe { try await self.folder.contains(name) } }
+
+    func contains(_ name: String) async throws -> Bool {
+        try await probe { [self] in
+            do { return try await folder.contains(name) } catch let failure as ClientFailure
+                where failure.code == "InvalidObjectState"
+            {
+                throw CommandFailure(failure.withContext("'\(address(of: name))' cannot be restored").description)
+            }
+        }
+    }
+
+    func checkWritable(_ name: String) async throws {
+        try await withErrorContext("write to '\(address(of: Self.changesFolder))'") {
+            try await withDeadline(.now + Self.probeTimeout, orThrow: Self.timeoutFailure) { [self] in
+                var uploadID = openProbeUploadID.withLock { $0.take() }
+                defer { openProbeUploadID.withLock { [uploadID] in $0 = $0 ?? uploadID } }
+                try await folder.checkWritable("\(Self.changesFolder)/\(name)", openUploadID: &uploadID)
+            }
+        }
+    }
 
     func list(_ prefix: String) async throws -> [(name: String, byteCount: Int)] {
         try await requireAnswer()

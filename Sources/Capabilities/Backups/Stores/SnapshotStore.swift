@@ -7,11 +7,18 @@ protocol SnapshotStore: BackupReader {
     var missingSnapshotHint: String { get }
     /// How long a node waits before it probes a healthy store again.
     var probeInterval: Swift.Duration { get }
+    /// How long a follower waits before it repeats a successful ``checkWritable(_:)``.
+    var writeProbeInterval: Swift.Duration { get }
 
     /// Probes the store, and throws if it cannot be used or does not answer.
     func checkReachable() async throws
-    /// Probes the store like ``checkReachable()``, and returns whether it has this snapshot.
+    /// Probes the store like ``checkReachable()``, and returns whether it has this snapshot. Throws if the snapshot's
+    /// first byte cannot be read.
     func contains(_ name: String) async throws -> Bool
+    /// Writes to the folder of changes, and leaves no file there.
+    ///
+    /// - Parameter name: A name that no other node uses, and that no listing of a backup matches.
+    func checkWritable(_ name: String) async throws
     /// Stores a snapshot and reads it back. An incomplete snapshot never appears under `name`.
     ///
     /// - Parameter write: Writes a complete, verified snapshot to the path. It blocks.

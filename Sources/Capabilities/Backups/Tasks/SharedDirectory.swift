@@ -1,6 +1,7 @@
 internal import CommandLine
 internal import NIOCore
 internal import NIOPosix
+internal import Synchronization
 
 /// Runs file operations for a network directory on dedicated threads, so that a hung mount blocks nothing else.
 enum SharedDirectory {
@@ -10,6 +11,12 @@ enum SharedDirectory {
     private static let longOperationThread = makeThread()
     private static let changesThread = makeThread()
     private static let listingThread = makeThread()
+    /// When the running short operation began.
+    private static let shortOperationStart = Mutex<NIODeadline?>(nil)
+
+    private static var timeoutFailure: CommandFailure {
+        CommandFailure("the snapshot-directory does not answer; is the machine that has it up?")
+    }
 
     private static func makeThread() -> NIOThreadPool {
         let pool = NIOThreadPool(numberOfThreads: 1)
@@ -17,19 +24,21 @@ enum SharedDirectory {
         return pool
     }
 
-    /// Runs a short operation with a timeout.
+    /// Runs a short operation with a timeout. Fails at once while an earlier one hangs, so that none queue up.
     ///
     /// - Throws: ``CommandFailure`` on timeout, or any error of `body`.
     static func runWithTimeout<Result: Sendable>(_ body: @escaping @Sendable () throws -> Result) async throws -> Result
     {
+        if let start = shortOperationStart.withLock({ $0 }), .now() - start > timeout { throw timeoutFailure }
         let eventLoop = MultiThreadedEventLoopGroup.singleton.next()
         let promise = eventLoop.makePromise(of: Result.self)
-        let timer = eventLoop.scheduleTask(in: timeout) {
-            promise.fail(
-                CommandFailure("the snapshot-directory does not answer; is the machine that has it up?"))
-        }
+        let timer = eventLoop.scheduleTask(in: timeout) { promise.fail(timeoutFailure) }
         defer { timer.cancel() }
-        return try await run(on: shortOperationThread, promise, body)
+        return try await run(on: shortOperationThread, promise) {
+            shortOperationStart.withLock { $0 = .now() }
+            defer { shortOperationStart.withLock { $0 = nil } }
+            return try body()
+        }
     }
 
     /// Runs long operations one at a time. If the task is cancelled, this returns early while the operation continues.
@@ -51,8 +60,14 @@ enum SharedDirectory {
     private static func run<Result: Sendable>(
         on thread: NIOThreadPool, _ promise: EventLoopPromise<Result>, _ body: @escaping @Sendable () throws -> Result
     ) async throws -> Result {
-        try await withTaskCancellationHandler {
-            thread.submit { _ in promise.completeWith(Swift.Result(catching: body)) }
+        // An operation whose caller has given up never starts. It may have waited for hours behind one that hung.
+        let pendingBody = Mutex<(@Sendable () throws -> Result)?>(body)
+        defer { pendingBody.withLock { $0 = nil } }
+        return try await withTaskCancellationHandler {
+            thread.submit { _ in
+                guard let body = pendingBody.withLock({ $0 }) else { return }
+                promise.completeWith(Swift.Result(catching: body))
+            }
             return try await promise.futureResult.get()
         } onCancel: {
             promise.fail(CancellationError())

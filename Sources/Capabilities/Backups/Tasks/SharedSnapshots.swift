@@ -7,6 +7,8 @@ internal import State
 internal import Synchronization
 internal import Telemetry
 
+internal import struct Raft.NodeID
+
 /// Manages the scheduled snapshots in the store that the nodes of a cluster share. Thread-safe.
 final class SharedSnapshots: Sendable {
     /// Setup instructions that the backup findings put before their suggested command if a node has no snapshot store.
@@ -27,6 +29,8 @@ final class SharedSnapshots: Sendable {
     /// The labels that this node knows to be in the store.
     private let storedLabel = Mutex<(schedule: SnapshotName, label: TimelineLabel, writer: WriterLabel?)?>(nil)
     private let ownFiles = Mutex<[String]>([])
+    /// When this node last proved that it can write to the store; nil if its last probe failed.
+    private let lastWriteProbe = Mutex<ContinuousClock.Instant?>(nil)
     /// The series in which the ``SeriesGuard`` of this leadership has found no foreign file.
     let checkedSeries = Mutex<SnapshotName?>(nil)
     /// The last snapshot that this node has saved or verified.
@@ -78,9 +82,24 @@ final class SharedSnapshots: Sendable {
         return snapshotStore
     }
 
-    /// Checks that this node could save a snapshot as the leader, and that it sees the newest one.
-    ///
-    /// - Throws: ``CommandFailure`` with the reason.
+    /// Checks that this node could take over the backup: it reads the newest snapshot, and a follower also writes.
+    func checkTakeover(_ backups: BackupRecord) async throws {
+        let probedAt = lastWriteProbe.withLock { $0 }
+        do {
+            try await check(backups)
+            let snapshotStore = try requireSnapshotStore()
+            // The leader's own files are its proof.
+            guard let leader = member.lastView?.leader, leader.id != member.node.id.raw else { return }
+            if let probedAt, .now < probedAt + snapshotStore.writeProbeInterval { return }
+            try await snapshotStore.checkWritable("probe-\(store.keyring.clusterID)-node-\(member.node.id.raw)")
+            lastWriteProbe.withLock { $0 = .now }
+        } catch {
+            lastWriteProbe.withLock { $0 = nil }
+            throw error
+        }
+    }
+
+    /// Checks that this node can use the store, and read the newest snapshot.
     func check(_ backups: BackupRecord) async throws {
         guard let missing = try await probeNewest(backups) else { return }
         // After a mount, for example, the changes that were shipped may be gone too.
@@ -226,7 +245,7 @@ final class SharedSnapshots: Sendable {
         do {
             // A snapshot in the wrong place is better than none.
             if let missing = try await probeNewest(backups) { logger.warning("\(missing)") }
-        } catch let probeFailure as CommandFailure {
+        } catch let probeFailure where probeFailure is CommandFailure || probeFailure is OwnerMismatch {
             // The last snapshot may be unreadable in a store that works, for example because its key is disabled.
             guard (try? await requireSnapshotStore().checkReachable()) != nil else { throw probeFailure }
             logger.warning("\(probeFailure)")

@@ -5,7 +5,7 @@ internal import Raft
 internal import State
 internal import Synchronization
 
-/// Detects that this node could not save the next snapshot, or cannot see the newest one. Thread-safe.
+/// Detects that this node could not take over the backup. Thread-safe.
 ///
 /// It runs in its own task instead of during the poll for findings, because the store may hang.
 final class SnapshotStoreMonitor: Sendable {
@@ -16,7 +16,7 @@ final class SnapshotStoreMonitor: Sendable {
     /// The data directory, quoted for the shell. A relative path becomes a placeholder, since the operator's working
     /// directory may differ.
     private let dataDirectory: String
-    private let lastProbeError = Mutex<String?>(nil)
+    private let lastProbeError = Mutex<(any Error)?>(nil)
 
     init(_ snapshots: SharedSnapshots, on node: NodeID, dataDirectory path: String) {
         self.snapshots = snapshots
@@ -29,23 +29,25 @@ final class SnapshotStoreMonitor: Sendable {
         var delay: Swift.Duration
         repeat {
             delay = Self.defaultInterval
-            var probeError: String?
+            var probeError: (any Error)?
             let backups = try? snapshots.store.backups.record()
             // On every node, since the next leader ships what its predecessor has not.
             snapshots.member.node.retainLogForBackup(backups?.schedule?.isContinuous == true)
             if let backups, backups.schedule != nil {
                 do {
-                    try await snapshots.check(backups)
+                    try await snapshots.checkTakeover(backups)
                     delay = snapshots.settings.store?.probeInterval ?? delay
-                } catch { probeError = "\(error)" }
+                } catch { probeError = error }
             }
             lastProbeError.withLock { [probeError] in $0 = probeError }
         } while (try? await Task.sleep(for: delay)) != nil
     }
 
     var findings: [Finding] {
-        guard let problem = lastProbeError.withLock({ $0 }) else { return [] }
-        let setupAdvice = snapshots.settings.store == nil ? SharedSnapshots.directoryAdvice : ""
+        guard let error = lastProbeError.withLock({ $0 }) else { return [] }
+        let problem = "\(error)"
+        var setupAdvice = snapshots.settings.store == nil ? SharedSnapshots.directoryAdvice : ""
+        if let mismatch = error as? OwnerMismatch { setupAdvice = mismatch.advice + " To check: " }
         // Report only after a grace period, because a single probe may miss a snapshot that a newer one has just
         // replaced.
         return [
