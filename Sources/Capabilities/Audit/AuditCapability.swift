@@ -64,6 +64,11 @@ package struct AuditCapability: Capability, RemovalObserver {
             reserveFreeByteCount: shared.reserveFreeByteCount)
     }
 
+    /// Checks that the files for the syslog server and the sink are readable and valid. A node starts without them.
+    package static func checkReceiverFiles(in source: SettingsSource) throws(CommandFailure) {
+        try AuditSettings(source)?.checkFiles()
+    }
+
     package static func startEarly(_ settings: Settings, on node: inout StartingNode) throws -> EarlyPart {
         let trail = try settings.recording.map { try Trail(of: node, $0) }
         node.member.node.trail = trail

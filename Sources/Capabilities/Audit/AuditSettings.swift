@@ -10,17 +10,22 @@ struct AuditSettings: Sendable {
     let failureMode: Trail.FailureMode
     let retention: Retention
     var sinks: [any AuditSink] = []
+    private let tls: ClientTLS
+    private let authorizationFile: String?
 
+    /// Reads no files, since those of a receiver must not keep a node from serving.
+    ///
     /// - Returns: Nil if the node never keeps a trail, regardless of the cluster-wide audit switch.
     init?(_ source: SettingsSource) throws(CommandFailure) {
         failureMode = try source.read("audit-on-failure", Self.parseFailureMode) ?? .refuse
         retention = try Retention(source)
         let caFile = try source.read("audit-ca-file", SettingParser.outputFile)
-        let authorizationFile = try source.read("audit-sink-authorization-file", SettingParser.outputFile)
+        authorizationFile = try source.read("audit-sink-authorization-file", SettingParser.outputFile)
         let certificateFile = try source.read("audit-certificate-file", SettingParser.outputFile)
         let keyFile = try source.read("audit-key-file", SettingParser.outputFile)
         var tls = ClientTLS(caPath: caFile, unknownCAAdvice: "see audit-ca-file")
         if let certificateFile, let keyFile { tls.clientCertificate = (certificateFile, keyFile) }
+        self.tls = tls
         if let address = try source.read("audit-syslog", SettingParser.address) {
             sinks.append(SyslogSink(address: address, tls: tls))
         }
@@ -32,13 +37,16 @@ struct AuditSettings: Sendable {
         guard isOn != false else { return nil }
         isAlwaysOn = isOn == true
         if let archiveAddress { sinks.append(ArchiveSink(folder: S3Folder(archiveAddress, try S3Settings(source)))) }
-        if let caFile { _ = try TextFile.readPEM(caFile) }
-        if let authorizationFile { _ = try HTTPSink.authorization(in: authorizationFile) }
         guard (certificateFile == nil) == (keyFile == nil) else {
             throw CommandFailure(
                 "a client certificate needs both audit-certificate-file and audit-key-file; set the other one, too")
         }
-        if tls.clientCertificate != nil {
+    }
+
+    /// Checks that the files for the syslog server and the sink are readable and valid.
+    func checkFiles() throws(CommandFailure) {
+        if let authorizationFile { _ = try HTTPSink.authorization(in: authorizationFile) }
+        if tls.caPath != nil || tls.clientCertificate != nil {
             do throws(ClientFailure) { _ = try tls.context() } catch {
                 throw CommandFailure(error.description)
             }

@@ -127,14 +127,14 @@ package struct HTTPSConnection: Sendable {
                         try channel.pipeline.syncOperations.addHandler(handler)
                     }
                 }
-            }.connect(host: host, port: Int(port))
+            }.connect(lookingUp: host, port: Int(port))
         }
         guard let target = NodeAddress(host: host, port: port) else {
             throw ClientFailure("no proxy can be asked for the address \(host)")
         }
         // Verify the proxy against the system's CAs, as curl does. The server's CAs do not apply to it.
         let context = proxy.hasTLS ? try TLSContext.apiClient(trusting: nil) : nil
-        return bootstrap.connect(host: proxy.address.host, port: Int(proxy.address.port)).flatMap { channel in
+        return bootstrap.connect(lookingUp: proxy.address.host, port: Int(proxy.address.port)).flatMap { channel in
             let tunnelOpened = loop.makePromise(of: Void.self)
             do {
                 let tunnel = TunnelHandler(to: target, through: proxy, openPromise: tunnelOpened)

@@ -1,4 +1,5 @@
 internal import ArgumentParser
+internal import Audit
 internal import ClusterIdentity
 internal import CommandLine
 internal import Keyring
@@ -14,7 +15,9 @@ struct CheckCommand: AsyncParsableCommand, NodeFilesCommand {
         abstract: "Check whether a node can start with these settings, and list the settings given.",
         discussion: """
             Takes the options of 'conclave serve', and reads the files that they name: certificates, the seal key, and the keys of the data directory. \
-            Without them, it checks the package's configuration. Nothing is changed, and the node may run meanwhile. The state and the log are not read: 'conclave cluster verify' checks those.
+            Without them, it checks the package's configuration. \
+            A faulty file for S3 or for an audit receiver only causes a warning, since the node starts without it. \
+            Nothing is changed, and the node may run meanwhile. The state and the log are not read: 'conclave cluster verify' checks those.
 
             Example:
               conclave operator check --config /etc/conclave/conclave.yaml
@@ -39,10 +42,8 @@ struct CheckCommand: AsyncParsableCommand, NodeFilesCommand {
     func run() async throws {
         let source = try settingsSource()
         let settings = try ServeSettings(source)
-        if ["snapshot-url", "audit-archive-url"].contains(where: { source.rawSetting($0) != nil }) {
-            try S3Settings(source).checkFiles()
-        }
         try await checkStartupFiles(settings)
+        warnOfOptionalFiles(source)
         let configuredSettings = ServeSettings.names.compactMap { name in
             source.rawSetting(name).map { Setting(setting: name, value: $0.text, from: $0.origin) }
         }
@@ -68,6 +69,18 @@ struct CheckCommand: AsyncParsableCommand, NodeFilesCommand {
             flags.config = PackagedNode.configurationFile
         }
         return try flags.source()
+    }
+
+    /// These faults are no errors, because systemd starts a node only if this command succeeds.
+    private func warnOfOptionalFiles(_ source: SettingsSource) {
+        if ["snapshot-url", "audit-archive-url"].contains(where: { source.rawSetting($0) != nil }) {
+            do { try S3Settings(source).checkFiles() } catch {
+                FileHandles.printToStandardError("Warning: the node starts, but cannot use S3: \(error)")
+            }
+        }
+        do { try AuditCapability.checkReceiverFiles(in: source) } catch {
+            FileHandles.printToStandardError("Warning: the node starts, but cannot forward its audit trail: \(error)")
+        }
     }
 
     /// Reads and validates everything that a node reads at startup before it changes anything.

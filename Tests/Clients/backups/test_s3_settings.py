@@ -216,7 +216,6 @@ def test_check_rejects_invalid_s3_settings(proxy: S3Proxy, tmp_path: Path) -> No
         ([*url, "--snapshot-directory", tmp_path, *proxy.flags], "exclude each other"),
         (["--snapshot-directory", "s3://bucket"], "give it as snapshot-url"),
         ([*url, "--s3-endpoint-url", proxy.url.replace("https", "http")], "needs https"),
-        ([*url, *proxy.endpoint_flags, "--s3-credentials-file", tmp_path / "missing"], "No such file"),
         (
             [
                 "--audit-archive-url",

@@ -4,7 +4,6 @@
 from __future__ import annotations
 
 import os
-import socket
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -13,35 +12,13 @@ import pytest
 from support.agent import Agent, cluster, pod, put, start, wait_for_log  # noqa: F401
 from support.cluster import Cluster
 from support.marks import LONG
-from support.node import START_SECONDS, new_name
+from support.node import new_name
+from support.notify_socket import NotifySocket
 from support.operator import conclave
 from support.runner import running_runner
 from support.seals import operator, stdout_of
 
 pytestmark = pytest.mark.about("kernel", "agent", "runner")
-
-
-class NotifySocket(socket.socket):
-    def __init__(self, name: str) -> None:
-        super().__init__(socket.AF_UNIX, socket.SOCK_DGRAM)
-        self.bind(name.replace("@", "\0"))
-        self.settimeout(START_SECONDS)
-        self.environment = {"NOTIFY_SOCKET": name}
-
-    def receive(self) -> dict[str, str]:
-        message = dict(line.split("=", 1) for line in self.recv(4096).decode().splitlines())
-        assert message.keys() <= {"READY", "STATUS"}
-        return message
-
-    def wait_until_ready(self) -> str:
-        """Returns the status that comes with readiness."""
-        while (message := self.receive()).get("READY") != "1":
-            pass
-        return message["STATUS"]
-
-    def wait_for_status(self, prefix: str) -> None:
-        while not self.receive()["STATUS"].startswith(prefix):
-            pass
 
 
 @pytest.fixture

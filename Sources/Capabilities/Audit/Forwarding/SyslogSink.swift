@@ -68,7 +68,7 @@ final class SyslogSink: AuditSink {
 
     private func send(_ text: String, with context: TLSContext, lingering linger: TimeAmount) async throws {
         let connecting = ClientBootstrap(group: MultiThreadedEventLoopGroup.singleton).connect(
-            host: address.host, port: Int(address.port))
+            lookingUp: address.host, port: Int(address.port))
         try await connecting.flatMap { [address] channel in
             let completion = channel.eventLoop.makePromise(of: Void.self)
             let deadline = channel.eventLoop.scheduleTask(in: Self.timeout) { completion.fail(ResponseTimeoutError()) }
