@@ -6,9 +6,6 @@ internal import Operator
 internal import State
 
 extension SealTask {
-    /// The file that the package's unit passes as the credential `seal.key`.
-    private static let packagedKeyFile = "/etc/conclave/seal.key"
-
     /// Reports seals that failed their last test, and a seal key that is stored with the data. Blocks on the key files.
     func findings() -> [Finding] {
         let node = "node \(member.node.id)"
@@ -65,8 +62,8 @@ extension SealTask {
         guard let credentials = EnvironmentVariables.text("CREDENTIALS_DIRECTORY"), path == "\(credentials)/seal.key"
         else { return path }
         // The unit may name another source. A file that the service cannot read is taken to be the source.
-        let packagedKey = try? SealKey(keyFile: Self.packagedKeyFile)
-        return packagedKey.map { $0.recipient == seal.recipient } == false ? nil : Self.packagedKeyFile
+        let packagedKey = try? SealKey(keyFile: PackagedNode.defaultSealKeyFile)
+        return packagedKey.map { $0.recipient == seal.recipient } == false ? nil : PackagedNode.defaultSealKeyFile
     }
 
     private static func device(of path: String) -> dev_t? {
