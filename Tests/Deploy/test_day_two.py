@@ -90,7 +90,7 @@ def unify_the_uids(cluster: Cluster, share: FailingShare) -> None:
     site = cluster.site
     site.wait_for_output(FIRST, "sudo conclave status", r"warning backup-[^\n]*node 3[^\n]*\n.*\n?.*uid")
     for host in NODES:
-        site.shell(host, steps("One uid for the share")[1])
+        site.shell(host, steps("In a shared directory", "docs/run/backup.md")[0])
         site.wait_for_output(host, HEALTHY, "is-healthy")
     run("chown", "--recursive", "970", share.backing)
     # As on a share that squashes root, only the service's user has access from now on.

@@ -68,7 +68,7 @@ extension NodeSetup {
             ? "take that uid here: sudo systemctl stop conclave && sudo usermod --uid \(owner) conclave "
                 + "&& sudo chown -R conclave \(directory.path.asShellWord), and run setup again"
             : "that uid is taken here, so give conclave a free one on all nodes, and the backup to it "
-                + "(docs/run/production.md)"
+                + "(docs/run/backup.md)"
         return CommandFailure("\(problem), which belongs to uid \(owner); \(remedy)")
     }
 
