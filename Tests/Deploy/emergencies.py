@@ -130,7 +130,8 @@ def stolen_seal_key(
         file = site.machines[FIRST].root / "root/conclave-ca.pem"
         shutil.copyfile(file, cluster.laptop.home / "ca.pem")
         shutil.copyfile(file, site.machines[RUNNER].root / "etc/conclave-runner/ca.pem")
-        site.shell(RUNNER, "systemctl restart conclave-runner")
+        for host in NODES:
+            shutil.copyfile(file, site.machines[host].root / "etc/conclave/ca.pem")
 
     site.shell(FIRST, f"cp /etc/conclave/seal.key stolen.key; chmod 600 stolen.key\n{look}")
     for host in NODES:

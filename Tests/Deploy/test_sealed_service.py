@@ -9,6 +9,7 @@ from typing import Callable
 
 import pytest
 
+from installation import blocks
 from machine import Machine
 from support.marks import LONG
 from support.node import REPOSITORY
@@ -57,8 +58,13 @@ def test_service_unseals_with_a_credential_a_tpm_and_shares(make_machine: Callab
     operator("init --region us-east-1 --seal-key-file /etc/conclave/seal.key")
     restart(setup_commands("A credential of systemd"))
     operator("seal add credential root")
-    operator("seal remove file")
-    restart("shred --exact /etc/conclave/seal.key" + SWTPM + setup_commands("A TPM"))
+    advice = "seal-key-on-data-disk"
+    wait_for(
+        lambda: advice in machine.run("sudo", "conclave", "status", check=False).stdout, 60, "the advice", every=0.5
+    )
+    restart(blocks("Replace the key file", "docs/run/seals.md")[0])
+    assert advice not in machine.run("sudo", "conclave", "status", check=False).stdout
+    restart(SWTPM + setup_commands("A TPM"))
     operator("seal add tpm")
     operator("seal remove credential")
     restart()

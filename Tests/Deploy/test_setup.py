@@ -385,10 +385,16 @@ def test_restore_with_a_seal_key_continues_after_a_failure_and_restarts_without_
 
     second = another()
     run("cp", "--archive", first.root / "srv/backups", second.root / "srv")
-    shell(second, "useradd --create-home ann; install -o ann -m 600 /etc/conclave/seal.key /home/ann/old.key")
+    shell(second, "useradd --create-home ann; install -o ann -m 600 /dev/null /home/ann/old.key")
     assert "give --snapshot-directory" in refusal(second, f"--restore {addresses(1)}")
-    assert "does not open" in refusal(second, f"{flags} --seal-key-file /etc/conclave/seal.key")
+    shell(
+        second,
+        "for key in /root/other.key /etc/conclave/seal.key; do head -c 32 /dev/urandom >$key; done; chmod 600 /root/*.key",
+    )
+    assert "does not open" in refusal(second, f"{flags} --seal-key-file /root/other.key")
     # A power cut during the restore leaves this.
+    progress = {"phase": "preparing", "restore": {"is_latest": True}, "unshown_root_keys": []}
+    (second.root / "etc/conclave/setup.json").write_text(json.dumps(progress))
     shell(second, "cd /var/lib/conclave; sudo -u conclave sh -c 'mkdir -p state; touch lock state/data.mdb'")
     shutil.copyfile(first.root / "etc/conclave/seal.key", second.root / "home/ann/old.key")
     shell(

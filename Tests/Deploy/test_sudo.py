@@ -114,7 +114,7 @@ def test_package_is_the_default_only_if_nothing_names_a_cluster(node: Machine) -
     )
     for command in ("status", "cluster members", "operator seal list"):
         assert "with sudo" in as_ann(node, f"conclave {command}", check=False)
-    for variable in ("AWS_ENDPOINT_URL=https://127.0.0.1:1", "CONCLAVE_PROFILE=staging"):
+    for variable in ("AWS_ENDPOINT_URL=https://127.0.0.1:1", "CONCLAVE_PROFILE=staging", "AWS_PROFILE=staging"):
         assert "give --data-dir" in shell(node, f"{variable} conclave operator close", check=False)
         assert "nodes answer" not in shell(node, f"{variable} conclave status", check=False)
 
@@ -125,7 +125,26 @@ def test_package_is_the_default_only_if_nothing_names_a_cluster(node: Machine) -
     assert "give --data-dir" in as_ann(node, "sudo conclave cluster members", check=False)
 
 
-def test_link_that_the_service_plants_leads_no_write_of_root(node: Machine) -> None:
-    shell(node, "echo mine >/etc/precious; sudo -u conclave ln -s /etc/precious /srv/backups/snapshot")
-    as_ann(node, "sudo conclave operator snapshot save /srv/backups/snapshot", check=False)
+def test_links_that_the_service_plants_gain_it_nothing(node: Machine) -> None:
+    shell(node, "umask 077; echo mine >/etc/precious")
+    links = {
+        "/srv/backups/file": "/etc/precious",
+        "/srv/backups/folder": "/etc",
+        "/var/lib/conclave/tls/ca.pem": "/etc/precious",
+    }
+    for link, target in links.items():
+        shell(node, f"sudo -u conclave ln -sf {target} {link}")
+    for path in ("/srv/backups/file", "/srv/backups/folder/precious"):
+        as_ann(node, f"sudo conclave operator snapshot save {path}", check=False)
     assert (node.root / "etc/precious").read_text() == "mine\n"
+    assert "mine" not in as_ann(node, "sudo conclave cluster authority", check=False)
+
+
+def test_check_sees_the_files_as_the_service_does(node: Machine) -> None:
+    new = "openssl req -x509 -nodes -newkey ec -pkeyopt ec_paramgen_curve:P-256 -subj /CN=node"
+    shell(node, f"cd /etc/conclave; {new} -keyout tls.key -out tls.pem; chmod 600 tls.key")
+    node.append("/etc/conclave/conclave.yaml", "tls-certificate-file: /etc/conclave/tls.pem\n")
+    node.append("/etc/conclave/conclave.yaml", "tls-key-file: /etc/conclave/tls.key\n")
+    assert "Permission denied" in as_ann(node, "sudo conclave operator check", check=False)
+    shell(node, "chgrp conclave /etc/conclave/tls.key; chmod 640 /etc/conclave/tls.key")
+    as_ann(node, "sudo conclave operator check")

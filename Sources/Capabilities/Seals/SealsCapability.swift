@@ -4,7 +4,6 @@ internal import AuditRecords
 internal import Keyring
 internal import Node
 package import Operator
-internal import Processes
 package import State
 
 /// Manages the seals that protect a node's root key, and `conclave operator close`, which makes all nodes drop their
@@ -52,8 +51,6 @@ package struct SealsCapability: Capability {
     package func makeComponents() -> [any Component] { [] }
     package func serve(_ services: Services) -> [any LeaderTask] { [] }
     package func addMetrics(to page: inout MetricsPage) { handler.task.addMetrics(to: &page) }
-    package func findings() async throws -> [Finding] {
-        try await runBlocking { [task = handler.task] in task.findings() }
-    }
+    package func findings() async throws -> [Finding] { handler.task.findings() }
     package func close() async { for task in backgroundTasks { task.cancel() } }
 }

@@ -155,8 +155,9 @@ package struct S3Folder: Sendable {
             let query = [("partNumber", "1"), ("uploadId", uploadID)]
             _ = try await client.send(.init(method: .PUT, key: key, query: query, body: [0], attemptsMax: 1))
         } catch let failure as ClientFailure where failure.code == "NoSuchUpload" {
+            // Another check, or a rule of the bucket, has aborted the upload. The store had accepted its start.
             openUploadID = nil
-            throw failure
+            return
         }
         // Errors ignored: a node can take over the backup without the right to abort or to list uploads.
         guard (try? await abortUpload(uploadID, of: key, attemptsMax: 1)) != nil else { return }

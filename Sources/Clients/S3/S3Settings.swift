@@ -1,6 +1,7 @@
 internal import AWSClient
 package import CommandLine
 internal import Encodings
+internal import Glibc
 internal import HTTPClient
 
 /// The store that serves `s3://` addresses, and the credentials used to call it. See docs/run/settings.md.
@@ -27,6 +28,9 @@ package struct S3Settings: Sendable {
     /// Checks that the CA file and the credentials file are readable and valid.
     package func checkFiles() throws(CommandFailure) {
         if let file = tls.caPath { _ = try TextFile.readPEM(file) }
+        if case .webIdentity(let file) = credentialSettings.identity.root, access(file, R_OK) != 0 {
+            throw CommandFailure("cannot read the token in '\(file)': \(String(cString: strerror(errno)))")
+        }
         do throws(ClientFailure) { _ = try credentialSettings.identity.userCredentials() } catch {
             throw CommandFailure(error.description)
         }

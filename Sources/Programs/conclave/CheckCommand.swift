@@ -2,6 +2,7 @@ internal import ArgumentParser
 internal import Audit
 internal import ClusterIdentity
 internal import CommandLine
+internal import Dispatch
 internal import Keyring
 internal import Operator
 internal import S3
@@ -9,7 +10,7 @@ internal import Seals
 
 /// `conclave operator check`: tests whether a node can start with these settings. Changes nothing, so it is safe while the node
 /// runs.
-struct CheckCommand: AsyncParsableCommand, NodeFilesCommand {
+struct CheckCommand: AsyncParsableCommand, NodeFilesCommand, Sendable {
     static let configuration = CommandConfiguration(
         commandName: "check",
         abstract: "Check whether a node can start with these settings, and list the settings given.",
@@ -23,6 +24,8 @@ struct CheckCommand: AsyncParsableCommand, NodeFilesCommand {
               conclave operator check --config /etc/conclave/conclave.yaml
             """)
 
+    private static let optionalFilesTimeoutSeconds = 5
+
     @OptionGroup var flags: ServeFlags
     @OptionGroup var shares: ShareOptions
 
@@ -35,6 +38,7 @@ struct CheckCommand: AsyncParsableCommand, NodeFilesCommand {
         let from: String
     }
 
+    var readsOperatorFiles: Bool { shares.namesFiles }
     var nodeDirectory: DataDirectory? {
         get throws { try settingsSource().rawSetting("data-dir").map { DataDirectory(path: $0.text) } }
     }
@@ -43,7 +47,7 @@ struct CheckCommand: AsyncParsableCommand, NodeFilesCommand {
         let source = try settingsSource()
         let settings = try ServeSettings(source)
         try await checkStartupFiles(settings)
-        warnOfOptionalFiles(source)
+        warnAboutOptionalFiles()
         let configuredSettings = ServeSettings.names.compactMap { name in
             source.rawSetting(name).map { Setting(setting: name, value: $0.text, from: $0.origin) }
         }
@@ -71,8 +75,19 @@ struct CheckCommand: AsyncParsableCommand, NodeFilesCommand {
         return try flags.source()
     }
 
-    /// These faults are no errors, because systemd starts a node only if this command succeeds.
-    private func warnOfOptionalFiles(_ source: SettingsSource) {
+    /// Gives up on files that hang. Their faults are not errors, since systemd starts a node only if this command succeeds.
+    private func warnAboutOptionalFiles() {
+        let finished = DispatchSemaphore(value: 0)
+        DispatchQueue(label: "conclave.check").async {
+            if let source = try? settingsSource() { Self.warnAboutOptionalFiles(source) }
+            finished.signal()
+        }
+        guard finished.wait(timeout: .now() + .seconds(Self.optionalFilesTimeoutSeconds)) == .timedOut else { return }
+        FileHandles.printToStandardError(
+            "Warning: the node starts, but a file for S3 or for an audit receiver hangs; move it to a local disk")
+    }
+
+    private static func warnAboutOptionalFiles(_ source: SettingsSource) {
         if ["snapshot-url", "audit-archive-url"].contains(where: { source.rawSetting($0) != nil }) {
             do { try S3Settings(source).checkFiles() } catch {
                 FileHandles.printToStandardError("Warning: the node starts, but cannot use S3: \(error)")

@@ -37,6 +37,7 @@ struct ClusterRecover: AsyncParsableCommand, NodeFilesCommand {
     @Option(help: "Output: text or json.")
     var format = OutputFormat.text
 
+    var readsOperatorFiles: Bool { seal.namesFiles }
     var nodeDirectory: DataDirectory? { get throws { try DataDirectory(flag: dataDir) } }
 
     func run() async throws {

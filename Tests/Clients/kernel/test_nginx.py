@@ -24,6 +24,7 @@ pytestmark = [pytest.mark.about("kernel"), LONG]
 FRAME = """
 master_process off;
 pid nginx.pid;
+error_log stderr warn;
 events {}
 http {
     access_log off;

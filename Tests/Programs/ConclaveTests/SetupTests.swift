@@ -120,7 +120,7 @@ struct SetupTests {
         #expect(BackupLocation.mountPoints(in: table) == ["/", "/mnt/my share"])
     }
 
-    @Test(arguments: [(100, 64), (2_048, 512), (8_192, 1_024), (102_400, 10_240), (4 << 20, 65_536)])
+    @Test(arguments: [(100, 64), (3_072, 512), (8_192, 1_024), (102_400, 10_240), (4 << 20, 65_536)])
     func auditTrailGrowsWithTheDisk(freeMiB: Int, trailMiB: Int) throws {
         var requested = try RequestedSettings(flags: [:], host: nil)
         requested.sizeAuditTrail(freeByteCount: freeMiB << 20)

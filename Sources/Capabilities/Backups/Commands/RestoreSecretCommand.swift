@@ -57,6 +57,7 @@ extension SnapshotCommands {
             }
         }
 
+        var readsOperatorFiles: Bool { true }
         var nodeDirectory: DataDirectory? { get throws { try node.directory } }
 
         func run() async throws {

@@ -204,6 +204,7 @@ extension SnapshotCommands {
         @OptionGroup var arguments: SnapshotArguments
         @OptionGroup var seal: SealOptions
 
+        var readsOperatorFiles: Bool { true }
         /// The package's directory, if the snapshot is to be opened with its key.
         var nodeDirectory: DataDirectory? {
             get throws {

@@ -71,6 +71,7 @@ extension SnapshotCommands {
         @OptionGroup var seal: SealOptions
         @OptionGroup var firstNode: FirstNodeOptions
 
+        var readsOperatorFiles: Bool { true }
         var nodeDirectory: DataDirectory? { get throws { try DataDirectory(flag: dataDir) } }
 
         func run() async throws {
@@ -139,7 +140,7 @@ extension SnapshotCommands {
                 itemsMax: isText ? UndoneChanges.textItemsMax : .max)
             if let warning = restored.undone?.warning { FileHandles.printToStandardError(warning) }
             guard isText else { return FileHandles.print(JSONText.line(restored)) }
-            if isSetupStep { return }
+            if isSetupStep { return FileHandles.print((restored.undone?.text ?? "") + pausedText(regions)) }
             let startCommand = directory.startCommand(
                 sealKeyFile: serviceKeyPath ?? sealPath, api: node.apiAddress, peers: node.peerAddress)
             FileHandles.print(
@@ -147,18 +148,21 @@ extension SnapshotCommands {
                     + nextSteps(after: restored, in: directory, startCommand: startCommand, pausedRegions: regions))
         }
 
+        private func pausedText(_ regions: [String]) -> String {
+            guard !regions.isEmpty else { return "" }
+            let names = regions.joined(separator: ", ")
+            return "Replicas in other regions (\(names)) get nothing from this cluster until it is resumed.\n"
+        }
+
         /// Scripts take the commands from the ends of the lines.
         private func nextSteps(
             after restored: RestoreResult, in directory: DataDirectory, startCommand: String, pausedRegions: [String]
         ) -> String {
             let target = "--data-dir DIRECTORY"
-            let regions = pausedRegions.joined(separator: ", ")
             let lines: [String?] = [
                 "This is node \(restored.node), and the only one. Rotations are paused, as are functions, scheduled "
                     + "deletions and notifications.",
-                regions.isEmpty
-                    ? nil : "Replicas in other regions (\(regions)) get nothing from this cluster until it is resumed.",
-                "",
+                pausedText(pausedRegions),
                 "1. Start it with: \(startCommand)",
                 seal.shares.hasShareSource && !directory.isPackageDefault
                     ? "   Then open it with: conclave operator open --shares \(target)" : nil,

@@ -84,7 +84,8 @@ struct OwnerMismatch: Error, CustomStringConvertible {
     var advice: String {
         let user = (EnvironmentVariables.text("USER") ?? "USER").shellQuoted
         return "Run all nodes as one uid. Choose a UID that is free on every machine. Stop one node at a time, run "
-            + "'usermod --uid UID \(user)', give its data directory and key files to that user with chown -R, and "
-            + "start it. Then run 'chown -R UID \(directory.shellQuoted)', on the share's server if it refuses root."
+            + "'usermod --uid UID \(user)', chown -R its data directory, and "
+            + "start it. Then run 'chown -R UID \(directory.shellQuoted)', on the share's server if it refuses root. "
+            + "A container or an SMB mount sets the uid in its own options instead."
     }
 }

@@ -50,7 +50,8 @@ final class S3Store: SnapshotStore {
             do { return try await folder.contains(name) } catch let failure as ClientFailure
                 where failure.code == "InvalidObjectState"
             {
-                throw CommandFailure(failure.withContext("'\(address(of: name))' cannot be restored").description)
+                throw ArchivedFile(
+                    description: failure.withContext("'\(address(of: name))' cannot be restored now").description)
             }
         }
     }
@@ -215,4 +216,9 @@ final class S3Store: SnapshotStore {
             throw CommandFailure(failure.withContext("cannot \(action)").description + advice)
         }
     }
+}
+
+/// An object that the store has moved to an archive, from which it must be retrieved before it can be read.
+struct ArchivedFile: Error, CustomStringConvertible {
+    let description: String
 }

@@ -67,10 +67,11 @@ final class BackupVerifier: Sendable {
             logger.warning("a file of the backup is missing or cut; the backup is being repaired")
             snapshots.shippingStatus.storeDidChange()
         }
-        let findings = Self.findings(
+        var findings = Self.findings(
             of: series, listing: listing, keptCount: Int(backups.schedule?.keptCount ?? 0), in: store,
             at: WallClock.now)
-        lastFindings.withLock { $0 = findings }
+        findings += await archiveFindings(among: listing.map(\.name), in: store)
+        lastFindings.withLock { [findings] in $0 = findings }
         snapshots.forgetStoredLabel()
         try await snapshots.storeLabels(in: schedule)
         if let name = snapshots.newestSnapshotName(backups),
@@ -80,6 +81,21 @@ final class BackupVerifier: Sendable {
             snapshots.lostSnapshot.withLock { $0 = name }
         }
         return series
+    }
+
+    /// Tests the oldest snapshot, which a rule of the bucket archives first. Every node tests the newest.
+    private func archiveFindings(among names: [String], in store: any SnapshotStore) async -> [Finding] {
+        guard names.count > 1, let oldest = names.min() else { return [] }
+        do { _ = try await store.contains(oldest) } catch let archived as ArchivedFile {
+            return [
+                Finding(
+                    BackupsFindingCode.backupIncomplete, text: "Some past moments are not restorable: \(archived).",
+                    advice: "Exempt the backup's prefix from the rules that archive objects.")
+            ]
+        } catch {
+            // `backup-missing` reports a store that fails.
+        }
+        return []
     }
 
     /// Checks a snapshot whose size no base states. A leader that has not saved it reads it once.

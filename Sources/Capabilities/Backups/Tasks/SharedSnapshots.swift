@@ -89,7 +89,7 @@ final class SharedSnapshots: Sendable {
             try await check(backups)
             let snapshotStore = try requireSnapshotStore()
             // The leader's own files are its proof.
-            guard let leader = member.lastView?.leader, leader.id != member.node.id.raw else { return }
+            guard member.lastView?.leader?.id != member.node.id.raw else { return }
             if let probedAt, .now < probedAt + snapshotStore.writeProbeInterval { return }
             try await snapshotStore.checkWritable("probe-\(store.keyring.clusterID)-node-\(member.node.id.raw)")
             lastWriteProbe.withLock { $0 = .now }
@@ -245,7 +245,9 @@ final class SharedSnapshots: Sendable {
         do {
             // A snapshot in the wrong place is better than none.
             if let missing = try await probeNewest(backups) { logger.warning("\(missing)") }
-        } catch let probeFailure where probeFailure is CommandFailure || probeFailure is OwnerMismatch {
+        } catch let probeFailure
+            where probeFailure is CommandFailure || probeFailure is OwnerMismatch || probeFailure is ArchivedFile
+        {
             // The last snapshot may be unreadable in a store that works, for example because its key is disabled.
             guard (try? await requireSnapshotStore().checkReachable()) != nil else { throw probeFailure }
             logger.warning("\(probeFailure)")

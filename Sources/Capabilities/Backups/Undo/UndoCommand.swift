@@ -65,6 +65,7 @@ struct UndoCommand<Main: Program>: AsyncParsableCommand, NodeFilesCommand {
         return [since] + lists.map { $0.isEmpty ? nil : $0.sorted().joined(separator: " ") }
     }
 
+    var readsOperatorFiles: Bool { seal.namesFiles }
     var nodeDirectory: DataDirectory? { get throws { try node.directory } }
 
     func run() async throws {

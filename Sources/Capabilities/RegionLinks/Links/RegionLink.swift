@@ -1,5 +1,6 @@
 internal import Crypto
 internal import Encodings
+internal import HTTPClient
 internal import NIOCore
 internal import NIOPosix
 internal import TLS
@@ -44,7 +45,7 @@ final class RegionLink: RegionConnection {
         do {
             // A host name may resolve to several addresses, so handlers are added only to the channel that connects, in
             // the same event loop tick.
-            connection = try await bootstrap.connect(host: address.host, port: Int(address.port)).flatMapThrowing {
+            connection = try await bootstrap.connect(lookingUp: address.host, port: Int(address.port)).flatMapThrowing {
                 channel in
                 let handler = RegionClientHandler(frameBytesMax: frameBytesMax, handshakePromise: handshakePromise)
                 // Add this handler first so that it sees every event of the handshake, which starts when the

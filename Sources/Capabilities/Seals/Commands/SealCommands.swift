@@ -56,6 +56,7 @@ struct SealCommands: ParsableCommand {
         @OptionGroup var shares: ShareOptions
         @OptionGroup var node: LocalNodeOptions
 
+        var readsOperatorFiles: Bool { shares.namesFiles }
         var nodeDirectory: DataDirectory? { get throws { try node.directory } }
 
         func run() throws {
@@ -100,6 +101,7 @@ struct SealCommands: ParsableCommand {
         @OptionGroup var shares: ShareOptions
         @OptionGroup var node: LocalNodeOptions
 
+        var readsOperatorFiles: Bool { shares.namesFiles }
         var nodeDirectory: DataDirectory? { get throws { try node.directory } }
 
         func run() throws {

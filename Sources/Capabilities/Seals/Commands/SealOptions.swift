@@ -22,6 +22,8 @@ package struct SealOptions: ParsableArguments {
 
     package init() {}
 
+    package var namesFiles: Bool { sealKeyFile != nil || shares.namesFiles }
+
     /// Whether the key comes from a named seal or from shares, instead of the key file.
     package var isKeyFileOverridden: Bool { name != nil || shares.hasShareSource }
 

@@ -18,6 +18,7 @@ package struct ShareOptions: ParsableArguments {
 
     package init() {}
 
+    package var namesFiles: Bool { !files.isEmpty }
     package var hasShareSource: Bool { readsInput || !files.isEmpty }
 
     /// Passes the text of each share to `consume`, until it returns true to signal that it has enough.

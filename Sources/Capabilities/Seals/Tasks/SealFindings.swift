@@ -4,9 +4,10 @@ internal import Keyring
 internal import Node
 internal import Operator
 internal import State
+internal import Synchronization
 
 extension SealTask {
-    /// Reports seals that failed their last test, and a seal key that is stored with the data. Blocks on the key files.
+    /// Reports seals that failed their last test, and a seal key that is stored with the data.
     func findings() -> [Finding] {
         let node = "node \(member.node.id)"
         let seals = store.keyring.seals
@@ -32,7 +33,9 @@ extension SealTask {
                         + "and losing the disk also loses the key of the snapshots. Choose a FILE on another volume.",
                     advice: "conclave operator seal add file FILE --name outside --data-dir ITS_DIRECTORY"
                         + " && conclave operator seal remove \(seal.label.name) --data-dir ITS_DIRECTORY"))
-        } else if let (name, path) = keyFileOnDataDisk(among: seals) {
+        } else if let (name, path) = keyFilesOnDataDisk.withLock({ files in
+            seals.compactMap { seal in files[seal].map { (seal.label.name, $0) } }.first
+        }) {
             findings.append(
                 Finding(
                     SealsFindingCode.sealKeyOnDataDisk, subject: node,
@@ -45,14 +48,10 @@ extension SealTask {
         return findings
     }
 
-    private func keyFileOnDataDisk(among seals: [Seal]) -> (sealName: String, path: String)? {
+    /// Returns the seal's key file if it shares a file system with the data. Blocks on that file.
+    func keyFileOnDataDisk(of seal: Seal) -> String? {
         guard let dataDevice = Self.device(of: directory.stateDirectory) else { return nil }
-        for seal in seals {
-            if let path = storedKeyFile(of: seal), Self.device(of: path) == dataDevice {
-                return (seal.label.name, path)
-            }
-        }
-        return nil
+        return storedKeyFile(of: seal).flatMap { Self.device(of: $0) == dataDevice ? $0 : nil }
     }
 
     /// Returns where a file seal's key rests. A credential of systemd is only a copy in memory.

@@ -19,6 +19,8 @@ final class SealTask: Sendable {
     let keyProvider: SealKeyProvider
     let directory: DataDirectory
     private let logger: Logger
+    /// By seal, as of its last test: the key file that shares a file system with the data.
+    let keyFilesOnDataDisk = Mutex<[Seal: String]>([:])
     private let isChanging = Atomic(false)
     private let testResults = Mutex<[Seal: (trial: SealTestResult, at: ContinuousClock.Instant)]>([:])
 
@@ -126,6 +128,8 @@ final class SealTask: Sendable {
         let result = await test(seal)
         // Discards the result if the seal was removed during the test, since that makes the test fail.
         guard !Task.isCancelled, unattendedSeals.contains(seal) else { return }
+        let keyFile = keyFileOnDataDisk(of: seal)
+        keyFilesOnDataDisk.withLock { $0[seal] = keyFile }
         let previousTest = testResults.withLock { $0.updateValue((result, .now), forKey: seal) }
         guard let problem = result.problem, previousTest?.trial.problem == nil else { return }
         logger.warning(

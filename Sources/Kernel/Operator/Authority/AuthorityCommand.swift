@@ -5,7 +5,7 @@ internal import Glibc
 
 /// Prints the ``ClientCABundle``. It starts with `tls/ca.pem`, which needs no running node, and may hold certificates
 /// that the operator has added.
-struct AuthorityCommand: ParsableCommand {
+struct AuthorityCommand: NodeFilesCommand {
     struct Additions: Codable, Sendable {
         var pem: String
     }
@@ -21,6 +21,8 @@ struct AuthorityCommand: ParsableCommand {
             """)
     @Option(help: "Directory of a node on this machine. (or CONCLAVE_DATA_DIR; default: the package's)")
     var dataDir: String?
+
+    var nodeDirectory: DataDirectory? { get throws { try DataDirectory(flag: dataDir) } }
 
     func run() throws {
         let directory = try DataDirectory(flag: dataDir)

@@ -10,8 +10,9 @@ package struct PackagedNode: Sendable {
     package static let serviceName = "conclave"
 
     /// Variables with which the user has chosen a cluster that may not be this node's.
-    private static let clusterVariables = [
-        "AWS_ENDPOINT_URL", "AWS_ENDPOINT_URL_SECRETS_MANAGER", EnvironmentVariables.profile,
+    package static let clusterVariables = [
+        "AWS_PROFILE", "AWS_DEFAULT_PROFILE", "AWS_ENDPOINT_URL", "AWS_ENDPOINT_URL_SECRETS_MANAGER",
+        EnvironmentVariables.profile,
         EnvironmentVariables.name(of: "endpoints"), EnvironmentVariables.name(of: "config"),
     ]
     private static let lookup = Result { () throws(CommandFailure) in try read() }

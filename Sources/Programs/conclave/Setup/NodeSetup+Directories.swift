@@ -21,7 +21,7 @@ extension NodeSetup {
         }
         do { try planAccess(toBackup: path, &plan) } catch  where options.role != .create {
             // An outage of the share must not block the replacement of a node.
-            MachineChecks.warn("\(error). Until then, this node cannot save backups")
+            MachineChecks.warn("this node cannot save backups yet: \(error)")
         }
         try BackupDropIn.plan(for: path, at: location, &plan)
     }
@@ -65,9 +65,9 @@ extension NodeSetup {
         }
         let remedy =
             getpwuid(owner) == nil
-            ? "take that uid here: sudo systemctl stop conclave && sudo usermod --uid \(owner) conclave "
-                + "&& sudo chown -R conclave \(directory.path.asShellWord), and run setup again"
-            : "that uid is taken here, so give conclave a free one on all nodes, and the backup to it "
+            ? "change the uid of conclave, and run setup again: sudo systemctl stop conclave && sudo usermod --uid \(owner) conclave "
+                + "&& sudo chown -R conclave \(directory.path.asShellWord)"
+            : "another user has that uid here, so choose one that is free on all nodes, and chown the backup to it "
                 + "(docs/run/backup.md)"
         return CommandFailure("\(problem), which belongs to uid \(owner); \(remedy)")
     }

@@ -65,6 +65,9 @@ extension NodeSetup {
         return newFile.settings
     }
 
+    /// Keeps a later phase, so that a failed join or restore does not make a wiped node look new.
+    var phaseOfNewNode: SetupProgress.Phase { (progress?.phase ?? .preparing) == .preparing ? .preparing : .starting }
+
     private func checkFounding() throws -> SetupProgress.Founding {
         guard (progress?.phase ?? .preparing) == .preparing else {
             throw CommandFailure(
@@ -115,10 +118,10 @@ extension NodeSetup {
                     ["flock", "--timeout=30", DirectoryLock.file(in: directory.path), "sh", "-c", script, draft]
                         + leftovers)
             }
-        } else if progress?.phase == .preparing, progress?.restore != nil,
-            PrivateFile.exists(DirectoryLock.file(in: directory.path))
+        } else if progress?.restore != nil, PrivateFile.exists(DirectoryLock.file(in: directory.path)),
+            !PrivateFile.exists(directory.knownNodesFile)
         {
-            // A restore starts only in an empty directory, and writes the keyring last.
+            // A restore starts only in an empty directory, and writes the keyring last. No node has run here.
             plan.add("Remove the unfinished restore of the interrupted run") {
                 let script =
                     #"test -e "$0/keyring" || find "$0/" -mindepth 1 -maxdepth 1 ! -name lost+found ! -name '*.key' "#
@@ -151,10 +154,7 @@ extension NodeSetup {
 
     private func planJoin(with token: SetupToken, _ plan: inout SetupPlan) {
         plan.add("Join the cluster of the region \(token.details.region)") {
-            // Keeps a later phase, so that a failed join does not make a wiped node look new.
-            try SetupProgress.update {
-                $0 = SetupProgress(phase: (progress?.phase ?? .preparing) == .preparing ? .preparing : .starting)
-            }
+            try SetupProgress.update { $0 = SetupProgress(phase: phaseOfNewNode) }
             try service.conclave(["setup", "--join-step"], input: token.secret)
         }
     }

@@ -3,6 +3,7 @@ internal import Backups
 internal import CommandLine
 internal import Encodings
 internal import Glibc
+internal import Keyring
 internal import Operator
 internal import Processes
 internal import S3
@@ -46,6 +47,15 @@ extension NodeSetup {
         guard let source = settings["snapshot-directory"] ?? settings["snapshot-url"] else {
             throw CommandFailure("--restore needs the backup; give --snapshot-directory or --snapshot-url")
         }
+        if !options.restore.isLatest {
+            MachineChecks.warn(
+                "access keys and rights that were revoked after that time work again once the node serves; keep clients "
+                    + "away until you have revoked those that the restore lists")
+        }
+        if settings["tls-names"] ?? settings["tls-certificate-file"] == nil {
+            MachineChecks.warn(
+                "the backup has no settings of nodes; if clients call a public name, give --tls-names as for --create")
+        }
         // The package's directory is not named, so that the node is sealed with this machine's key.
         let arguments =
             ["operator", "snapshot", "restore", source, "--setup-step", "--listen=\(api)", "--peer-listen=\(peer)"]
@@ -53,7 +63,7 @@ extension NodeSetup {
             + S3Options.settingNames.compactMap { name in settings[name].map { "--\(name)=\($0)" } }
         plan.add("Restore the backup in \(source) to \(directory.path), and seal it with \(sealKeyFile)") {
             try SetupProgress.update {
-                $0 = SetupProgress(phase: .preparing, restore: .init(isLatest: options.restore.isLatest))
+                $0 = SetupProgress(phase: phaseOfNewNode, restore: .init(isLatest: options.restore.isLatest))
             }
             // The command may prompt for shares. Its report is not part of setup's result.
             let process = try ChildProcess.start(
@@ -61,13 +71,15 @@ extension NodeSetup {
                 environment: EnvironmentVariables.entries(where: Self.isPassedToRestore) + [nil], input: STDIN_FILENO,
                 output: STDERR_FILENO, error: STDERR_FILENO, hasOwnProcessGroup: false)
             guard ChildProcess.wait(for: process) == .success else {
-                throw CommandFailure("the backup is not restored, for the reason above")
+                // Only a restore that was killed leaves something for the next run to remove.
+                if !PrivateFile.exists(directory.stateDirectory) { try SetupProgress.update { $0.restore = nil } }
+                throw CommandFailure("the backup is not restored; the reason is above")
             }
         }
     }
 
     /// Leaves out the variables that name another node or cluster.
     private static func isPassedToRestore(_ variable: String) -> Bool {
-        !variable.hasPrefix(EnvironmentVariables.prefix) && !variable.hasPrefix("AWS_ENDPOINT_URL")
+        !variable.hasPrefix(EnvironmentVariables.prefix) && !PackagedNode.clusterVariables.contains(variable)
     }
 }

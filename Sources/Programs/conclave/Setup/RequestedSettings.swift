@@ -45,8 +45,8 @@ struct RequestedSettings {
     /// Gives the trail a tenth of the free space, so that the trails of five nodes take at most half of it.
     mutating func sizeAuditTrail(freeByteCount: Int) {
         let gibibytes = min((freeByteCount / 10) >> 30, Self.auditTrailGiBMax)
-        // A small disk keeps the default of 1 GiB while three trails of that size fit.
-        let smallSize = max(64, min((freeByteCount / 4) >> 20, 1_024)) << 20
+        // A small disk keeps the default of 1 GiB while five trails of that size fit.
+        let smallSize = max(64, min((freeByteCount / 6) >> 20, 1_024)) << 20
         defaults["audit-keep-bytes"] = "\(gibibytes > 0 ? gibibytes << 30 : smallSize)"
     }
 

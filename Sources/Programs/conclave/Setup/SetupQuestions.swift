@@ -17,7 +17,8 @@ extension SetupCommand {
         var options = self
         options.role = try role ?? askForRole()
         guard options.role != .runner else { return options }
-        if host == nil, file.operatorSettings["peer-advertise"] == nil {
+        let asksForHost = host == nil && file.operatorSettings["peer-advertise"] == nil
+        if asksForHost {
             options.host = try ask("DNS name or IP address by which others reach this machine", orGive: "--host") {
                 _ = try RawSetting(text: $0, origin: "--host").parse(SettingParser.certificateName)
             }
@@ -28,11 +29,13 @@ extension SetupCommand {
                 try region
                 ?? ask("Region name", default: "us-east-1", orGive: "--region") { try SettingParser.checkNewRegion($0) }
         }
+        // A command line that has what is required gets no optional question, since it may be a script's.
+        let asksEverything = role == nil || asksForHost
         let known = file.operatorSettings.merging(settings.settingValues) { $1 }
-        if known["snapshot-directory"] ?? known["snapshot-url"] == nil, role == nil || options.role == .restore {
+        if known["snapshot-directory"] ?? known["snapshot-url"] == nil, asksEverything || options.role == .restore {
             try options.askForBackupPlace(known)
         }
-        guard role == nil else { return options }
+        guard asksEverything else { return options }
         try options.askForBalancer(known)
         if options.role == .restore, restore.givenNames.allSatisfy({ $0 == "at" }) {
             let answer = try ask("File with the seal key of an old node", default: "enter shares", orGive: "--shares")

@@ -35,6 +35,10 @@ struct SetupResult {
 
     func show(_ format: OutputFormat, members: InstalledNode.Members, caFile: String?) throws {
         if keys != nil || token != nil { Self.restrictOutputFile() }
+        if format == .json, let newNode {
+            newNode.notes.forEach(FileHandles.printToStandardError)
+            FileHandles.printToStandardError(newNode.nextStep(isFirst: keys != nil, isMachineToFollow: token != nil))
+        }
         let url = "https://\(members.own?.apiAddress ?? "")"
         let pieces = format == .json ? json(members, url, caFile) : text(members, url, caFile)
         let isWritten = SecretBytes(joining: pieces).withUnsafeBytes { FileHandles.write($0) }
