@@ -29,6 +29,8 @@ struct InstalledNode {
         let region: String
         let node: UInt64
         let leader: UInt64?
+        /// Zero until a leader has reached this node.
+        let term: UInt64
         let nodes: [Member]
 
         var own: Member? { nodes.first { $0.id == node } }
@@ -83,7 +85,7 @@ struct InstalledNode {
 
     /// Throws if the node has joined, which took a connection to a member, but no leader has connected to it.
     private func checkPeerPortIsOpen() throws {
-        guard let members = try? members(), members.leader == nil, members.own?.voter != true,
+        guard let members = try? members(), members.term == 0,
             let address = settings["peer-advertise"].flatMap({ NodeAddress($0) })
         else { return }
         throw CommandFailure(
