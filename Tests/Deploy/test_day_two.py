@@ -12,7 +12,7 @@ from typing import Callable
 import pytest
 
 from emergencies import FIRST, NEED_TWO_REGIONS, PAGE, PROCEDURES, SECOND, THIRD, Cluster, filled
-from guide import NODES, RUNNER, Site, empty_site, follow_numbered_steps, join, steps, token_in
+from guide import BALANCER, NODES, RUNNER, Site, empty_site, follow_numbered_steps, join, steps, token_in
 from installation import PRODUCTION, released_file
 from laptop import Laptop, example_shop
 from machine import Machine, run
@@ -135,6 +135,10 @@ def test_every_procedure_of_the_emergency_page_is_tried() -> None:
 @pytest.mark.timeout(2400)
 def test_cluster_of_the_guide_survives_day_two(cluster: Cluster, share: FailingShare) -> None:
     site: Site = cluster.site
+    # The upgrade page asks for this first.
+    site.shell(
+        BALANCER, "sed -i '/^defaults/a option redispatch 1' /etc/haproxy/haproxy.cfg; systemctl restart haproxy"
+    )
     try:
         with cluster.shop.restarting():
             upgrade_while_the_share_fails(cluster, share)
