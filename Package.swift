@@ -201,7 +201,7 @@ let package = Package(
             module("SecretsManager", on: ["Replicas"]),
             module("ParameterStore", on: ["CPCRE2", "Secrets"]),
             module("Watch", on: ["Operator"], small),
-            module("Audit", on: ["S3", "Secrets"], small),
+            module("Audit", on: ["ParameterStore", "S3"], small),
             module("Backups", on: ["ParameterStore", "Replicas", "S3", "Seals"], unoptimized),
             module("SignIn", on: ["Providers"], small),
             module("Notifications", on: ["AccessRequests", "Webhooks"], unoptimized),

@@ -169,6 +169,8 @@ ROWS = [
         "", {"sizes": [100_000, 1_000_000], "secrets": 20_000, "seconds": 2}, QUICK_SIZES | {"secrets": 2_000}),
     Row("access-tools", "find-value, offboard, apply and the list of requests at ten times the size",
         "access_tools.measure_access_tools", "", {}),
+    Row("access-review", "an auditor's three questions at ten times the secrets, grants and records",
+        "access_review.measure_access_review", "", {"applications": 80}, {"applications": 10}),
     Row("run", "'conclave run' with 50 secrets beside one, with a round trip of 150 ms", "run_start.measure_run",
         "", {"rounds": 10, "loops": LOOPS}, {"rounds": 3}),
     Row("mask", "'conclave run --mask' at ten times the output and the values", "run_mask.measure_mask",

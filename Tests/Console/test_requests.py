@@ -88,6 +88,10 @@ def test_the_table_has_every_kind_of_grant(console, iam, team):
     console.press("Grant")
     console.assert_text("An administrator can make their access permanent")
     expect(console.row(f"{team.approvers}Team").locator("..")).to_contain_text("EverythingAdminister")
+    start_grant(console, "Team", f"{team.name}-auditors", "")
+    console.choose("Access", "Audit")
+    console.press("Grant")
+    expect(console.row(f"{team.name}-auditorsTeam").locator("..")).to_contain_text("No valuesAudit")
     check_accessibility(console, "grants")
 
     console.go("secrets", team.secret, "permissions")

@@ -81,7 +81,7 @@ struct ApplyClient {
         var seen: Set<String> = []
         var failedKinds: Set<Bool> = []
         for case .grant(let change) in plan.steps where change.old == nil {
-            guard let grant = change.item, grant.right != .admin, let pattern = try? SecretPattern(grant.pattern),
+            guard let grant = change.item, grant.right.takesPattern, let pattern = try? SecretPattern(grant.pattern),
                 !failedKinds.contains(pattern.isForParameters), seen.insert(grant.pattern).inserted
             else { continue }
             guard seen.count <= Self.searchedPatternCountMax else {

@@ -18,7 +18,7 @@ enum SignInAuditAction: String, DocumentedAuditAction {
         switch self {
         case .enableSignIn: "An operator enabled sign-in."
         case .disableSignIn: "An operator disabled sign-in."
-        case .signIn: "A person signed in, or was refused."
+        case .signIn: "A person signed in, or was refused. `teams` lists the teams of a person who signed in."
         case .renewSignIn: "A person's session was renewed, or the renewal was refused."
         case .signOut: "A person signed out."
         }

@@ -5,10 +5,12 @@ package import JSON
 
 /// The options of commands that call the API as clients, modelled on those of AWS's tools.
 package struct ClientOptions: ParsableArguments {
+    package static let identityTitle = "The cluster, and who calls it (default: the AWS_... variables)"
+
     @Option(help: "Output: text or json.")
     package var format = OutputFormat.text
 
-    @OptionGroup(title: "The cluster, and who calls it (default: the AWS_... variables)") var identity: IdentityOptions
+    @OptionGroup(title: ClientOptions.identityTitle) var identity: IdentityOptions
 
     package init() {}
 

@@ -2,19 +2,24 @@ internal import AWSClient
 internal import AgentConfig
 internal import ArgumentParser
 internal import CommandLine
+internal import Encodings
 internal import JSON
 internal import SecretReader
+internal import Telemetry
 
 struct SecretList: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "list", abstract: "List the secrets that you may describe, or find some by name.",
-        discussion: "Example:\n  conclave secret list stripe --tree")
+        discussion: "Example:\n  conclave secret list stripe --tree\n"
+            + "  conclave secret list --prefix prod/ --prefix ssm:/prod/ --older-than 90d")
 
     private struct Entry: Encodable {
         var name: String
         let arn: String
         let description: String?
         let lastChanged: String?
+        /// When the current version was stored. Nil for a secret without a value.
+        let valueCreated: String?
         let deleted: String?
 
         init(_ entry: JSONValue) {
@@ -22,6 +27,7 @@ struct SecretList: AsyncParsableCommand {
             arn = entry["ARN"]?.text ?? ""
             description = entry["Description"]?.text
             lastChanged = entry.time("LastChangedDate") ?? entry.time("LastModifiedDate")
+            valueCreated = entry.time("ValueCreatedDate") ?? entry.time("LastModifiedDate")
             deleted = entry.time("DeletedDate")
         }
     }
@@ -46,10 +52,19 @@ struct SecretList: AsyncParsableCommand {
     @Flag(help: "List the deleted secrets that can be restored, instead of the others.")
     var deleted = false
 
-    @OptionGroup var options: ClientOptions
+    @Option(
+        help: ArgumentHelp(
+            "Only values that were stored longer ago than this: 90d. Tags and descriptions do not count.",
+            valueName: "duration"))
+    var olderThan: String?
+
+    @Option(help: "Output: text, json or csv.")
+    var format = ReportFormat.text
+
+    @OptionGroup(title: ClientOptions.identityTitle) var identity: IdentityOptions
 
     func validate() throws {
-        guard !tree || options.format == .text else { throw ValidationError("give either --tree or --format json") }
+        guard !tree || format == .text else { throw ValidationError("give either --tree or --format \(format)") }
         guard !deleted || !(prefix + [text ?? ""]).contains(where: { NameSelection($0).isForParameters }) else {
             throw ValidationError("--deleted lists only secrets, since a parameter is deleted at once")
         }
@@ -62,10 +77,12 @@ struct SecretList: AsyncParsableCommand {
         let part = NameSelection(text ?? "")
         let isPath = part.isForParameters
         return try (isPath ? [part.text] : prefix.isEmpty ? [""] : prefix).map {
-            SecretSearch(
+            var search = SecretSearch(
                 text: isPath ? "" : part.folderText,
                 prefix: try NameSelection(prefix: $0, option: isPath ? "TEXT" : "--prefix").text,
                 includesDeleted: deleted)
+            search.includesValueDates = true
+            return search
         }
     }
 
@@ -88,13 +105,21 @@ struct SecretList: AsyncParsableCommand {
 
     func run() async throws {
         let searches = try makeSearches()
-        let client = try options.client()
+        let cutoff = try olderThan.map(Self.cutoffTime)
+        let client = try APIClient(try identity.settingsSource(), retryPolicy: .interactive)
+        var isComplete = true
         var secrets: [JSONValue] = []
         var parameters: [JSONValue] = []
         var requestable: Set<String> = []
         for search in searches {
             let results = try await client.search(search)
-            let offer = deleted ? nil : await client.requestOffer(for: search, beyond: results, pagesMax: .max)
+            let offer =
+                deleted || cutoff != nil
+                ? nil : await client.requestOffer(for: search, beyond: results, pagesMax: .max)
+            if cutoff != nil, let gap = try await unknownAges(in: results, of: search, client) {
+                FileHandles.printToStandardError(gap)
+                isComplete = false
+            }
             secrets += results.secrets
             parameters += results.parameters
             requestable.formUnion(offer?.names ?? [])
@@ -102,26 +127,79 @@ struct SecretList: AsyncParsableCommand {
                 reportNoMatch(of: search, advice: offer?.advice)
             }
         }
+        func isListed(_ entry: Entry) -> Bool {
+            guard let cutoff else { return true }
+            return entry.valueCreated.map { $0 < cutoff } ?? false
+        }
         let listing = Listing(
-            secrets: entries(secrets), parameters: parameters.isEmpty ? nil : entries(parameters),
+            secrets: entries(secrets).filter(isListed),
+            parameters: parameters.isEmpty ? nil : entries(parameters).filter(isListed),
             requestable: requestable.isEmpty ? nil : requestable.sorted())
         var rows = listing.secrets
         for var parameter in listing.parameters ?? [] {
             parameter.name = ValueReference.parameterPrefix + parameter.name
             rows.append(parameter)
         }
-        if !rows.isEmpty || options.format == .json {
-            options.printResult(listing, tree ? NameTree.text(rows.map(\.name)) : table(rows))
+        show(listing, rows)
+        guard isComplete else { throw ExitCode(2) }
+        if let cutoff, rows.isEmpty, case let count = entries(secrets + parameters).count, count > 0 {
+            FileHandles.printToStandardError("No value is from before \(cutoff). Names checked: \(count).")
         }
-        guard !requestable.isEmpty, options.format == .text else { return }
+        guard !requestable.isEmpty, format == .text else { return }
         // Scripts take standard output for the secrets that they can use.
         FileHandles.printToStandardError(
             "On request, with 'conclave access request NAME --reason TEXT':"
                 + requestable.sorted().map { "\n  " + $0.asOneLine }.joined())
     }
 
+    /// Returns the time in the format of ``Entry/valueCreated``, so that the two compare as strings.
+    private static func cutoffTime(forAge text: String) throws -> String {
+        let age = try DurationText.seconds(text, option: "--older-than") * 1_000
+        return UTCTime(millisecondsSince1970: max(0, WallClock.now.millisecondsSince1970 - age)).text.prefix(19) + "Z"
+    }
+
+    /// Returns a sentence about the secrets whose values may be old without being listed; nil if there are none.
+    private func unknownAges(in results: SecretSearch.Results, of search: SecretSearch, _ client: APIClient)
+        async throws -> String?
+    {
+        func hasValue(_ secret: JSONValue) -> Bool {
+            guard case .object(let versions)? = secret["SecretVersionsToStages"] else { return false }
+            return versions.contains {
+                guard case .array(let labels) = $0.value else { return false }
+                return labels.contains { $0.text == "AWSCURRENT" }
+            }
+        }
+        guard !NameSelection(search.prefix).isForParameters else { return nil }
+        if results.secrets.contains(where: { $0["ValueCreatedDate"] == nil && hasValue($0) }) {
+            return "Secrets may be missing: the node does not report the dates of values. Upgrade it to release 0.12.0."
+        }
+        let hiddenCount = try await client.undescribableSecrets(in: search.prefix, besides: results.names).count {
+            search.text.isEmpty || $0["Name"]?.text?.lowercased().firstRange(of: search.text.lowercased()) != nil
+        }
+        return hiddenCount == 0
+            ? nil : "Secrets may be missing: you lack secretsmanager:DescribeSecret on \(hiddenCount) of them."
+    }
+
+    private func show(_ listing: Listing, _ entries: [Entry]) {
+        switch format {
+        case .json: FileHandles.print(JSONText.line(listing))
+        case .csv:
+            let rows = entries.map {
+                [$0.name, $0.arn, $0.valueCreated ?? "", $0.lastChanged ?? "", $0.deleted ?? "", $0.description ?? ""]
+            }
+            FileHandles.print(
+                CSVTable.text(["name", "arn", "value_created", "last_changed", "deleted", "description"], rows))
+        case .text:
+            guard !entries.isEmpty else { return }
+            FileHandles.print(LineWrapping.wrap(tree ? NameTree.text(entries.map(\.name)) : table(entries)))
+        }
+    }
+
     private func table(_ entries: [Entry]) -> String {
-        let rows = entries.map { [$0.name, $0.deleted ?? $0.lastChanged ?? "-", $0.description ?? ""] }
-        return TextTable.text(["NAME", deleted ? "DELETED" : "CHANGED", "DESCRIPTION"], rows)
+        let rows = entries.map {
+            [$0.name, (olderThan == nil ? $0.deleted ?? $0.lastChanged : $0.valueCreated) ?? "-", $0.description ?? ""]
+        }
+        let timeHeader = olderThan != nil ? "VALUE CREATED" : deleted ? "DELETED" : "CHANGED"
+        return TextTable.text(["NAME", timeHeader, "DESCRIPTION"], rows)
     }
 }

@@ -47,7 +47,8 @@ struct OwnAccessReport: Encodable {
     var text: String {
         let rows = grants.map { grant in
             [
-                grant.pattern ?? "everything", grant.right + (grant.requireMfa ? ", with MFA" : ""),
+                grant.pattern ?? (grant.right == "audit" ? "no values" : "everything"),
+                grant.right + (grant.requireMfa ? ", with MFA" : ""),
                 "\(grant.kind) \(grant.name)", grant.expiresAt ?? "-", grant.approvers.map { "by \($0)" } ?? "-",
             ]
         }

@@ -29,7 +29,7 @@ ROOT = Path(__file__).parents[3]
 
 # Every option belongs to one of the following kinds. Choose the kind of a new one here.
 TIMES = {"at", "since", "until"}
-DURATIONS = {"every", "for", "max-duration", "restart-jitter", "session-limit", "valid-for"}
+DURATIONS = {"every", "for", "max-duration", "older-than", "restart-jitter", "session-limit", "valid-for"}
 # Released as a bare number of seconds or days. A new option is a duration instead.
 UNIT_COUNTS = set(
     """audit-keep-days days recovery-days refresh-seconds restart-delay-seconds shutdown-grace-seconds timeout

@@ -26,8 +26,8 @@ pytestmark = pytest.mark.about("backups", "audit", "everyday")
 REQUIRED = {
     **dict.fromkeys(["audit export", "audit search", "audit tail", "cluster token create", "region token create"], ""),
     **dict.fromkeys(["operator snapshot schedule", "operator undo"], ""),
-    **dict.fromkeys(["operator check", "secret usage", "serve"], ""),
-    **dict.fromkeys(["secret delete", "secret rotate"], "a"),
+    **dict.fromkeys(["operator check", "secret list", "secret usage", "serve"], ""),
+    **dict.fromkeys(["access who-can", "secret delete", "secret rotate"], "a"),
     **dict.fromkeys(["access grant", "access revoke"], "--team t --read a --approvers s"),
     # The invalid signal ends the agent after it has read its interval.
     "agent run": "--secret a={missing} --listen none --endpoint-url https://127.0.0.1:1 --region us-east-1"
@@ -115,7 +115,7 @@ def test_every_option_of_a_kind_takes_the_same_spellings(tmp_path):
 def test_every_command_takes_parameters_or_says_that_it_does_not(own_node):
     take_parameters = {
         *("secret get", "secret list", "secret watch", "run", "agent run", "access who-can", "operator undo"),
-        *("audit search", "audit tail", "audit export"),
+        *("audit search", "audit tail", "audit export", "secret usage"),
         *("region replaced list", "region standby add", "region standby remove"),
     }
     lines = ["secret diff ssm:/a/ b/", "secret copy a/ ssm:/b/", "secret export ssm:/a/", "secret list ssm:/ --deleted"]

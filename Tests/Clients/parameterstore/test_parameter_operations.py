@@ -253,7 +253,6 @@ def test_audit_search_finds_a_parameter_by_name(node, ssm):
 
 
 def test_secret_only_commands_give_a_hint_for_parameters(node):
-    assert "covers only secrets" in conclave("secret", "usage", "ssm:/a", "--data-dir", node.data).stderr
     for command, words in [
         (("run", "--prefix", f"{new_path()}/", "--", "true"), "write ssm: before the path"),
         (("secret", "watch", "ssm:/a/"), "give it with --prefix"),

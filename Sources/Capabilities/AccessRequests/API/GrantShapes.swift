@@ -12,6 +12,8 @@ package enum GrantShapes {
     /// The size of ``Identities/AccessGrant/ApprovalTerms/approvers``, which each request stores.
     package static let approversByteCountMax = AccessRequestRecord.textByteCountMax
     package static let right = StringShape(oneOf: SecretGrant.Access.allCases.map(\.rawValue))
+    static let requestableRight = StringShape(
+        oneOf: SecretGrant.Access.allCases.filter { $0 != .audit }.map(\.rawValue))
     package static let approvalSecondsMax: Int64 = 30 * 86_400
     package static let approvalSeconds = IntegerShape(range: 1...approvalSecondsMax)
     package static let approvalSecondsDefault: Int64 = 3_600
@@ -29,10 +31,10 @@ package struct AccessScopeInput: Sendable {
         pattern = members.optional("Pattern", GrantShapes.pattern)
     }
 
-    /// - Returns: The pattern `*` for an administrator.
+    /// - Returns: The pattern `*` for an administrator or an auditor.
     package func validated() throws(APIError) -> (right: SecretGrant.Access, pattern: SecretPattern) {
-        guard (right == .admin) == (pattern == nil) else {
-            throw APIError(.validation, "Give a Pattern for the rights read and write, and none for admin.")
+        guard right.takesPattern == (pattern != nil) else {
+            throw APIError(.validation, "Give a Pattern for the rights read and write, and none for admin and audit.")
         }
         return (right, try SecretPattern(input: pattern ?? "*"))
     }
@@ -76,7 +78,7 @@ package struct GrantOutput: OutputStructure {
 
     package init(_ grant: AccessGrant) {
         self.init(kind: grant.grantee.kind.rawValue, name: grant.grantee.name, right: grant.right.rawValue)
-        pattern = grant.right == .admin ? nil : grant.pattern
+        pattern = grant.right.takesPattern ? grant.pattern : nil
         issuer = grant.issuer
         requiresSecondFactor = grant.requiresSecondFactor
         managedBy = grant.managedBy ?? []

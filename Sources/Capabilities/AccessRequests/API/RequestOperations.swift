@@ -42,7 +42,7 @@ enum CreateAccessRequest: RequestOperation {
         let approvers: String?
 
         init(reading members: inout Members) {
-            scope = AccessScopeInput(right: members.optional("Right", GrantShapes.right), reading: &members)
+            scope = AccessScopeInput(right: members.optional("Right", GrantShapes.requestableRight), reading: &members)
             reason = members.required("Reason", StringShape(1...500))
             durationSeconds = members.optional("DurationSeconds", GrantShapes.approvalSeconds)
             approvers = members.optional("Approvers", StringShape(1...GrantShapes.approversByteCountMax))

@@ -5,7 +5,7 @@ internal import Identities
 /// Reads and writes the entries of `grants`, whose keys are the flags of `conclave access grant`.
 extension DeclaredGrant {
     private static let approvalKeys = ["max-duration", "rotate-after", "show-names"]
-    private static let peopleKeys = ["admin", "require-mfa", "approvers", "approver-person"] + approvalKeys
+    private static let peopleKeys = ["admin", "audit", "require-mfa", "approvers", "approver-person"] + approvalKeys
     private static let repositoryKeys = ["branch", "environment", "repository-id", "issuer"]
     static let keys = [Kind.allCases.map(\.rawValue), ["read", "write"], peopleKeys, repositoryKeys].flatMap { $0 }
 
@@ -26,6 +26,8 @@ extension DeclaredGrant {
         grant.repositoryId = try entry.text("repository-id")
 
         var grants = try entry.flag("admin") ? [grant] : []
+        grant.right = .audit
+        if try entry.flag("audit") { grants.append(grant) }
         for right in [SecretGrant.Access.read, .write] {
             grant.right = right
             for text in try entry.texts(right.rawValue, countMax: Quota.grants.max) {
@@ -35,7 +37,9 @@ extension DeclaredGrant {
                 grants.append(grant)
             }
         }
-        guard !grants.isEmpty else { throw entry.failure("a grant needs 'read', 'write' or 'admin: true'") }
+        guard !grants.isEmpty else {
+            throw entry.failure("a grant needs 'read', 'write', 'audit: true' or 'admin: true'")
+        }
         return grants
     }
 
@@ -72,7 +76,8 @@ extension DeclaredGrant {
     /// The right comes last, so that a file that is cut between lines has no grant without its terms.
     var fields: [Field] {
         let grantee = [Field(kind.rawValue, name)].compactMap { $0 }
-        let scope = [right == .admin ? Field("admin", flag: true) : Field(right.rawValue, pattern)].compactMap { $0 }
+        let scope = [right.takesPattern ? Field(right.rawValue, pattern) : Field(right.rawValue, flag: true)].compactMap
+        { $0 }
         return grantee + jobFields + terms + scope
     }
 }

@@ -88,22 +88,23 @@ enum ApplyAccessGrant: Operation {
 
     static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<NoOutput> {
         let change = try change(in: input)
-        return try call.read { (try GrantQuery.upgradeBlocker(in: $0), try $0.signIn.settings()) }.flatMap {
-            state throws(APIError) in
-            let (blocker, signIn) = state
-            if let blocker { throw APIError(.invalidRequest, blocker) }
-            return try call.changeIdentities { identities -> Result<NoOutput, APIError> in
-                var editor = GrantEditor(identities: identities, signIn: signIn, now: call.epochSeconds)
-                do {
-                    try editor.apply(change)
-                    try call.authorize(editor, since: identities)
-                } catch {
-                    return .failure(error as? APIError ?? APIError(.invalidRequest, GrantEditor.message(of: error)))
-                }
-                identities = editor.identities
-                return .success(NoOutput())
-            }.map { result throws(APIError) in try result.get() }
-        }
+        return try call.read { (try GrantQuery.upgradeBlocker(in: $0, for: [change]), try $0.signIn.settings()) }
+            .flatMap {
+                state throws(APIError) in
+                let (blocker, signIn) = state
+                if let blocker { throw APIError(.invalidRequest, blocker) }
+                return try call.changeIdentities { identities -> Result<NoOutput, APIError> in
+                    var editor = GrantEditor(identities: identities, signIn: signIn, now: call.epochSeconds)
+                    do {
+                        try editor.apply(change)
+                        try call.authorize(editor, since: identities)
+                    } catch {
+                        return .failure(error as? APIError ?? APIError(.invalidRequest, GrantEditor.message(of: error)))
+                    }
+                    identities = editor.identities
+                    return .success(NoOutput())
+                }.map { result throws(APIError) in try result.get() }
+            }
     }
 
     private static func change(in input: Input) throws(APIError) -> Change<DeclaredGrant> {

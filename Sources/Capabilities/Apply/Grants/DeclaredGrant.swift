@@ -22,7 +22,7 @@ struct DeclaredGrant: DeclaredItem {
     var kind: Kind
     var name: String
     var right: SecretGrant.Access
-    /// `*` for an administrator.
+    /// `*` for an administrator or an auditor.
     var pattern: String
     /// For people, the name of sign-in's issuer, which the node fills in. For a repository, a self-hosted issuer's URL.
     var issuer: String?
@@ -41,7 +41,7 @@ struct DeclaredGrant: DeclaredItem {
     var label: String {
         let jobs = jobFields.map { "\($0.key) \($0.yaml)" }.joined(separator: ", ")
         return "\(kind.rawValue) \(name)\(jobs.isEmpty ? "" : " (\(jobs))"): \(right.rawValue)"
-            + (right == .admin ? "" : " \(pattern)")
+            + (right.takesPattern ? " \(pattern)" : "")
     }
 
     /// Whether this grant lacks an approval or a second factor that `old` requires.

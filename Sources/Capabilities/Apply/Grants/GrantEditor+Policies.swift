@@ -9,8 +9,8 @@ internal import SignIn
 extension GrantEditor {
     func normalizedPolicyGrant(_ grant: DeclaredGrant) throws -> DeclaredGrant {
         let pattern = try SecretPattern(grant.pattern)
-        guard grant.right != .admin, grant.approval == nil, grant.requireMfa == nil else {
-            throw CommandFailure("admin, require-mfa and approvers are only for a team or a person")
+        guard grant.right.takesPattern, grant.approval == nil, grant.requireMfa == nil else {
+            throw CommandFailure("audit, admin, require-mfa and approvers are only for a team or a person")
         }
         guard !pattern.usesUsernameVariable || grant.kind == .user || grant.kind == .group else {
             throw CommandFailure("sessions of a role have no ${aws:username}; use ${aws:SourceIdentity}")

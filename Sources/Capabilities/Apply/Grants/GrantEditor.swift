@@ -102,7 +102,7 @@ struct GrantEditor {
         let input = JSONWriter.text { json in
             json.member(grant.kind == .team ? "Team" : "Person", grant.name)
             json.member("Right", grant.right.rawValue)
-            if grant.right != .admin || grant.pattern != "*" { json.member("Pattern", grant.pattern) }
+            if grant.right.takesPattern || grant.pattern != "*" { json.member("Pattern", grant.pattern) }
             json.member("RequireMfa", grant.requireMfa == true)
             guard let approval = grant.approval else { return }
             json.array("ApproverTeams", approval.teams) { $0.string($1) }

@@ -75,7 +75,9 @@ enum ApplyRequest: AdminRequest {
 
     private static func apply(_ change: Change<DeclaredGrant>, in account: AccountID, _ services: Services) async throws
     {
-        if let blocker = try GrantQuery.upgradeBlocker(in: services.state.store) { throw CommandFailure(blocker) }
+        if let blocker = try GrantQuery.upgradeBlocker(in: services.state.store, for: [change]) {
+            throw CommandFailure(blocker)
+        }
         let signIn = try services.state.store.signIn.settings()
         do {
             try await AccountManager(services).changeIdentities(account) { identities throws(IdentityFailure) in

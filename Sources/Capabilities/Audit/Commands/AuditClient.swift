@@ -6,6 +6,7 @@ internal import CommandLine
 internal import Crypto
 internal import FoundationEssentials
 internal import Operator
+internal import ParameterStore
 internal import Processes
 internal import Secrets
 internal import State
@@ -21,6 +22,7 @@ package struct AuditClient: ClusterTrails {
     static let incompleteExitCode = ExitCode(2)
     /// The number of secrets that fit into one response, even with the most and longest labels.
     private static let secretsPerPage = 250
+    private static let parametersPerPage = 100
 
     private let transport: Transport
     let overview: AuditOverview
@@ -73,29 +75,37 @@ package struct AuditClient: ClusterTrails {
     }
 
     /// Returns one page of the secrets that the viewer may see. Over the admin socket, returns all secrets at once.
-    func secrets(from cursor: SecretListCursor, for viewer: Viewer) async throws -> (
+    ///
+    /// - Parameter parameterPrefix: If given, lists the parameters whose paths start with it instead.
+    func secrets(from cursor: SecretListCursor, parameterPrefix: String?, for viewer: Viewer) async throws -> (
         secrets: [SecretSummary], next: SecretListCursor?
     ) {
         guard case .inProcess(let node) = transport else {
-            return (
-                try JSONDecoder().decode([SecretSummary].self, from: try await Self.fetchJSON(.secrets, transport)), nil
-            )
+            let json = try await Self.fetchJSON(parameterPrefix.map(AuditRequest.parameters) ?? .secrets, transport)
+            return (try JSONDecoder().decode([SecretSummary].self, from: json), nil)
         }
         return try await runBlocking { [store = node.store] in
             let accounts = try (viewer.onlyAccount.map { [$0] } ?? store.accounts()).filter {
                 $0.rawValue >= cursor.account
             }
             guard let account = accounts.first else { return ([], nil) }
+            let after = account.rawValue == cursor.account ? cursor.after : nil
+            let nextAccount = accounts.dropFirst().first.map { SecretListCursor(account: $0.rawValue) }
+            if let parameterPrefix {
+                let page = try store.parameters.list(
+                    of: account, startingWith: parameterPrefix,
+                    after: after.map { String(decoding: $0, as: UTF8.self) },
+                    limit: Self.parametersPerPage)
+                let next = page.cursor.map { SecretListCursor(account: account.rawValue, after: Array($0.utf8)) }
+                return (page.items.map { SecretSummary($0, in: store) }, next ?? nextAccount)
+            }
             var query = ListQuery(account: account)
             query.includesScheduled = true
             query.limit = Self.secretsPerPage
-            if account.rawValue == cursor.account { query.cursor = cursor.after.flatMap(ListCursor.init) }
+            query.cursor = after.flatMap(ListCursor.init)
             let page = try store.secrets.list(query)
             let next = page.next.map { SecretListCursor(account: account.rawValue, after: $0.bytes) }
-            return (
-                page.records.map { SecretSummary($0, in: store) },
-                next ?? accounts.dropFirst().first.map { SecretListCursor(account: $0.rawValue) }
-            )
+            return (page.records.map { SecretSummary($0, in: store) }, next ?? nextAccount)
         }
     }
 
@@ -121,6 +131,15 @@ struct SecretListCursor: Codable, Sendable {
 }
 
 extension SecretSummary {
+    /// The state has neither a parameter's first date nor its last read.
+    init(_ parameter: ListedParameter, in store: StateStore) {
+        self.init(
+            arn: parameter.id.arn(in: store.scope), account: parameter.id.account.description,
+            name: "ssm:" + parameter.id.name.path, createdAt: parameter.valueCreatedAt.millisecondsSince1970,
+            lastReadOn: nil, isDeleted: false,
+            labels: Dictionary(parameter.labels.map { (String($0.key), $0.value) }) { $1 })
+    }
+
     init(_ record: SecretRecord, in store: StateStore) {
         self.init(
             arn: store.secrets.arn(of: record).description, account: record.account.description,

@@ -5,6 +5,7 @@ internal import FoundationEssentials
 internal import NIOCore
 internal import Node
 internal import Operator
+internal import ParameterStore
 internal import Processes
 internal import Raft
 internal import Secrets
@@ -28,6 +29,13 @@ struct AuditHandler: ClusterTrails {
             switch request {
             case .overview: try JSONEncoder().encode(try await overview(copyListMaxAge: .zero))
             case .secrets: try await runBlocking { try JSONEncoder().encode(try secrets()) }
+            case .parameters(let prefix):
+                try await runBlocking {
+                    try JSONEncoder().encode(
+                        try store.accounts().flatMap {
+                            try store.parameters.list(of: $0, startingWith: prefix, after: nil, limit: .max).items
+                        }.map { SecretSummary($0, in: store) })
+                }
             case .ask(let node, let question, let takesCopies):
                 takesCopies == true ? try await sendUsingCopies(node, question) : try await send(node, question)
             }

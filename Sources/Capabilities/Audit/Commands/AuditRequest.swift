@@ -15,6 +15,8 @@ enum AuditRequest: AdminRequest {
     case overview(command: String)
     /// The response is a list of ``SecretSummary``.
     case secrets
+    /// Like ``secrets``, for the parameters whose paths have the prefix. Since release 0.12.0.
+    case parameters(prefix: String)
     /// Forwards a request to one node's trail; the response is a ``TrailAnswer``. `takesCopies` allows reading from
     /// other nodes' copies of that trail. Commands of release 0.8.0 omit it and get no records from copies, since they
     /// would not report gaps in them.
@@ -26,7 +28,7 @@ enum AuditRequest: AdminRequest {
     var auditFields: AuditFields? {
         switch self {
         case .overview(let command): AuditFields(.read, AuditCapabilityAction.readAuditTrail, ["command": command])
-        case .secrets, .ask: nil
+        case .secrets, .parameters, .ask: nil
         }
     }
 }

@@ -1,27 +1,47 @@
 package import ArgumentParser
 internal import AuditTrail
 internal import CommandLine
+internal import Encodings
 internal import Operator
 
 /// `conclave secret usage`
 package struct SecretUsage: AsyncParsableCommand {
+    private struct Report: Encodable {
+        var since = ""
+        var until: String?
+        var isComplete = true
+        var secrets: [SecretUsageSummary] = []
+    }
+
     package static let configuration = CommandConfiguration(
         commandName: "usage",
-        abstract: "Show who has read which secrets, by the audit trail.",
+        abstract: "Show who has read which secrets and parameters, by the audit trail.",
         discussion: """
             With a secret: who has read which of its versions, and so who must read it again after a rotation.
 
             Example:
               conclave secret usage 'prod/payments/*' --days 7
+              conclave secret usage prod/ ssm:/prod/ --readers --since 2026-01-01 --until 2026-04-01
             """)
 
-    @OptionGroup var options: AdminQueryOptions
+    @OptionGroup var options: QueryTargetOptions
 
-    @Argument(help: "The name or ARN of a secret, a folder, or a pattern: 'prod/payments/*'. (default: all)")
-    var secret: String?
+    @Option(help: "Output: text, json or csv.")
+    var format = ReportFormat.text
 
-    @Option(help: "How many days to look back.")
-    var days = "30"
+    @Argument(
+        help:
+            "The name or ARN of a secret, a folder, or a pattern: 'prod/payments/*'. For parameters, begin with ssm:. (default: all secrets)"
+    )
+    var secret: [String] = []
+
+    @Option(help: "How many days to look back. (default: 30)")
+    var days: String?
+
+    @OptionGroup var period: PeriodOptions
+
+    @Flag(help: "List every reader of each secret, and not only the last.")
+    var readers = false
 
     @Flag(help: "Only the secrets that nobody has read in that time.")
     var unused = false
@@ -33,17 +53,57 @@ package struct SecretUsage: AsyncParsableCommand {
 
     package func validate() throws {
         if unused, !principal.isEmpty { throw ValidationError("give either --unused or --principal") }
+        if unused, readers { throw ValidationError("give either --unused or --readers") }
+        if unused, period.until != nil { throw ValidationError("give either --unused or --until") }
+        if days != nil, period.isGiven { throw ValidationError("give either --days, or --since and --until") }
     }
 
+    /// Whether the question is about the past, and so also about secrets that have since been deleted.
+    private var includesDeleted: Bool { readers || period.isGiven || format == .csv }
+
     package func run() async throws {
-        let days = try RawSetting(text: days, origin: "--days").parse(
-            SettingParser.days(in: 1...GetSecretUsage.daysMax))
+        let days = try days.map {
+            try RawSetting(text: $0, origin: "--days").parse(SettingParser.days(in: 1...GetSecretUsage.daysMax))
+        }
+        let bounds = period.isGiven ? try period.bounds() : nil
         var reader = try await TrailReader(try options.connect(), command: GetSecretUsage.command)
-        var pattern = secret.map { NameSelection($0).patternText }
-        var query = GetSecretUsage(
-            secret: pattern, days: days, principal: principal.first, principals: principal.furtherValues)
+        var report = Report()
+        var hasPattern = false
+        for text in secret.isEmpty ? [nil] : secret.map(Optional.some) {
+            let pattern = text.map { NameSelection($0).patternText }
+            let query = GetSecretUsage(
+                secret: pattern, days: days, principal: principal.first, principals: principal.furtherValues,
+                since: bounds?.since, until: bounds?.until, includeDeleted: includesDeleted ? true : nil)
+            var found = try await summaries(of: query, &reader, &report)
+            // A secret's name can end in a slash too, and takes precedence over the folder.
+            if let text, text != pattern, found.contains(where: { $0.name == text }) {
+                RawSetting(text: text, origin: "SECRET").warn("is a secret's name; for the folder, write '\(text)*'")
+                found.removeAll { $0.name != text }
+            } else if pattern.map(TextPattern.hasWildcard) ?? true {
+                hasPattern = true
+            }
+            if let pattern, found.isEmpty, !reader.isIncomplete {
+                throw CommandFailure(
+                    "there is no \(ValueSelection(pattern).noun) '\(pattern)', and no read of one in that time")
+            }
+            report.secrets += found
+        }
+        var seenARNs: Set<String> = []
+        report.secrets = report.secrets.filter {
+            seenARNs.insert($0.arn).inserted
+                && (principal.isEmpty && !readers ? !unused || $0.unused : !$0.readings.isEmpty)
+        }.sorted { $0.arn < $1.arn }
+        report.isComplete = !reader.isIncomplete
+        FileHandles.print(output(report, asOneTable: hasPattern))
+        try reader.throwIfIncomplete()
+    }
+
+    /// Adds up the pages of a query, and notes its period in `report`.
+    private func summaries(of query: GetSecretUsage, _ reader: inout TrailReader, _ report: inout Report) async throws
+        -> [SecretUsageSummary]
+    {
+        var query = query
         var secrets = [GetSecretUsage.Secret]()
-        var since = ""
         // Read totals, keyed by secret ARN and then by [version, reader].
         var readTotals: [String: [[String]: GetSecretUsage.Reads]] = [:]
         repeat {
@@ -58,92 +118,34 @@ package struct SecretUsage: AsyncParsableCommand {
                 }
                 readTotals[reads.secret, default: [:]][key] = reads
             }
-            since = page.since
+            report.since = page.since
+            report.until = page.until
             query.nextToken = page.nextToken
         } while query.nextToken != nil
-        // A secret's name can end in a slash too, and takes precedence over the folder.
-        if let secret, secret != pattern, secrets.contains(where: { $0.name == secret }) {
-            RawSetting(text: secret, origin: "SECRET").warn("is a secret's name; for the folder, write '\(secret)*'")
-            secrets.removeAll { $0.name != secret }
-            pattern = secret
+        let since = report.since
+        var summaries = secrets.map {
+            SecretUsageSummary($0, Array((readTotals.removeValue(forKey: $0.arn) ?? [:]).values), since: since)
         }
-        let allSummaries = secrets.map {
-            SecretUsageSummary($0, Array((readTotals[$0.arn] ?? [:]).values), since: since)
+        for (arn, totals) in readTotals where includesDeleted {
+            let secret = GetSecretUsage.Secret(
+                arn: arn, account: ARN(arn)?.account ?? "", name: ValueSelection.name(of: arn) ?? arn, lastReadOn: nil,
+                labels: [:])
+            var summary = SecretUsageSummary(secret, Array(totals.values), since: since)
+            summary.deleted = true
+            summaries.append(summary)
         }
-        let summaries = allSummaries.filter { principal.isEmpty ? !unused || $0.unused : !$0.readings.isEmpty }
-            .sorted { $0.arn < $1.arn }
-        if options.format == .json {
-            FileHandles.print(JSONText.line(["secrets": summaries]))
-        } else if pattern.map(TextPattern.hasWildcard) ?? true {
-            FileHandles.print(
-                TextTable.text(["ACCOUNT", "SECRET", "READS", "READERS", "LAST READ", "BY"], summaries.map(\.cells)))
-        } else {
-            FileHandles.print(summaries.map(\.text).joined(separator: "\n"))
-        }
-        try reader.throwIfIncomplete()
-    }
-}
-
-private struct SecretUsageSummary: Encodable {
-    struct Reading: Encodable {
-        let reader: String
-        let version: String
-        let labels: [String]
-        let reads: Int
-        let lastRead: String
+        return summaries
     }
 
-    let arn: String
-    let account: String
-    let name: String
-    /// The time of the last read. Only a date if the audit trail has no matching record and the value comes from the
-    /// replicated state.
-    let lastRead: String?
-    /// True only if the replicated state shows no recent read either: it also knows of reads whose audit records were
-    /// deleted.
-    let unused: Bool
-    /// Sorted newest first.
-    let readings: [Reading]
-    let readers: [String]
-    /// Readers that have not read the current version (AWSCURRENT).
-    let behind: [String]
-
-    /// Compares times as strings, which is safe because they all have the same format.
-    init(_ secret: GetSecretUsage.Secret, _ readTotals: [GetSecretUsage.Reads], since: String) {
-        arn = secret.arn
-        account = secret.account
-        name = secret.name
-        readings = readTotals.sorted { ($0.lastRead, $0.reader, $0.version) > ($1.lastRead, $1.reader, $1.version) }.map
-        {
-            Reading(
-                reader: $0.reader, version: $0.version, labels: secret.labels[$0.version] ?? [], reads: $0.count,
-                lastRead: $0.lastRead)
+    private func output(_ report: Report, asOneTable: Bool) -> String {
+        switch format {
+        case .json: JSONText.line(report)
+        case .csv: CSVTable.text(SecretUsageSummary.csvHeaders, report.secrets.flatMap(\.csvRows))
+        case .text where readers:
+            TextTable.text(["ACCOUNT", "SECRET", "READER", "READS", "LAST READ"], report.secrets.flatMap(\.readerRows))
+        case .text where asOneTable:
+            TextTable.text(["ACCOUNT", "SECRET", "READS", "READERS", "LAST READ", "BY"], report.secrets.map(\.cells))
+        case .text: report.secrets.map(\.text).joined(separator: "\n")
         }
-        lastRead = readings.first?.lastRead ?? secret.lastReadOn
-        unused = readTotals.isEmpty && secret.lastReadOn.map { $0 < since.prefix(10) } ?? true
-        readers = Set(readings.map(\.reader)).sorted()
-        behind = Set(readers).subtracting(readings.filter { $0.labels.contains("AWSCURRENT") }.map(\.reader)).sorted()
-    }
-
-    var cells: [String] {
-        [
-            account, name, "\(readings.reduce(0) { $0 + $1.reads })", "\(readers.count)", lastRead ?? "never",
-            readings.first?.reader ?? "-",
-        ]
-    }
-
-    var text: String {
-        guard !readings.isEmpty else {
-            return "\(arn)\nNo read is on record in that time. Last read: \(lastRead ?? "never").\n"
-        }
-        let rows = readings.map {
-            [$0.reader, $0.version, $0.labels.joined(separator: ","), "\($0.reads)", $0.lastRead]
-        }
-        let readerList = readers.map {
-            "  \($0)\(behind.contains($0) ? " (has not read the current version either)" : "")\n"
-        }
-        .joined()
-        return
-            "\(arn)\n\(TextTable.text(["READER", "VERSION", "LABELS", "READS", "LAST READ"], rows))\nAfter a rotation these must read it again:\n\(readerList)"
     }
 }

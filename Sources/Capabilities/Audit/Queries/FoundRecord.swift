@@ -13,11 +13,11 @@ package struct FoundRecord: Codable, Sendable {
     /// them.
     var place: String?
     /// The caller, for display: an ARN, a type and name, another account's ID, or `(service)`.
-    let who: String
+    package let who: String
     package let address: String?
     package let service: String?
     package let action: String
-    let outcome: String?
+    package let outcome: String?
     package let secrets: [String]
     package let resources: [String]
     let details: [String]

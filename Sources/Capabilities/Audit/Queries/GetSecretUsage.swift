@@ -7,8 +7,8 @@ internal import Operator
 internal import State
 internal import Telemetry
 
-/// Reports who has read which secrets, for `conclave secret usage`. The first pages list the secrets and later pages
-/// contain read counts. The caller adds those up, since several pages may contain the same secret, version and reader.
+/// Reports who has read which secrets or parameters, for `conclave secret usage`. The first pages list them and later
+/// pages contain read counts. The caller adds those up, since pages may repeat a secret, version and reader.
 struct GetSecretUsage: TrailAdminQuery {
     struct Secret: Codable, Sendable {
         let arn: String
@@ -33,6 +33,8 @@ struct GetSecretUsage: TrailAdminQuery {
 
     struct Answer: Codable, Sendable, PagedAnswer {
         let since: String
+        /// The first time after the period; nil if it has no end.
+        var until: String?
         var secrets: [Secret] = []
         var reads: [Reads] = []
         var gaps = TrailGaps()
@@ -43,7 +45,7 @@ struct GetSecretUsage: TrailAdminQuery {
     static let command = "usage"
     static let daysMax = 36_500
 
-    /// A name, an ARN or a pattern. Default: all.
+    /// A name, an ARN or a pattern; with `ssm:`, of parameters. Default: all secrets.
     let secret: String?
     /// How many days to look back. Default: 30.
     let days: Int?
@@ -51,37 +53,41 @@ struct GetSecretUsage: TrailAdminQuery {
     var principal: String?
     /// Further callers whose reads count.
     var principals: [String]?
+    /// The start of the period, in place of ``days``.
+    var since: String?
+    var until: String?
+    /// If true, it is no error that nothing matches now, since the reads may be of deleted secrets.
+    var includeDeleted: Bool?
     var nextToken: String?
 
     func answer(for viewer: Viewer, from client: AuditClient) async throws -> Answer {
         guard (1...Self.daysMax).contains(days ?? 30) else {
             throw CommandFailure("the number of days is 1 to \(Self.daysMax)")
         }
-        guard secret?.hasPrefix("ssm:") != true else {
-            throw CommandFailure(
-                "usage covers only secrets; for a parameter, use 'conclave audit search --secret ssm:NAME'")
-        }
-        var query = AuditQuery()
-        if let secret { try query.require(secret: secret) }
+        let selection = ValueSelection(secret ?? "*")
+        var query = try readsQuery(selection)
         // Each caller is one clause, so nodes of earlier releases apply the filter to their tallies too.
         let callers = try SearchAuditRecords.values(principal, principals)
         try query.require(anyOf: callers) { try $0.require(caller: PrincipalName($1)) }
-        query.require("GetSecretValue", "BatchGetSecretValue", "GetParameter", "GetParameters", in: .action)
         query.require(AuditOutcome.ok.rawValue, in: .outcome)
-        let since = WallClock.now.millisecondsSince1970 - Int64(days ?? 30) * 86_400_000
-        var cursor = try nextToken.map(TallyCursor.init) ?? TallyCursor(since: since, client)
+        var cursor = try nextToken.map(TallyCursor.init) ?? firstCursor(client)
         var page = Answer(since: UTCTime(millisecondsSince1970: cursor.since).text)
+        page.until = cursor.until.map { UTCTime(millisecondsSince1970: $0 + 1).text }
         if nextToken == nil { page.gaps.notes = client.notices }
         if cursor.secrets != nil {
-            page.secrets = try await cursor.nextSecretsPage(of: client, for: viewer, where: matchesFilter).map(
-                Secret.init)
-            if let secret, cursor.secrets == nil, !cursor.hasSecret {
+            page.secrets = try await cursor.nextSecretsPage(
+                of: client, parameterPrefix: selection.isForParameters ? selection.prefix : nil, for: viewer
+            ) { selection.matches(arn: $0.arn) }.map(Secret.init)
+            if let secret, cursor.secrets == nil, !cursor.hasSecret, includeDeleted != true {
                 throw CommandFailure(
-                    "there is no secret '\(secret)'; 'conclave audit search --secret' finds deleted ones, too")
+                    "there is no \(selection.noun) '\(secret)'; 'conclave audit search --secret' finds deleted ones, too"
+                )
             }
         } else {
             let tally = await cursor.nextTally(.readings, of: query, from: client, for: viewer, gaps: &page.gaps)
             page.reads = tally.readings.compactMap { Reads($0.key, $0.value, onlyAccount: viewer.onlyAccount) }
+            // The record of a batch also has the reads of other names.
+            page.reads.removeAll { !selection.matches(arn: $0.secret) }
             // A filter must not reveal which caller of another account has read a secret.
             if !callers.isEmpty, let account = viewer.onlyAccount {
                 page.reads.removeAll { ARN($0.reader)?.account != account.description }
@@ -91,11 +97,32 @@ struct GetSecretUsage: TrailAdminQuery {
         return page
     }
 
-    private func matchesFilter(_ summary: SecretSummary) -> Bool {
-        guard let secret else { return true }
-        guard TextPattern.hasWildcard(secret) else { return secret == summary.name || secret == summary.arn }
-        return (secret.contains(":") ? [summary.arn, String(summary.arn.dropLast(7))] : [summary.name]).contains(
-            where: TextPattern(secret).matches)
+    private func firstCursor(_ client: AuditClient) throws -> TallyCursor {
+        guard since == nil || days == nil else { throw CommandFailure("give either days or since") }
+        let now = WallClock.now.millisecondsSince1970
+        let start = try SearchAuditRecords.parseTime(since ?? "\(days ?? 30)d", now: now)
+        var cursor = TallyCursor(since: start, client)
+        cursor.until = try until.map { try SearchAuditRecords.parseTime($0, now: now) - 1 }
+        guard start <= cursor.until ?? .max else { throw CommandFailure("--since must be earlier than --until") }
+        return cursor
+    }
+
+    /// Selects the records of all calls that can return one of the values.
+    private func readsQuery(_ selection: ValueSelection) throws -> AuditQuery {
+        var query = AuditQuery()
+        guard selection.isForParameters else {
+            if let secret { try query.require(secret: secret) }
+            query.require("GetSecretValue", "BatchGetSecretValue", "GetParameter", "GetParameters", in: .action)
+            return query
+        }
+        // A client can also fetch a SecureString as ciphertext, and have KMS decrypt it.
+        query.require(
+            "GetParameter", "GetParameters", "GetParametersByPath", "GetParameterHistory", "Decrypt", "ReEncrypt",
+            in: .action)
+        let arn = selection.parameterARNPattern
+        try query.require(
+            [(.resource, arn), (.parameters, "*\(AuditTally.parameterContextStart)\(arn)\"*")], ignoringCase: false)
+        return query
     }
 }
 

@@ -130,7 +130,7 @@ extension AuditQuery {
         require(knownAction, in: .action)
     }
 
-    private mutating func require(_ alternatives: [(field: AuditField, pattern: String)], ignoringCase: Bool = true)
+    mutating func require(_ alternatives: [(field: AuditField, pattern: String)], ignoringCase: Bool = true)
         throws(CommandFailure)
     {
         guard alternatives.allSatisfy({ $0.pattern.utf8.count <= Self.patternByteCountMax }) else {

@@ -10,6 +10,8 @@ struct TallyCursor: TrailCursor {
     private static let pageTimeLimit = Swift.Duration.seconds(3)
 
     let since: Int64
+    /// The end of the period, inclusive; nil for none.
+    var until: Int64?
     /// The position in the list of secrets; nil once all are listed.
     private(set) var secrets: SecretListCursor? = SecretListCursor()
     /// Whether any secret has matched so far.
@@ -26,11 +28,12 @@ struct TallyCursor: TrailCursor {
 
     var nextToken: String? { secrets == nil && trails.isEmpty ? nil : token }
 
-    mutating func nextSecretsPage(of client: AuditClient, for viewer: Viewer, where isIncluded: (SecretSummary) -> Bool)
-        async throws -> [SecretSummary]
-    {
+    mutating func nextSecretsPage(
+        of client: AuditClient, parameterPrefix: String? = nil, for viewer: Viewer,
+        where isIncluded: (SecretSummary) -> Bool
+    ) async throws -> [SecretSummary] {
         guard let listCursor = secrets else { return [] }
-        let page = try await client.secrets(from: listCursor, for: viewer)
+        let page = try await client.secrets(from: listCursor, parameterPrefix: parameterPrefix, for: viewer)
         let matchingSecrets = page.secrets.filter(isIncluded)
         secrets = page.next
         hasSecret = hasSecret || !matchingSecrets.isEmpty
@@ -45,6 +48,7 @@ struct TallyCursor: TrailCursor {
         var query = query
         var total = AuditTally()
         query.since = since
+        query.until = until ?? .max
         if let account = viewer.onlyAccount { query.require(account.description, in: .account) }
         let deadline = ContinuousClock.now + Self.pageTimeLimit
         while let trailKey = trails.first, total.readings.count + total.calls.count < Self.rowsPerPage, .now < deadline

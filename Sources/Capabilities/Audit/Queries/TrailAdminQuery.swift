@@ -21,7 +21,7 @@ package struct TrailReader {
     private let client: AuditClient?
     private let transport: QueryTransport
     private var reportedMessages = Set<String>()
-    private var isIncomplete = false
+    package private(set) var isIncomplete = false
 
     package init(_ transport: QueryTransport, command: String) async throws {
         self.transport = transport

@@ -196,7 +196,7 @@ struct GrantRow: Encodable {
 
     var scopeText: String {
         if allows != nil, let policyName { return "policy \(policyName)" }
-        return pattern ?? role.map { "role \($0)" } ?? "everything"
+        return pattern ?? role.map { "role \($0)" } ?? (right == "audit" ? "no values" : "everything")
     }
 
     var approvalText: String? {
@@ -219,7 +219,9 @@ struct GrantRow: Encodable {
     }
 
     var sentence: String {
-        let action = pattern.map { "\(right == "read" ? "read" : "read and write") \($0)" } ?? "do everything"
+        let action =
+            pattern.map { "\(right == "read" ? "read" : "read and write") \($0)" }
+            ?? (right == "audit" ? "audit the account, and read no value" : "do everything")
         let terms = [
             requireMfa ? " with a second factor" : nil, expiresAt.map { " until \($0)" },
             approvalText.map { " after approval \($0)" },

@@ -12,11 +12,12 @@ extension AccessCommands {
             commandName: "grant",
             abstract: "Allow a team, person, repository, role, user or group to read or write some secrets.",
             discussion: """
-                A grant covers the secrets and their KMS keys. Grants add up. Only --admin allows ListSecrets, which shows all names.
+                A grant covers the secrets and their KMS keys. Grants add up. Only --admin and --audit allow ListSecrets, which shows all names.
 
                 Example:
                   conclave access grant --team payments --read 'prod/payments/*'
                   conclave access grant --team payments --write 'prod/*' --approvers security --max-duration 4h
+                  conclave access grant --team compliance --audit
                   conclave access grant --github acme/shop --branch main --read 'prod/shop/*'
                 """)
 

@@ -178,6 +178,9 @@ enum PutAccessGrant: GrantChange {
             throw APIError(.validation, "People who sign in have no ${aws:username}. Use ${aws:SourceIdentity}.")
         }
         let approval = try input.approval.validated(for: pattern)
+        guard right != .audit || approval == nil else {
+            throw APIError(.validation, "The right audit cannot be requested. Grant it for a limited time instead.")
+        }
         guard let settings else {
             throw APIError(
                 .invalidRequest,
@@ -200,14 +203,17 @@ enum PutAccessGrant: GrantChange {
     /// Nodes of an earlier release ignore grants or some of their terms, so rights would differ from node to node.
     private static func requireUpgrade(for grant: AccessGrant, _ call: Call) throws(APIError) {
         let hasNewTerms = grant.approval.map { $0.approverList != nil || $0.showsNames } ?? false
-        let needed: FeatureLevel = hasNewTerms ? .v0_11 : .v0_10
+        let (needed, requirement): (FeatureLevel, String) =
+            if grant.right == .audit {
+                (.v0_12, "Grants to audit need release 0.12.0")
+            } else if hasNewTerms {
+                (.v0_11, "Visible names, and people or several teams as approvers, need release 0.11.0")
+            } else {
+                (.v0_10, "Grants to teams and people need release 0.10.0")
+            }
         let (level, regions) = try call.store.runQuery { (try $0.level(), try $0.downstreamClusters(below: needed)) }
         guard level < needed || !regions.isEmpty else { return }
         let place = level < needed ? "on all nodes" : "in the region \(regions[0]), which shares this account"
-        let requirement =
-            hasNewTerms
-            ? "Visible names, and people or several teams as approvers, need release 0.11.0"
-            : "Grants to teams and people need release 0.10.0"
         throw APIError(.invalidRequest, "\(requirement) \(place). Finish the upgrade.")
     }
 }
@@ -240,7 +246,8 @@ enum DeleteAccessGrant: GrantChange {
                 $0.grantee.isSame(as: grantee) && $0.right == right && $0.pattern == pattern.text
             }
             let remaining = identities.allGrants.filter {
-                $0.grantee.isSame(as: grantee) && (right == .admin || $0.overlaps(pattern.text))
+                $0.grantee.isSame(as: grantee)
+                    && (right == .audit ? $0.right == .admin : right == .admin || $0.overlaps(pattern.text))
             }
             return ClosureOutput { json in
                 json.member("Changed", !removed.isEmpty)

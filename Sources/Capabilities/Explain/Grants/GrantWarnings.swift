@@ -164,6 +164,7 @@ package struct GrantWarnings {
             case .read: pattern.isForParameters ? "ssm:GetParameter" : "secretsmanager:GetSecretValue"
             case .write: pattern.isForParameters ? "ssm:PutParameter" : "secretsmanager:PutSecretValue"
             case .admin: "iam:PutRolePolicy"
+            case .audit: "conclave:SearchAuditRecords"
             }
         for (policy, statement) in allows where spendSteps(statement.summary.utf8.count, pattern.text.utf8.count) {
             guard statement.allows(action), statement.covers(arn) else { continue }

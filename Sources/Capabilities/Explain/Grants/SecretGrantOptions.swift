@@ -37,6 +37,9 @@ struct SecretGrantOptions: ParsableArguments {
     @Flag(help: "Everything in the account, including IAM and grants.")
     var admin = false
 
+    @Flag(help: "See who has read and who can read, the audit trail and all names, but no value.")
+    var audit = false
+
     @Option(
         name: .customLong("for"), help: ArgumentHelp("End the grant after this time: 8h, 7d.", valueName: "duration"))
     var duration: String?
@@ -69,7 +72,7 @@ struct SecretGrantOptions: ParsableArguments {
 
     var isForPeople: Bool { !(team + person).isEmpty }
 
-    var access: SecretGrant.Access { admin ? .admin : read.isEmpty ? .write : .read }
+    var access: SecretGrant.Access { admin ? .admin : audit ? .audit : read.isEmpty ? .write : .read }
 
     /// The given options that are terms of a grant, and do not identify it.
     var termOptions: [String] {
@@ -88,8 +91,10 @@ struct SecretGrantOptions: ParsableArguments {
                 "Give one of --team, --person, --role, --user and --group, once. For CI jobs, give --github or --gitlab instead."
             )
         }
-        guard (read + write).count + (admin ? 1 : 0) == 1 else {
-            throw ValidationError("Give one of --read, --write and --admin, once. Repeat the command for more grants.")
+        guard (read + write).count + (admin ? 1 : 0) + (audit ? 1 : 0) == 1 else {
+            throw ValidationError(
+                "Give one of --read, --write and --admin, once. For auditors, give --audit instead. Repeat the command for more grants."
+            )
         }
         guard Set(approvers).count <= 1 else {
             throw ValidationError("Give --approvers once. To add single people, use --approver-person.")
@@ -101,12 +106,15 @@ struct SecretGrantOptions: ParsableArguments {
         guard isForPeople || !admin else {
             throw ValidationError("--admin is for --team and --person. To others, attach AdministratorAccess in IAM.")
         }
+        guard isForPeople || !audit else {
+            throw ValidationError("--audit is for --team and --person. To others, attach ConclaveAuditor in IAM.")
+        }
         guard isForPeople || duration == nil && !needsApproval && !requireMfa else {
             throw ValidationError("--for, --require-mfa and --approvers are for --team and --person.")
         }
     }
 
-    /// Nil for `--admin`.
+    /// Nil for `--admin` and `--audit`.
     func pattern() throws(CommandFailure) -> SecretPattern? {
         guard let text = (read + write).first?.asOneLine else { return nil }
         do { return try SecretPattern(NameSelection(text).patternText) } catch {

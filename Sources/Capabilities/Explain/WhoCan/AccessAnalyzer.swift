@@ -16,14 +16,25 @@ protocol AccessAnalyzer {
     /// Whether the resource or one of its KMS keys has a policy.
     var hasResourcePolicies: Bool { get }
 
+    /// The name as grants write it.
+    var grantName: String { get }
+
+    /// Returns remarks about the state of the resource and its keys.
     func notes() throws -> [String]
-    /// Returns all principals that may have access.
-    func candidates() throws -> Set<AnalyzedPrincipal.Name>
+    /// Returns the principals that the policies of the resource and its keys name.
+    func namedPrincipals() throws -> [AnalyzedPrincipal.Name]
     /// - Returns: Nil if no call of that action is allowed.
     func reasons(for action: QueriedAction, of principal: AnalyzedPrincipal) throws -> AccessReasons?
 }
 
 extension AccessAnalyzer {
+    /// Returns all principals that may have access.
+    func candidates() throws -> Set<AnalyzedPrincipal.Name> {
+        Set(
+            [accountPrincipals.root] + accountPrincipals.usersAndRoles + accountPrincipals.grantees(of: grantName)
+                + (try namedPrincipals()))
+    }
+
     /// - Returns: Nil if the principal can neither read nor change the resource.
     func entry(for principal: AnalyzedPrincipal) throws -> SecretAccess.Entry? {
         var grants: [SecretAccess.Grant] = []
@@ -49,7 +60,7 @@ extension AccessAnalyzer {
         var found = try actions.map { try reasons(for: $0, of: principal) }
         let identities = accountPrincipals.account.identities
         let labels = Set(principal.name.grantIDs.compactMap { identities.grant(id: $0)?.label })
-        for role in hasResourcePolicies && !labels.isEmpty ? identities.signInRoleNames : [] {
+        for role in hasResourcePolicies && !labels.isEmpty ? accountPrincipals.signInRoleNames : [] {
             guard let session = try accountPrincipals.grantee(principal.name, inRole: role) else { continue }
             for index in found.indices where found[index] == nil {
                 guard var reasons = try reasons(for: actions[index], of: session),

@@ -16,6 +16,14 @@ struct AccountPrincipals {
     let services: Services
     let account: IdentityCache.Account
     let signInSettings: SignInSettings?
+    let signInRoleNames: [String]
+
+    init(of account: IdentityCache.Account, _ services: Services) throws {
+        self.services = services
+        self.account = account
+        signInSettings = try services.state.store.signIn.settings()
+        signInRoleNames = account.identities.signInRoleNames
+    }
 
     private var partition: String { services.scope.partition }
     private var accountID: String { account.basis.account.description }
@@ -31,13 +39,18 @@ struct AccountPrincipals {
         }
     }
 
-    /// The teams and people of the current issuer whose unexpired grants may concern a secret.
-    func grantees(of secretName: String) -> [AnalyzedPrincipal.Name] {
+    /// The unexpired grants to teams and people of the current issuer.
+    var currentGrants: [AccessGrant] {
         let issuer = signInSettings?.issuerName
         let now = services.now().millisecondsSince1970 / 1_000
-        let grants = account.identities.allGrants.filter {
-            $0.issuer == issuer && !$0.hasExpired(at: now) && $0.overlaps(secretName)
-        }
+        return account.identities.allGrants.filter { $0.issuer == issuer && !$0.hasExpired(at: now) }
+    }
+
+    /// The teams and people whose grants may concern a secret.
+    ///
+    /// - Parameter candidates: The grants to consider; nil for all ``currentGrants``.
+    func grantees(of secretName: String, among candidates: [AccessGrant]? = nil) -> [AnalyzedPrincipal.Name] {
+        let grants = (candidates ?? currentGrants).filter { $0.overlaps(secretName) }
         return Dictionary(grouping: grants, by: \.grantee).map { grantee, grants in
             AnalyzedPrincipal.Name(
                 kind: grantee.kind == .team ? .team : .person, text: grantee.name, grantIDs: grants.map(\.id))

@@ -19,11 +19,14 @@ struct ListSecretAccess: AdminQuery {
 
     /// An ARN, a secret's name, or `ssm:` and a parameter's name.
     let secret: String
+    /// If true, ``secret`` may be a pattern, and the answer lists the readers of all that it matches.
+    var folder: Bool?
     var nextToken: String?
 
     func answer(for viewer: Viewer, on node: NodeContext) async throws -> SecretAccess {
         let services = try node.services()
         try await services.stateHandle.catchUpUnlessStalled()
+        if folder == true { return try await folderAnswer(for: viewer, services) }
         if secret.hasPrefix("ssm:") || ARN(secret)?.service == Service.parameterStore.name {
             return try await parameterAnswer(for: viewer, services)
         }
@@ -34,7 +37,11 @@ struct ListSecretAccess: AdminQuery {
             await viewer.canDescribe(foundSecret.arn)
         else { throw notFoundError }
         return try await runBlocking { [onlyAccount = viewer.onlyAccount] in
-            guard let analyzer = try SecretAccessAnalyzer(of: foundSecret.address, services, within: onlyAccount) else {
+            guard
+                let analyzer = try SecretAccessAnalyzer(
+                    of: foundSecret.address, for: try SecretAccessAnalyzer.allActions(services), services,
+                    within: onlyAccount)
+            else {
                 throw notFoundError
             }
             return try page(of: analyzer)
@@ -51,7 +58,10 @@ struct ListSecretAccess: AdminQuery {
             await viewer.canDescribe(id.arn(in: services.scope))
         else { throw notFoundError }
         return try await runBlocking { [onlyAccount = viewer.onlyAccount] in
-            guard let analyzer = try ParameterAccessAnalyzer(of: id, services, within: onlyAccount) else {
+            guard
+                let analyzer = try ParameterAccessAnalyzer(
+                    of: id, for: try ParameterAccessAnalyzer.allActions(), services, within: onlyAccount)
+            else {
                 throw notFoundError
             }
             return try page(of: analyzer)
@@ -104,6 +114,7 @@ struct ListSecretAccess: AdminQuery {
 
     private func page(of analyzer: some AccessAnalyzer) throws -> SecretAccess {
         var page = SecretAccess(secret: analyzer.arn, notes: try analyzer.notes())
+        page.notes += try analyzer.accountPrincipals.approvalNotes(for: analyzer.grantName)
         let names = try analyzer.candidates().map { ($0.sortKey, $0) }.sorted { $0.0 < $1.0 }.map(\.1)
         let remainingNames = names.filter { name in nextToken.map { name.sortKey > $0 } ?? true }
         let deadline = ContinuousClock.now + Self.pageTimeLimit

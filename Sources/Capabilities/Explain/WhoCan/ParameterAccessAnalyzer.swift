@@ -18,8 +18,7 @@ struct ParameterAccessAnalyzer: AccessAnalyzer {
     let accountPrincipals: AccountPrincipals
     let onlyAccount: AccountID?
     let actions: [QueriedAction]
-    /// The name as grants write it.
-    private let grantName: String
+    let grantName: String
     private let versionKeys: [ParameterVersionKey]
     private var detailsByAction: [String: ResourceAccessDetails] = [:]
     /// The calls of GetParametersByPath that return the parameter, starting with its own folder.
@@ -28,8 +27,21 @@ struct ParameterAccessAnalyzer: AccessAnalyzer {
     private var services: Services { accountPrincipals.services }
     var hasResourcePolicies: Bool { versionKeys.contains { $0.key != nil } }
 
+    /// Returns the actions that read a parameter's value or change the parameter.
+    static func allActions() throws -> [QueriedAction] {
+        let service = Service.parameterStore
+        return try service.operations.compactMap { operation in
+            let action = try QueriedAction("\(service.name):\(operation.action)", on: "*", among: [service])
+            return action.returnsValues || !operation.isReadOnly ? action : nil
+        }
+    }
+
+    /// - Parameter principals: Those of the parameter's account, if the caller has them already.
     /// - Returns: Nil if the parameter no longer exists.
-    init?(of id: ParameterID, _ services: Services, within onlyAccount: AccountID?) throws {
+    init?(
+        of id: ParameterID, for actions: [QueriedAction], _ services: Services, within onlyAccount: AccountID?,
+        principals: AccountPrincipals? = nil
+    ) throws {
         let service = Service.parameterStore
         let explainers = services.state.components(of: (any ResourceExplainer).self)
         versionKeys = try services.state.store.parameters.versionKeys(of: id)
@@ -39,14 +51,9 @@ struct ParameterAccessAnalyzer: AccessAnalyzer {
         let path = id.name.path
         arn = id.arn(in: services.scope)
         grantName = "ssm:" + path
-        accountPrincipals = AccountPrincipals(
-            services: services, account: account, signInSettings: try services.state.store.signIn.settings())
+        accountPrincipals = try principals ?? AccountPrincipals(of: account, services)
         self.onlyAccount = onlyAccount
-        var actions: [QueriedAction] = []
-        for operation in service.operations {
-            let action = try QueriedAction("\(service.name):\(operation.action)", on: "*", among: [service])
-            guard action.returnsValues || !operation.isReadOnly else { continue }
-            actions.append(action)
+        for action in actions {
             // For a listing, the explainer would describe a folder instead of the parameter.
             let described = action.returnsValues ? Action("ssm:GetParameter") : action.action
             detailsByAction[action.action.name] = try explainer.resource(named: arn, for: described, of: account)
@@ -77,15 +84,13 @@ struct ParameterAccessAnalyzer: AccessAnalyzer {
             guard let failure, key.map(mayRevealKey) ?? true else { continue }
             notes.insert("Nobody can use a KMS key of the parameter: \(failure)")
         }
-        return try notes.sorted() + accountPrincipals.approvalNotes(for: grantName)
+        return notes.sorted()
     }
 
     /// A parameter has no policy, so only its own account reaches it. A key may name single sessions.
-    func candidates() throws -> Set<AnalyzedPrincipal.Name> {
+    func namedPrincipals() throws -> [AnalyzedPrincipal.Name] {
         let keys = try versionKeys.compactMap(\.key).compactMap { try services.keys.key(.key($0)) }
-        let sessions = try principals(namedBy: keys).compactMap(accountPrincipals.name).filter { $0.kind == .session }
-        return Set(accountPrincipals.usersAndRoles + accountPrincipals.grantees(of: grantName) + sessions)
-            .union([accountPrincipals.root])
+        return try principals(namedBy: keys).compactMap(accountPrincipals.name).filter { $0.kind == .session }
     }
 
     func reasons(for action: QueriedAction, of principal: AnalyzedPrincipal) throws -> AccessReasons? {

@@ -17,7 +17,13 @@ struct RoleTrustAnalyzer {
     private var cachedUsersAndRoles: [AnalyzedPrincipal.Name]?
     private var resolvedPrincipals: [AnalyzedPrincipal.Name: AnalyzedPrincipal?] = [:]
 
-    init(_ accountPrincipals: AccountPrincipals) { self.accountPrincipals = accountPrincipals }
+    /// If false, a role that trusts its whole account lists that account, and not each of its users and roles.
+    private let expandsAccount: Bool
+
+    init(_ accountPrincipals: AccountPrincipals, expandsAccount: Bool = true) {
+        self.accountPrincipals = accountPrincipals
+        self.expandsAccount = expandsAccount
+    }
 
     mutating func trustedPrincipals(of role: AnalyzedPrincipal.Role, until deadline: ContinuousClock.Instant) throws
         -> (
@@ -27,11 +33,17 @@ struct RoleTrustAnalyzer {
         let namedInPolicy = Set(try role.trustPolicy.namedPrincipals.compactMap(accountPrincipals.name))
         // The root itself cannot assume a role.
         var candidates = namedInPolicy.filter { $0.kind != .root }.sorted { $0.sortKey < $1.sortKey }
-        if namedInPolicy.contains(where: { $0.kind == .root || $0.kind == .public }) {
+        var results: [SecretAccess.TrustedPrincipal] = []
+        if !expandsAccount, namedInPolicy.contains(where: { $0.kind == .root }) {
+            results.append(
+                SecretAccess.TrustedPrincipal(
+                    principal: accountPrincipals.root.text, type: .account,
+                    onlyIf: ["the user's or role's own policies and the role's trust policy allow it"]))
+        }
+        if expandsAccount, namedInPolicy.contains(where: { $0.kind == .root || $0.kind == .public }) {
             cachedUsersAndRoles = cachedUsersAndRoles ?? accountPrincipals.usersAndRoles
             candidates += (cachedUsersAndRoles ?? []).filter { !namedInPolicy.contains($0) }
         }
-        var results: [SecretAccess.TrustedPrincipal] = []
         for name in candidates where name.text != role.name.text {
             guard ContinuousClock.now < deadline else { return (results, .outOfTime) }
             guard

@@ -41,7 +41,7 @@ struct SecretAccess: Codable, Sendable, PagedAnswer {
     }
 
     /// A principal that may assume a role.
-    struct TrustedPrincipal: Codable, Sendable {
+    struct TrustedPrincipal: Codable, Hashable, Sendable {
         let principal: String
         let type: Kind
         let onlyIf: [String]
@@ -63,11 +63,13 @@ struct SecretAccess: Codable, Sendable, PagedAnswer {
         var grantee: String?
     }
 
-    /// The ARN of the secret or parameter.
+    /// The ARN of the secret or parameter, or the pattern of a folder.
     let secret: String
     var principals: [Entry] = []
     /// Additional remarks about the answer, as sentences.
     var notes: [String] = []
+    /// Set, in place of ``principals``, if the query asks about a folder.
+    var folder: FolderAccess?
     var nextToken: String?
 }
 

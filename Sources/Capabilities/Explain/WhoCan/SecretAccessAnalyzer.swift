@@ -28,22 +28,13 @@ struct SecretAccessAnalyzer: AccessAnalyzer {
     private let writeKey: VersionKey
 
     var arn: String { secretAttributes.arn }
+    var grantName: String { record.name.rawValue }
     var hasResourcePolicies: Bool {
         secretAttributes.policy != nil || (readKeys + [writeKey]).contains { $0.key != nil }
     }
 
-    /// - Returns: Nil if the secret no longer exists.
-    init?(of address: SecretAddress, _ services: Services, within onlyAccount: AccountID?) throws {
-        let store = services.state.store
-        guard let storedAttributes = try store.secrets.accessAttributes(of: address),
-            let record = try store.secrets.record(at: address, withDeprecated: true),
-            let account = try services.identities.account(record.account)
-        else { return nil }
-        secretAttributes = services.identities.attributes(of: storedAttributes)
-        accountPrincipals = AccountPrincipals(
-            services: services, account: account, signInSettings: try store.signIn.settings())
-        self.record = record
-        self.onlyAccount = onlyAccount
+    /// Returns the actions that read a secret's value or change the secret.
+    static func allActions(_ services: Services) throws -> [QueriedAction] {
         let actionNames = services.offeredServices.flatMap { service in
             service.operations.filter {
                 $0 is any SecretIDOperation.Type
@@ -51,7 +42,25 @@ struct SecretAccessAnalyzer: AccessAnalyzer {
             }
             .map { "\(service.name):\($0.action)" }
         }
-        actions = try Set(actionNames).sorted().map { try QueriedAction($0, on: "*", among: services.offeredServices) }
+        return try Set(actionNames).sorted().map { try QueriedAction($0, on: "*", among: services.offeredServices) }
+    }
+
+    /// - Parameter principals: Those of the secret's account, if the caller has them already.
+    /// - Returns: Nil if the secret no longer exists.
+    init?(
+        of address: SecretAddress, for actions: [QueriedAction], _ services: Services, within onlyAccount: AccountID?,
+        principals: AccountPrincipals? = nil
+    ) throws {
+        let store = services.state.store
+        guard let storedAttributes = try store.secrets.accessAttributes(of: address),
+            let record = try store.secrets.record(at: address, withDeprecated: true),
+            let account = try services.identities.account(record.account)
+        else { return nil }
+        secretAttributes = services.identities.attributes(of: storedAttributes)
+        accountPrincipals = try principals ?? AccountPrincipals(of: account, services)
+        self.record = record
+        self.onlyAccount = onlyAccount
+        self.actions = actions
         func versionKey(_ name: KeyName?, _ version: VersionID) throws -> VersionKey {
             VersionKey(name: name, key: try name.flatMap { try services.keys.key($0) }, version: version)
         }
@@ -82,20 +91,17 @@ struct SecretAccessAnalyzer: AccessAnalyzer {
             }
         }
         if record.areValuesWithheld { notes.append(KeyAccessEvaluator.withheldReason) }
-        return try notes + accountPrincipals.approvalNotes(for: record.name.rawValue)
+        return notes
     }
 
-    func candidates() throws -> Set<AnalyzedPrincipal.Name> {
+    func namedPrincipals() throws -> [AnalyzedPrincipal.Name] {
         var namedPrincipals = secretAttributes.policy?.namedPrincipals ?? []
         // Include the principals that the keys name: the secret's policy may allow a whole account, and the key only
         // some of its users and roles.
         if !namedPrincipals.isEmpty {
             namedPrincipals.formUnion(try principals(namedBy: (readKeys + [writeKey]).compactMap(\.key)))
         }
-        return Set(
-            [accountPrincipals.root] + accountPrincipals.usersAndRoles
-                + accountPrincipals.grantees(of: record.name.rawValue)
-                + (try namedPrincipals.compactMap(accountPrincipals.name)))
+        return try namedPrincipals.compactMap(accountPrincipals.name)
     }
 
     func reasons(for action: QueriedAction, of principal: AnalyzedPrincipal) throws -> AccessReasons? {

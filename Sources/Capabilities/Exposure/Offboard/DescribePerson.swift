@@ -139,10 +139,12 @@ struct DescribePerson: AdminQuery {
 }
 
 /// Encodes the position of a paged query. The API encrypts it.
-enum PageCursor {
-    static func encode(_ cursor: some Encodable) -> String { String(decoding: JSONText.bytes(cursor), as: UTF8.self) }
+package enum PageCursor {
+    package static func encode(_ cursor: some Encodable) -> String {
+        String(decoding: JSONText.bytes(cursor), as: UTF8.self)
+    }
 
-    static func decode<Cursor: Decodable>(_ type: Cursor.Type, _ token: String) throws -> Cursor {
+    package static func decode<Cursor: Decodable>(_ type: Cursor.Type, _ token: String) throws -> Cursor {
         guard let cursor = try? JSONText.value(type, from: SecretBytes(utf8: token)) else {
             throw APIError.invalidNextToken
         }

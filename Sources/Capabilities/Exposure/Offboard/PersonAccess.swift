@@ -85,7 +85,7 @@ extension PersonAccess.Grant {
     init(_ stored: AccessGrant, in account: AccountID) {
         self.init(
             account: account.description, kind: stored.grantee.kind.rawValue, name: stored.grantee.name,
-            right: stored.right.rawValue, pattern: stored.right == .admin ? nil : stored.pattern,
+            right: stored.right.rawValue, pattern: stored.right.takesPattern ? stored.pattern : nil,
             needsApproval: stored.approval == nil ? nil : true, managedBy: stored.managedBy)
     }
 

@@ -7,7 +7,8 @@ internal import State
 
 /// Prevents sharing accounts with a region that cannot evaluate their policies. Release 0.8.0 does not have most
 /// AWS-managed policies, and refuses every call of a user or role that has an unknown one attached. Release 0.9.0
-/// ignores grants to teams and people, and release 0.10.0 knows only a single team as their approvers.
+/// ignores grants to teams and people, release 0.10.0 knows only a single team as their approvers, and release 0.11.0
+/// cannot read a grant to audit.
 extension RegionHandler {
     /// How long to wait for the first greeting of a region that cannot be dialled.
     private static let greetingTimeout = Duration.seconds(5)
@@ -16,13 +17,17 @@ extension RegionHandler {
     func requirePolicies(areKnownTo region: String) async throws {
         try await localCluster.handle.catchUp()
         let storedLevel = try localCluster.store.replicas.level(ofRegion: region) ?? .v0_1
-        guard let record = try localCluster.store.replicas.region(region), storedLevel < .v0_11 else { return }
+        guard let record = try localCluster.store.replicas.region(region), storedLevel < .v0_12 else { return }
         let (grants, policyInUse) = try newerFeaturesInUse()
         guard storedLevel < grants?.level ?? .v0_1 || policyInUse != nil && storedLevel < .v0_9 else { return }
         let level = try await refreshLevel(of: record.region) ?? storedLevel
         if let grants, level < grants.level {
             let (kind, release) =
-                grants.level == .v0_10 ? ("to teams or people", "0.10.0") : ("with a list of approvers", "0.11.0")
+                switch grants.level {
+                case .v0_10: ("to teams or people", "0.10.0")
+                case .v0_11: ("with a list of approvers", "0.11.0")
+                default: ("to audit", "0.12.0")
+                }
             throw CommandFailure(
                 "the accounts are not shared: account \(grants.account) has grants \(kind), and region "
                     + "'\(region)' has not reported that its upgrade to release \(release) is complete; finish the "
@@ -69,8 +74,11 @@ extension RegionHandler {
             for row in try store.identities(of: account, after: 0)?.changedRows ?? [] {
                 try identities.load(key: row.key, content: row.content)
             }
-            if identities.hasGrants { grants = grants ?? (account, .v0_10) }
-            if identities.allGrants.contains(where: { $0.approval?.approverList != nil }) { grants = (account, .v0_11) }
+            for grant in identities.allGrants {
+                let level: FeatureLevel =
+                    grant.right == .audit ? .v0_12 : grant.approval?.approverList != nil ? .v0_11 : .v0_10
+                if level > grants?.level ?? .v0_1 { grants = (account, level) }
+            }
             policyInUse =
                 policyInUse ?? identities.additionalAWSPolicy(addedSince: emptyIdentities).map { (account, $0) }
         }

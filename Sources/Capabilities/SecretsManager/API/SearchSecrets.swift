@@ -40,6 +40,7 @@ package enum SearchSecrets: Operation {
         let includesFolders: Bool
         let includesCounts: Bool
         let checksBatch: Bool
+        let includesValueDates: Bool
         let maxResults: Int64
         let nextToken: String?
 
@@ -54,6 +55,7 @@ package enum SearchSecrets: Operation {
             includesFolders = members.flag("Folders")
             includesCounts = members.flag("Counts")
             checksBatch = members.flag("CheckBatch")
+            includesValueDates = members.flag("ValueDates")
             maxResults = members.optional("MaxResults", Shapes.maxResults) ?? ListSecrets.pageDefault
             nextToken = members.optional("NextToken", Shapes.nextToken)
         }
@@ -130,6 +132,9 @@ package enum SearchSecrets: Operation {
             }
             return ClosureOutput { [description] json in
                 description.write(to: &json)
+                if input.includesValueDates, let current = record.version(labelled: .current) {
+                    json.member("ValueCreatedDate", current.createdAt)
+                }
                 json.member("RotationState", ifPresent: report?.state.rawValue)
                 if report?.isClusterPaused == true { json.member("ClusterPaused", true) }
                 if let since = report?.rotation.failingSince { json.member("RotationFailingSince", since) }

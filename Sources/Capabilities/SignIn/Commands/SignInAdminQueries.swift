@@ -44,24 +44,29 @@ package struct DescribeSignIn: AdminQuery {
 }
 
 /// Lists the sign-in sessions for roles in the accounts that the viewer may see.
-struct ListSignInSessions: AdminQuery {
-    struct Answer: Codable, PagedAnswer, Sendable {
-        var sessions: [SignInSessionSummary]
-        var nextToken: String?
+package struct ListSignInSessions: AdminQuery {
+    package struct Answer: Codable, PagedAnswer, Sendable {
+        package var sessions: [SignInSessionSummary]
+        package var nextToken: String?
         /// Tells the caller that the response omits data that they may not see. See ``Viewer/restrictedViewNotice``.
         var notice: String?
     }
 
-    static let name = "ListSignInSessions"
-    static let cost = CostClass.scan
-    static let requiresQuorum = true
+    package static let name = "ListSignInSessions"
+    package static let cost = CostClass.scan
+    package static let requiresQuorum = true
     private static let pageSize = 1_000
 
     /// Filters by person: a name, an email address or a `sub` claim.
     var person: String?
-    var nextToken: String?
+    package var nextToken: String?
 
-    func answer(for viewer: Viewer, on node: NodeContext) async throws -> Answer {
+    package init(person: String? = nil, nextToken: String? = nil) {
+        self.person = person
+        self.nextToken = nextToken
+    }
+
+    package func answer(for viewer: Viewer, on node: NodeContext) async throws -> Answer {
         let cursor = try nextToken.map { token in
             guard let id = Base64URL.decode(token.utf8.span.bytes), id.count <= 64 else {
                 throw CommandFailure("next_token is not from this list")
@@ -79,20 +84,22 @@ struct ListSignInSessions: AdminQuery {
             notice: viewer.canSeeCluster ? nil : Viewer.restrictedViewNotice)
     }
 
-    func send(_ node: AdminClient) throws -> Answer { try node.query(self) }
+    package func send(_ node: AdminClient) throws -> Answer { try node.query(self) }
 }
 
-struct SignInSessionSummary: Codable, Sendable {
-    let person: String
+package struct SignInSessionSummary: Codable, Sendable {
+    package let person: String
     /// The provider's identifier for the person: the `sub` claim.
-    let subject: String
+    package let subject: String
     let email: String?
+    /// Nil from a node before release 0.12.0.
+    package let teams: [String]?
     /// The role's ARN.
     let role: String
     let client: String
     let address: String?
     let secondFactor: Bool
-    let startedAt: String
+    package let startedAt: String
     let endsAt: String
 
     init(_ session: SignInSession) {
@@ -102,6 +109,7 @@ struct SignInSessionSummary: Codable, Sendable {
         person = session.person.name
         subject = session.person.subject
         email = session.person.email
+        teams = session.person.groups
         role = session.role.arn
         client = session.client
         address = session.address

@@ -2,6 +2,7 @@ package import API
 package import Access
 import AuditRecords
 import AuditTrail
+import CommandLine
 import Crypto
 import Identities
 import NIOCore
@@ -218,6 +219,10 @@ package struct SignInService: Sendable {
         fields.add(.issuedKey, accessKeyID)
         fields.add(.issuedTo, principal.arn)
         fields.add(.detail, "client=\(signIn.client)")
+        // A JSON array, since a team's name may contain any separator. Without this detail, the teams are unknown.
+        if action == .signIn {
+            fields.add(.detail, "teams=" + String(decoding: JSONText.bytes(signIn.person.groups), as: UTF8.self))
+        }
         guard await writeAuditRecord(fields.with(.ok)) else { throw SignInFailure.unavailable }
         return Grant(
             session: signIn, credentials: credentials, arn: principal.arn, expiresIn: Int(session.expiresAt - now))

@@ -31,6 +31,8 @@ package struct SecretSearch: Sendable {
     package var includesDeleted: Bool
     /// Whether a name with a slash after ``prefix`` is reported as its folder.
     package var groupsByFolder = false
+    /// Whether secrets with a value have `ValueCreatedDate`. Nodes before release 0.12.0 ignore this.
+    package var includesValueDates = false
 
     package init(text: String = "", prefix: String = "", includesDeleted: Bool = false) {
         self.text = text
@@ -43,6 +45,7 @@ package struct SecretSearch: Sendable {
         json.member("Prefix", prefix)
         json.member("Folders", groupsByFolder)
         json.member("CheckBatch", true)
+        if includesValueDates { json.member("ValueDates", true) }
     }
 
     /// Writes a ListSecrets request, whose filter matches a superset of the names with the prefix. A prefix with `!` is

@@ -5,16 +5,27 @@ internal import Crypto
 internal import HTTPClient
 internal import NIOCore
 
-/// The options of a read-only command, which queries either the node on this machine or the API.
+/// The options of a read-only command that prints text or JSON.
 package struct AdminQueryOptions: ParsableArguments {
+    @OptionGroup var target: QueryTargetOptions
+
+    @Option(help: "Output: text or json.")
+    package var format = OutputFormat.text
+
+    package init() {}
+
+    package var dataDir: String? { target.dataDir }
+
+    package func connect() throws -> QueryTransport { try target.connect() }
+}
+
+/// The options that send a command's queries either to the node on this machine or to the API.
+package struct QueryTargetOptions: ParsableArguments {
     @Option(
         help:
             "Directory of a node that runs on this machine. (or CONCLAVE_DATA_DIR) Without one, the command calls the API if a profile or an endpoint is set, and else asks the package's node."
     )
-    package var dataDir: String?
-
-    @Option(help: "Output: text or json.")
-    package var format = OutputFormat.text
+    var dataDir: String?
 
     @OptionGroup(title: "From another machine (default: the AWS_... variables)") var identity: IdentityOptions
 

@@ -39,7 +39,7 @@ package struct Viewer: Sendable {
     /// it is the cluster's account.
     package func canDescribe(_ arn: String) async -> Bool { await describableARNs(among: [arn]).contains(arn) }
 
-    func describableARNs(among arns: [String]) async -> Set<String> {
+    package func describableARNs(among arns: [String]) async -> Set<String> {
         guard let call else { return Set(arns) }
         let ownAccount = call.account.description
         var allowedARNs = Set(canSeeCluster ? arns.filter { ARN($0).map { $0.account != ownAccount } ?? false } : [])
@@ -73,7 +73,7 @@ package struct Viewer: Sendable {
     }
 
     /// Whether the viewer is allowed at least one of the actions, which apply to no particular resource.
-    func isAllowed(anyOf actions: [String]) -> Bool {
+    package func isAllowed(anyOf actions: [String]) -> Bool {
         guard let call else { return true }
         return actions.contains { (try? call.services.authorizer.check(.any, call).isAllowed(Action($0))) == true }
     }

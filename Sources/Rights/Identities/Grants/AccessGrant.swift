@@ -54,7 +54,7 @@ package struct AccessGrant: Codable, Equatable, Sendable {
     package let issuer: String
     package let grantee: Grantee
     package let right: SecretGrant.Access
-    /// A ``SecretPattern/text``; `*` for an administrator.
+    /// A ``SecretPattern/text``; `*` for an administrator or an auditor.
     package let pattern: String
     /// In seconds since 1970.
     package var expiresAt: Int64?
@@ -72,7 +72,7 @@ package struct AccessGrant: Codable, Equatable, Sendable {
     }
 
     package var label: String {
-        "the grant of \(right.rawValue)\(right == .admin ? "" : " on \(pattern)") to \(grantee.label)"
+        "the grant of \(right.rawValue)\(right.takesPattern ? " on \(pattern)" : "") to \(grantee.label)"
     }
 
     /// - Parameter now: In seconds since 1970.
@@ -80,12 +80,13 @@ package struct AccessGrant: Codable, Equatable, Sendable {
 
     /// Whether the grant gives all of this access.
     package func covers(_ right: SecretGrant.Access, on pattern: SecretPattern) -> Bool {
-        self.right == .admin || right <= self.right && (try? SecretPattern(self.pattern))?.contains(pattern) == true
+        guard self.right.takesPattern, right.takesPattern else { return self.right == .admin || self.right == right }
+        return right <= self.right && (try? SecretPattern(self.pattern))?.contains(pattern) == true
     }
 
-    /// Whether the grant may concern a name, or any name of a pattern.
+    /// Whether the grant may give the value of a name, or of any name of a pattern.
     package func overlaps(_ name: String) -> Bool {
-        right == .admin || (try? SecretPattern(pattern))?.matches(name) == true
+        right.takesPattern ? (try? SecretPattern(pattern))?.matches(name) == true : right == .admin
     }
 
     /// Decodes a row of an account. Returns nil for other kinds of rows.

@@ -1,16 +1,31 @@
 internal import Crypto
+internal import Encodings
 internal import JSON
 
-/// The policy that allows reading, or reading and writing, some secrets or parameters of one account, or everything.
+/// The policy that allows reading, or reading and writing, some secrets or parameters of one account; or auditing it;
+/// or everything.
 ///
 /// For a role, user or group, each grant is a separate policy that is named after its content, so grants accumulate
 /// without a read-modify-write of a shared document. An ``AccessGrant`` to people is compiled from the same statements.
 package struct SecretGrant {
-    /// Each right includes those before it. The raw values are stored.
+    /// From `read` on, each right includes those before it. `audit` gives no value, and only `admin` includes it. The
+    /// raw values are stored, `audit` from feature level 11 on.
     package enum Access: String, CaseIterable, Codable, Comparable, Sendable {
-        case read, write, admin
+        case audit, read, write, admin
 
-        package static func < (left: Self, right: Self) -> Bool { left != right && (left == .read || right == .admin) }
+        /// False for a right on the whole account, whose stored pattern is `*`.
+        package var takesPattern: Bool { self == .read || self == .write }
+
+        package static func < (left: Self, right: Self) -> Bool { left.rank < right.rank }
+
+        private var rank: Int {
+            switch self {
+            case .audit: 0
+            case .read: 1
+            case .write: 2
+            case .admin: 3
+            }
+        }
     }
 
     /// Condition values by key, for each operator.
@@ -35,6 +50,16 @@ package struct SecretGrant {
         self.pattern = pattern
         self.partition = partition
         self.account = account
+    }
+
+    /// Fails unless the policy has exactly the name and the text of a grant to read or write.
+    package init?(policyName: String, document: String) {
+        guard let access = [Access.read, .write].first(where: { policyName.hasPrefix("conclave-\($0)-") }),
+            let text = (try? JSONReader.read(document.utf8.span.bytes))?.list("Statement").first?["Resource"]?.text,
+            let arn = ARN(text), let pattern = SecretPattern(arn: text)
+        else { return nil }
+        self.init(access: access, pattern: pattern, partition: arn.partition, account: arn.account)
+        guard self.policyName == policyName, matches(document: document) else { return nil }
     }
 
     /// The digest distinguishes patterns that differ only in case, or in characters that a policy name cannot contain.
@@ -103,7 +128,7 @@ package struct SecretGrant {
     /// BatchGetSecretValue has no resource, and authorizes each secret as GetSecretValue. Its statement comes last, so
     /// that the others have the same numbers as in the stored policy.
     private var effectiveStatements: [Statement] {
-        guard access != .admin, !pattern.isForParameters else { return statements }
+        guard access.takesPattern, !pattern.isForParameters else { return statements }
         return statements + [
             Statement(actions: ["secretsmanager:BatchGetSecretValue"], resource: "*", id: "ImpliedByGrant")
         ]
@@ -116,6 +141,7 @@ package struct SecretGrant {
     /// - Parameter flags: The values that these condition keys must have in a write, if it has them.
     private func statements(guardedBy flags: [String: String]) -> [Statement] {
         guard access != .admin else { return [Statement(actions: ["*"], resource: "*")] }
+        guard access != .audit else { return [Statement(actions: AWSPolicies.auditorActions, resource: "*")] }
         guard pattern.isForParameters else { return secretStatements(guardedBy: flags) }
         return parameterStatements(if: flags.isEmpty ? [] : [("BoolIfExists", flags)])
     }

@@ -3,19 +3,24 @@
 extension AWSPolicies {
     static let additionalPolicies = trimmedPolicies + compatibilityPolicies + [auditor]
 
-    /// A Conclave-specific policy. It lists each action explicitly, so that it never covers operations added later.
+    /// What an auditor may do. Each action is listed explicitly, so that no operation added later is covered.
+    static let auditorActions = [
+        "cloudtrail:LookupEvents", "conclave:DescribeCluster", "conclave:ExplainAccess", "conclave:GetAuditCost",
+        "conclave:GetClusterStatus", "conclave:GetSecretUsage", "conclave:GetStatus", "conclave:ListRegions",
+        "conclave:ListSecretAccess", "conclave:ListSnapshots", "conclave:SearchAuditRecords",
+        "conclave:VerifyAuditTrail", "conclave:CheckStandby", "conclave:DescribeBackups", "conclave:ListSeals",
+        "conclave:DescribeSignIn", "conclave:ListSignInSessions", "conclave:ListAccessGrants",
+        "conclave:ListAccessRequests", "secretsmanager:DescribeSecret", "secretsmanager:GetResourcePolicy",
+        "secretsmanager:ListSecrets", "secretsmanager:ListSecretVersionIds", "ssm:DescribeParameters",
+        "ssm:ListTagsForResource",
+    ]
+
+    /// A Conclave-specific policy.
     private static let auditor = policy(
         "ConclaveAuditor", id: "ANPACONCLAVEAUDITOR22", at: 1_798_243_200, version: 1,
         "Searches the audit trail, and looks at the cluster and at who may do what. Reads no secret values, and changes nothing.",
-        #"""
-        {"Version":"2012-10-17","Statement":[{"Effect":"Allow","Action":["cloudtrail:LookupEvents","conclave:DescribeCluster",
-        "conclave:ExplainAccess","conclave:GetAuditCost","conclave:GetClusterStatus","conclave:GetSecretUsage","conclave:GetStatus",
-        "conclave:ListRegions","conclave:ListSecretAccess","conclave:ListSnapshots","conclave:SearchAuditRecords","conclave:VerifyAuditTrail",
-        "conclave:CheckStandby","conclave:DescribeBackups","conclave:ListSeals","conclave:DescribeSignIn","conclave:ListSignInSessions",
-        "conclave:ListAccessGrants","conclave:ListAccessRequests",
-        "secretsmanager:DescribeSecret","secretsmanager:GetResourcePolicy","secretsmanager:ListSecrets","secretsmanager:ListSecretVersionIds",
-        "ssm:DescribeParameters","ssm:ListTagsForResource"],"Resource":"*"}]}
-        """#)
+        #"{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Action":[""#
+            + auditorActions.joined(separator: #"",""#) + #""],"Resource":"*"}]}"#)
 
     /// Policies trimmed to the actions of the services that Conclave implements; AWS's full ReadOnlyAccess has 85,000
     /// characters.

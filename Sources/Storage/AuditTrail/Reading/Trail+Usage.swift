@@ -10,8 +10,9 @@ package struct AuditTally: ReadingStep {
     }
 
     package struct SecretRead: Hashable, Codable, Sendable {
-        /// The secret's ARN.
+        /// The ARN of the secret or parameter.
         package let secret: String
+        /// Empty if KMS decrypted a parameter's ciphertext, since that record names no version.
         package let version: String
         /// The caller's ARN, or the role's ARN for a session that is not a person's own.
         package let reader: String
@@ -36,6 +37,9 @@ package struct AuditTally: ReadingStep {
         /// What the record has added to the step.
         let counts: AuditTally
     }
+
+    /// What precedes a parameter's ARN in the recorded encryption context of a call to KMS.
+    package static let parameterContextStart = #""PARAMETER_ARN":""#
 
     /// Nil from a node before release 0.11.0.
     fileprivate var substitutes: [Substitute]?
@@ -87,15 +91,21 @@ package struct AuditTally: ReadingStep {
         var secret: UnsafeRawBufferPointer?
         for (field, text) in frame.fields {
             if field == .resource { secret = text }
-            guard field == .versionRead, let secret else { continue }
-            // People who sign in share a role, and their sessions are named after them.
-            let isPerson =
-                frame.fields[.provider] != nil
-                && frame.fields[.sourceIdentity].flatMap { frame.fields[.callerName]?.equals(bytes: $0) } == true
-            guard let reader = (isPerson ? nil : frame.fields[.role]) ?? frame.fields[.caller] else { continue }
-            let reading = SecretRead(secret: secret.text, version: text.text, reader: reader.text)
-            readings.merge(CollectionOfOne((reading, Sum(count: 1, lastTime: frame.time))), uniquingKeysWith: +)
+            if field == .versionRead, let secret { addRead(of: secret.text, version: text.text, in: frame) }
         }
+        guard frame.fields[.service]?.equals("kms") == true, let parameters = frame.fields[.parameters] else { return }
+        let contexts = parameters.text.split(separator: Self.parameterContextStart).dropFirst()
+        for arn in Set(contexts.map { String($0.prefix { $0 != "\"" }) }) { addRead(of: arn, version: "", in: frame) }
+    }
+
+    private mutating func addRead(of arn: String, version: String, in frame: RecordFrame) {
+        // People who sign in share a role, and their sessions are named after them.
+        let isPerson =
+            frame.fields[.provider] != nil
+            && frame.fields[.sourceIdentity].flatMap { frame.fields[.callerName]?.equals(bytes: $0) } == true
+        guard let reader = (isPerson ? nil : frame.fields[.role]) ?? frame.fields[.caller] else { return }
+        let reading = SecretRead(secret: arn, version: version, reader: reader.text)
+        readings.merge(CollectionOfOne((reading, Sum(count: 1, lastTime: frame.time))), uniquingKeysWith: +)
     }
 }
 

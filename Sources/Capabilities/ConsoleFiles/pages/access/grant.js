@@ -21,6 +21,9 @@ const HINTS = {
   Group: "An IAM group of users. For a group of your identity provider, choose Team.",
 };
 
+/** The rights on the whole account. They take no pattern, and are only for teams and people. */
+const ACCOUNT_RIGHTS = ["admin", "audit"];
+
 const isPeople = (kind) => kind === "Team" || kind === "Person";
 
 export function needsFor(kind, arn) {
@@ -46,10 +49,10 @@ function askForGrant(title, holder, patterns, old) {
 
   function draw() {
     const isForPeople = isPeople(holder.read()[0]);
-    const adminOption = access.querySelector("[value=admin]");
-    adminOption.hidden = adminOption.disabled = terms.element.hidden = terms.element.disabled = !isForPeople;
-    if (!isForPeople && access.value === "admin") access.value = "read";
-    patternField.hidden = pattern.disabled = access.value === "admin";
+    const accountOptions = ACCOUNT_RIGHTS.map((right) => access.querySelector(`[value=${right}]`));
+    for (const element of [...accountOptions, terms.element]) element.hidden = element.disabled = !isForPeople;
+    if (!isForPeople && ACCOUNT_RIGHTS.includes(access.value)) access.value = "read";
+    patternField.hidden = pattern.disabled = ACCOUNT_RIGHTS.includes(access.value);
     fill(patternField.lastChild, PATTERN_HINT, isForPeople && " For parameters, write ssm:/prod/shop/*.");
     policy.hidden = isForPeople;
     try {
@@ -62,7 +65,7 @@ function askForGrant(title, holder, patterns, old) {
   async function change() {
     const [[kind, name], Right, text] = [holder.read(), access.value, asPattern(pattern.value)];
     let notes = [];
-    if (isPeople(kind)) notes = await grantToPeople({ [kind]: name, Right, Pattern: Right === "admin" ? undefined : text, ...terms.read(), ReplacesGrantId: old?.GrantId });
+    if (isPeople(kind)) notes = await grantToPeople({ [kind]: name, Right, Pattern: ACCOUNT_RIGHTS.includes(Right) ? undefined : text, ...terms.read(), ReplacesGrantId: old?.GrantId });
     else if (old) await replacePolicyGrant(kind, name, old, { Right, Pattern: text });
     else await addPolicyGrant(kind, name, Right, text);
     fill(done, [old ? "The grant is saved." : "Access is granted.", ...notes].filter(Boolean).join(" "));
@@ -71,7 +74,7 @@ function askForGrant(title, holder, patterns, old) {
   access.onchange = pattern.oninput = draw;
   holder.element?.addEventListener("change", draw);
   draw();
-  const accessField = field("Access", access, "A writer can also create and delete these secrets, but cannot change who may read them.");
+  const accessField = field("Access", access, "A writer can also create and delete these secrets, but cannot change who may read them. An auditor sees the audit trail, all names and who has access, but no value.");
   const content = [holder.element, accessField, patternField, suggestions(pattern, Promise.resolve(patterns)), terms.element, policy];
   const managed = old && managedNotice(old, " If you change the access or the secrets, your grant then stays beside it.");
   const ending = old?.Approvers && quiet("A change ends this grant's open requests and approved access.");

@@ -4,7 +4,7 @@ import { h } from "../ui/dom.js";
 import { select } from "../ui/forms.js";
 import { count } from "../ui/layout.js";
 
-export const RIGHTS = { read: "Read", write: "Read and write", admin: "Administer" };
+export const RIGHTS = { read: "Read", write: "Read and write", admin: "Administer", audit: "Audit" };
 export const HOUR = 3_600;
 export const DAY = 86_400;
 export const ADMIN_WARNING = "An administrator can make their access permanent, for example with a new grant or an access key.";
@@ -24,10 +24,10 @@ export function durationSelect(durations, value) {
 export const asPattern = (text) => text.trim().replace(/\/$/, "/*");
 
 /** Renders the secrets or parameters that a grant or a request covers. */
-export const scopeOf = ({ Pattern }) => (Pattern ? h("code", Pattern) : "Everything");
+export const scopeOf = ({ Right, Pattern }) => (Pattern ? h("code", Pattern) : Right === "audit" ? "No values" : "Everything");
 
 /** Returns a phrase such as "read prod/db". */
-export const accessText = ({ Right, Pattern }) => `${RIGHTS[Right].toLowerCase()} ${Pattern ?? "everything"}`;
+export const accessText = ({ Right, Pattern }) => `${RIGHTS[Right].toLowerCase()} ${Pattern ?? (Right === "audit" ? "the account" : "everything")}`;
 
 /** Says who must approve. If there are several approvers or a named person, `Approvers` is a phrase, and else a team. */
 export function approvalText({ Approvers, ApproverTeams, ApproverPeople }) {

@@ -42,7 +42,7 @@ const IRREGULAR_VERBS = { put: "set", set: "set", unset: "unset", tag: "tagged",
 const REGULAR_VERB = /^(abandon|add|allow|attach|create|delete|detach|disable|enable|end|expire|label|promote|remove|restore|resume|retire|revoke|rotate|save|schedule|start|test|unlabel|update)$/;
 
 const strong = (text) => h("strong", text);
-const scope = ({ right = "read", pattern }) => (right === "admin" ? "the right to administer" : [right, " on ", strong(pattern)]);
+const scope = ({ right = "read", pattern }) => ({ admin: "the right to administer", audit: "the right to audit" })[right] ?? [right, " on ", strong(pattern)];
 
 function aboutAccess({ eventName, requestParameters, additionalEventData: { accessRequest, replaces } }) {
   const members = requestParameters ?? {};

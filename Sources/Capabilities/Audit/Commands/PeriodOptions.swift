@@ -1,0 +1,26 @@
+package import ArgumentParser
+internal import CommandLine
+
+/// The period of a report from the audit trail.
+package struct PeriodOptions: ParsableArguments {
+    @Option(
+        help: ArgumentHelp(
+            "The start of the period: 2026-01-31 (days begin at 00:00 UTC), 2026-01-31T12:00:00Z, or an age: 12h, 90d. (default: 30d)",
+            valueName: "time"))
+    var since: String?
+
+    @Option(help: ArgumentHelp("The period ends before this time. (default: now)", valueName: "time"))
+    var until: String?
+
+    package init() {}
+
+    package var isGiven: Bool { since != nil || until != nil }
+
+    /// Returns the bounds as queries take them.
+    package func bounds() throws -> (since: String, until: String?) {
+        (
+            try Moment(since ?? "30d", option: "--since").canonicalText,
+            try until.map { try Moment($0, option: "--until").canonicalText }
+        )
+    }
+}

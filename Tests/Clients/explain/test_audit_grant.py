@@ -1,0 +1,200 @@
+"""The grant that makes a team auditors: it gives the answers of an access review, and no value."""
+
+# Tests take the imported fixtures as arguments, which ruff reports as redefinitions.
+# ruff: noqa: F811
+
+from __future__ import annotations
+
+import base64
+import json
+import re
+from urllib.request import urlopen
+
+import pytest
+
+from support.grants import DENIED, Person, access, call, new_folder, node_with_sign_in, put_grant
+from support.identities import document
+from support.keys import make_key, outcome
+from support.marks import LONG
+from support.node import executable, new_name, new_value
+from support.operator import refusal
+from support.regions import AWAY, Regions
+from support.release import previous_executable
+from support.review import as_root, on_node, report
+from support.sign_in import enable
+from support.sign_in_roles import provider  # noqa: F401
+from support.waiting import wait_for
+
+pytestmark = pytest.mark.about("explain", "signin", "apply")
+
+# The operations that the grant adds to those of a person without rights. None of them may return a value.
+ALLOWED = {
+    "cloudtrail": "LookupEvents",
+    "conclave": """CheckStandby DescribeBackups DescribeCluster DescribeSignIn ExplainAccess GetAuditCost GetClusterStatus
+        GetSecretUsage GetStatus ListAccessGrants ListRegions ListSeals ListSecretAccess ListSignInSessions ListSnapshots
+        PlanAccessGrants SearchAuditRecords VerifyAuditTrail""",
+    "secretsmanager": "DescribeSecret GetResourcePolicy ListSecretVersionIds ListSecrets",
+    "ssm": "DescribeParameters ListTagsForResource",
+}
+
+
+@pytest.fixture(scope="module")
+def node(tmp_path_factory, provider):
+    with node_with_sign_in(tmp_path_factory.mktemp("auditors"), provider) as made:
+        yield made
+
+
+@pytest.fixture(scope="module")
+def auditor(node, provider):
+    put_grant(node, Team="compliance", Right="audit")
+    return Person(node, provider, "compliance")
+
+
+def apply(node, tmp_path, *grants):
+    (tmp_path / "file").write_text(json.dumps({"name": "auditors", "grants": grants}))
+    return as_root(node)("apply", tmp_path / "file", "--yes", "--prune")
+
+
+def test_one_grant_gives_all_three_answers_until_it_is_revoked(node, provider):
+    folder, team = new_folder(node, "db"), new_name("team")
+    node.client(service="ssm").put_parameter(Name=f"/{folder}/key", Value="x", Type="SecureString")
+    put_grant(node, Team=folder, Pattern=f"{folder}/*")
+    assert "can audit the account" in access(node, "grant", "--team", team, "--audit", "--for", "1h").stdout
+    assert re.search(rf"team {team} +no values +audit", access(node, "list").stdout)
+    person, names = Person(node, provider, team), (f"{folder}/", f"ssm:/{folder}/")
+    assert re.search(r"no values +audit", person.run("whoami").stdout)
+    assert len(report(person.run, "secret", "usage", *names, "--since", "1h")["secrets"]) == 2
+    found = report(person.run, "access", "who-can", *names)
+    assert len(found["resources"]) == 2 and found["changes"] and team not in json.dumps(found["readers"])
+    assert report(person.run, "secret", "list", "--prefix", names[1], "--older-than", "1d")["parameters"] == []
+    assert report(person.run, "secret", "list", "--prefix", names[0])["secrets"][0]["value_created"]
+    access(node, "revoke", "--team", team, "--audit")
+    assert person.run("secret", "usage").returncode == 1
+
+
+def test_the_grant_allows_only_the_listed_operations(node, provider, auditor):
+    folder = new_folder(node, "db")
+    node.client(service="ssm").put_parameter(Name=f"/{folder}/key", Value="x", Type="SecureString")
+    resources = {
+        "secretsmanager": node.client().describe_secret(SecretId=f"{folder}/db")["ARN"],
+        "ssm": node.client(service="ssm").get_parameter(Name=f"/{folder}/key")["Parameter"]["ARN"],
+        "kms": make_key(node),
+    }
+    put_grant(node, Team="others", Pattern="elsewhere/*")
+    with urlopen(f"http://{(node.data / 'ops-address').read_text().strip()}/metrics", timeout=30) as page:
+        operations = sorted(set(re.findall(r'service="(\w+)",operation="(\w+)"', page.read().decode())))
+    assert len(operations) > 200
+
+    def allowed(person):
+        questions = [
+            {"Action": f"{service}:{name}".replace("PlanAccessGrants", "ListAccessGrants"), "Resource": resource}
+            for service, name in operations
+            for resource in ("*", resources.get(service, resources["secretsmanager"]))
+        ]
+        answers = []
+        for start in range(0, len(questions), 100):
+            answers += person.call("ListMissingRights", Questions=questions[start : start + 100])["Answers"]
+        return {operations[index // 2] for index, answer in enumerate(answers) if not answer}
+
+    added = allowed(auditor) - allowed(Person(node, provider, "others"))
+    assert added == {(service, name) for service, names in ALLOWED.items() for name in names.split()}
+
+
+def test_no_call_gives_an_auditor_a_value(node, auditor):
+    value, name = new_value(), new_name("secret")
+    arn = node.client().create_secret(Name=name, SecretString=value)["ARN"]
+    root = node.client(service="ssm")
+    root.put_parameter(Name=f"/{name}/plain", Value=value, Type="String")
+    root.put_parameter(Name=f"/{name}/sealed", Value=value, Type="SecureString", KeyId=make_key(node))
+    sealed = root.get_parameter(Name=f"/{name}/sealed")["Parameter"]
+    node.client().get_secret_value(SecretId=name)
+    sm, ssm, kms, iam = (auditor.login.client(service) for service in ("secretsmanager", "ssm", "kms", "iam"))
+    anybody = document("secretsmanager:*", Principal={"AWS": "*"}, Resource="*")
+    for operation, members in [
+        (sm.get_secret_value, {"SecretId": name}),
+        (sm.batch_get_secret_value, {"SecretIdList": [name]}),
+        (sm.put_resource_policy, {"SecretId": name, "ResourcePolicy": anybody, "BlockPublicPolicy": False}),
+        (ssm.get_parameter, {"Name": f"/{name}/plain"}),
+        (ssm.get_parameter, {"Name": f"/aws/reference/secretsmanager/{name}", "WithDecryption": True}),
+        (ssm.get_parameters, {"Names": [f"/{name}/plain"]}),
+        (ssm.get_parameters_by_path, {"Path": f"/{name}"}),
+        (ssm.get_parameter_history, {"Name": f"/{name}/plain"}),
+        (
+            kms.decrypt,
+            {
+                "CiphertextBlob": base64.b64decode(sealed["Value"]),
+                "EncryptionContext": {"PARAMETER_ARN": sealed["ARN"]},
+            },
+        ),
+        (iam.create_user, {"UserName": name}),
+    ]:
+        assert outcome(operation, **members).startswith("AccessDenied"), operation
+    assert auditor.call("PutAccessGrant", Team="compliance", Right="admin")["__type"] == DENIED
+    assert auditor.call("CreateAccessRequest", Pattern=name, Reason="audit")["__type"] == DENIED
+
+    answers = [
+        *(read(SecretId=name) for read in (sm.describe_secret, sm.get_resource_policy, sm.list_secret_version_ids)),
+        sm.list_secrets(),
+        ssm.describe_parameters(),
+        ssm.list_tags_for_resource(ResourceType="Parameter", ResourceId=f"/{name}/plain"),
+        auditor.login.client("cloudtrail").lookup_events(),
+        auditor.call("SearchSecrets", Text=name),
+        auditor.call("SearchParameters", Text=name),
+        auditor.call("WatchSecrets", Prefixes=[name]),
+    ]
+    inputs = {
+        "ExplainAccess": {"principal": "root", "action": "GetSecretValue", "resource": arn, "context": {}},
+        "ListSecretAccess": {"secret": name},
+        "PlanAccessGrants": {"query": '{"name": "audit"}'},
+    }
+    answers += [auditor.call(operation, **inputs.get(operation, {})) for operation in ALLOWED["conclave"].split()]
+    assert name in str(answers) and value not in str(answers)
+
+
+def test_the_grant_takes_no_pattern_approval_or_program(node, auditor):
+    for words, reason in [
+        (("--user", "app", "--audit"), "attach ConclaveAuditor"),
+        (("--team", "t", "--audit", "--read", "a/*"), "Give one of"),
+        (("--team", "t", "--audit", "--approvers", "security"), "cannot be requested"),
+    ]:
+        done = as_root(node)("access", "grant", *words)
+        assert done.returncode != 0 and reason in done.stderr, done.stderr
+    assert call(node, None, "PutAccessGrant", Team="t", Right="audit", Pattern="a/*")["__type"] == "ValidationException"
+    assert auditor.call("CreateAccessRequest", Right="audit", Reason="audit")["__type"] == "ValidationException"
+
+
+def test_a_file_gives_exports_and_prunes_the_grant(node, provider, tmp_path):
+    team = new_name("team")
+    assert "only for a team or a person" in apply(node, tmp_path, {"role": "app", "audit": True}).stderr
+    assert f"team {team}: audit\n" in apply(node, tmp_path, {"team": team, "audit": True}).stdout
+    person = Person(node, provider, team)
+    assert re.search(rf"team: {team}\W+audit: true", person.run("apply", "--export").stdout)
+    apply(node, tmp_path)
+    assert person.run("apply", "--export").returncode == 1
+
+
+@LONG
+def test_the_grant_requires_a_completed_upgrade(make_node, provider, tmp_path):
+    node = make_node(binary=previous_executable("--last")).start()
+    assert on_node(node)("cluster", "upgrade", "--hold").returncode == 0
+    node.kill()
+    node.binary = executable()
+    enable(node.start(same_port=True), provider)
+    assert "release 0.12.0 on all nodes" in refusal(as_root(node)("access", "grant", "--team", "t", "--audit"))
+    done = apply(node, tmp_path, {"team": "t", "audit": True})
+    assert done.returncode != 0 and "release 0.12.0 on all nodes" in done.stdout + done.stderr
+    assert on_node(node)("cluster", "upgrade", "--activate").returncode == 0
+    wait_for(lambda: "Grant" in call(node, None, "PutAccessGrant", Team="t", Right="audit"), 60, "the upgrade")
+
+
+@LONG
+def test_an_account_with_auditors_is_not_shared_with_the_previous_release(tmp_path, provider):
+    regions = Regions(tmp_path, away_binary=previous_executable("--last"))
+    try:
+        enable(regions.home, provider)
+        wait_for(
+            lambda: "Grant" in call(regions.home, None, "PutAccessGrant", Team="t", Right="audit"), 60, "the level"
+        )
+        assert "has grants to audit" in refusal(on_node(regions.home)("region", "accounts", "share", AWAY))
+    finally:
+        regions.end()
