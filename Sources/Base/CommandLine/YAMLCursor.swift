@@ -8,18 +8,22 @@ struct YAMLCursor {
     private var offset: Int
     /// Counted from 0 and in characters, as in libyaml's marks.
     private var position = (line: 0, column: 0)
+    private(set) var comments = YAMLCommentTracker()
 
     init(_ input: UnsafeRawBufferPointer) {
         self.input = input
         offset = input.starts(with: "\u{FEFF}".utf8) ? 3 : 0
     }
 
-    mutating func advance(toLine line: Int, column: Int) {
+    /// - Parameter textLine: The line from which the text that is passed belongs to a scalar, and so has no comments.
+    mutating func advance(toLine line: Int, column: Int, scalarFrom textLine: Int = .max) {
         while offset < input.count, position < (line, column) {
-            if let length = lineBreakLength {
-                offset += length
+            if let lineBreak {
+                comments.pass(lineBreak: lineBreak.unicodeScalars.last ?? "\n")
+                offset += lineBreak.utf8.count
                 position = (position.line + 1, 0)
             } else {
+                comments.pass(input[offset], isInScalar: position.line >= textLine)
                 repeat { offset += 1 } while offset < input.count && UTF8.isContinuation(input[offset])
                 position.column += 1
             }
@@ -81,11 +85,10 @@ struct YAMLCursor {
     }
 
     /// libyaml has the line breaks of YAML 1.1, section 5.4.
-    private var lineBreakLength: Int? {
+    private var lineBreak: String? {
         switch input[offset] {
         case 0x0A, 0x0D, 0xC2, 0xE2:
-            ["\n", "\r\n", "\r", "\u{85}", "\u{2028}", "\u{2029}"].first { isAt($0) }?
-                .utf8.count
+            ["\n", "\r\n", "\r", "\u{85}", "\u{2028}", "\u{2029}"].first { isAt($0) }
         default: nil
         }
     }

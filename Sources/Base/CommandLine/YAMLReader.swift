@@ -13,6 +13,8 @@ package struct YAMLReader {
     private static let tagDirectivesMax = 100
     /// Bounds all tags together, since each gets its own copy of a `%TAG` prefix.
     private static let tagBytesMax = 32 << 20
+    /// Bounds all keys together, since each is hashed, and an alias can repeat a long one.
+    private static let keyBytesMax = 8 << 20
     private static let noBreakSpaceAdvice = "a no-break space, which YAML reads as text; replace it with a space"
 
     private typealias Pair = (key: YAMLValue, value: YAMLValue)
@@ -41,6 +43,7 @@ package struct YAMLReader {
     private let holdsSecrets: Bool
     private var cursor: YAMLCursor
     private var tagBytes = 0
+    private var keyBytes = 0
     private var firstMisplacedSpaceLine: Int?
     private var anchors: [String: Subtree] = [:]
     private var expandedSize = Size()
@@ -53,24 +56,38 @@ package struct YAMLReader {
         cursor = YAMLCursor(input)
     }
 
-    /// - Parameter path: Names the file in errors and warnings.
+    /// - Parameters:
+    ///   - path: Names the file in errors and warnings.
+    ///   - refusesHiddenText: Whether a comment that ends within a line is an error instead of a warning. Set it for
+    ///     a file that people approve by reading it.
     /// - Returns: The only document of `text`, or nil if it has none.
     package static func read(
-        _ text: String, path: String, warn: (String) -> Void = { FileHandles.printToStandardError($0) }
+        _ text: String, path: String, refusesHiddenText: Bool = false,
+        warn: (String) -> Void = { FileHandles.printToStandardError($0) }
     ) throws(CommandFailure) -> YAMLValue? {
         guard !text.isEmpty else { return nil }
+        var hiddenText: YAMLCommentTracker.HiddenText?
+        let root: YAMLValue?
         do throws(ParseError) {
-            return try withReader(of: SecretBytes(utf8: text), holdsSecrets: false) { reader throws(ParseError) in
+            root = try withReader(of: SecretBytes(utf8: text), holdsSecrets: false) { reader throws(ParseError) in
                 let root = try reader.readSingleDocument()
                 if let line = reader.firstMisplacedSpaceLine {
                     warn("Warning: line \(line) of '\(path)' has \(noBreakSpaceAdvice).")
                 }
+                reader.cursor.advance(toLine: .max, column: 0)
+                hiddenText = reader.cursor.comments.firstHiddenText
                 return root
             }
         } catch {
             throw CommandFailure(
                 "'\(path)' is not valid YAML: line \(error.line): \(error.text)\(advice(for: error, in: text))")
         }
+        if let hiddenText {
+            let message = "line \(hiddenText.line) of '\(path)' \(hiddenText.description)"
+            guard !refusesHiddenText else { throw CommandFailure(message) }
+            warn("Warning: \(message).")
+        }
+        return root
     }
 
     /// Reads all documents of a file of secrets. The caller may expand every alias, and errors quote nothing.
@@ -161,7 +178,7 @@ package struct YAMLReader {
             return registerAnchor(sequence, as: event.data.sequence_start.anchor)
         case YAML_MAPPING_START_EVENT:
             try check(collectionTag: event.data.mapping_start.tag, line: line)
-            var mapping = try readCollection(depth: depth + 1, line: line) {
+            var mapping = try readCollection(depth: depth + 1, line: line, hasKeys: true) {
                 [holdsSecrets] children throws(ParseError) in
                 try Self.mapping(children, quotesKeys: !holdsSecrets)
             }
@@ -191,7 +208,10 @@ package struct YAMLReader {
             guard event.start_mark.column > 0 else { throw ParseError(line: line, text: Self.noBreakSpaceAdvice) }
             firstMisplacedSpaceLine = firstMisplacedSpaceLine ?? line
         }
-        cursor.advance(toLine: event.end_mark.line, column: event.end_mark.column)
+        // A comment can follow an anchor, a tag or the header of a block, all of which the event's marks include.
+        let hasProperties = scalar.anchor != nil || scalar.tag != nil
+        let textLine = hasProperties ? Int.max : event.start_mark.line + (style == .block ? 1 : 0)
+        cursor.advance(toLine: event.end_mark.line, column: event.end_mark.column, scalarFrom: textLine)
         let value = YAMLValue.Scalar(
             bytes: SecretBytes(copying: UnsafeRawBufferPointer(bytes)), style: style,
             tag: try readTag(scalar.tag, line: line), line: line, hasAnchor: scalar.anchor != nil,
@@ -210,7 +230,7 @@ package struct YAMLReader {
     }
 
     private mutating func readCollection(
-        depth: Int, line: Int, _ makeValue: ([Subtree]) throws(ParseError) -> YAMLValue
+        depth: Int, line: Int, hasKeys: Bool = false, _ makeValue: ([Subtree]) throws(ParseError) -> YAMLValue
     )
         throws(ParseError) -> Subtree
     {
@@ -218,10 +238,23 @@ package struct YAMLReader {
         let start = expandedSize
         try count(Size(values: 1), line: line)
         var children: [Subtree] = []
-        while let child = try readValue(depth: depth) { children.append(child) }
+        while let child = try readValue(depth: depth) {
+            if hasKeys, children.count.isMultiple(of: 2) { try count(key: child) }
+            children.append(child)
+        }
         return Subtree(
             value: try makeValue(children), line: line, height: 1 + (children.map(\.height).max() ?? 0),
             size: Size(values: expandedSize.values - start.values, bytes: expandedSize.bytes - start.bytes))
+    }
+
+    /// In a file of secrets, ``expandedSizeMax`` bounds the keys.
+    private mutating func count(key: Subtree) throws(ParseError) {
+        guard !holdsSecrets, case .scalar(let scalar) = key.value else { return }
+        keyBytes += scalar.bytes.count
+        guard keyBytes <= Self.keyBytesMax else {
+            throw ParseError(
+                line: key.line, text: "more than \(Self.keyBytesMax) bytes of keys; do not use a long alias as a key")
+        }
     }
 
     private mutating func count(_ size: Size, line: Int) throws(ParseError) {
