@@ -8,14 +8,14 @@ import textwrap
 from looks import check_accessibility
 from playwright.sync_api import expect
 
-from support.env_import import TABLE, import_env_files, random_file, write_env_files
+from support.env_import import PLACEHOLDERS, TABLE, import_env_files, random_file, write_env_files
 from support.marks import LONG
 from support.node import new_value
 from support.operator import conclave
 
 READ = """async texts => {
     const { readDotenv } = await import("/console/secrets/dotenv.js");
-    return texts.map(readDotenv).map(({ variables, problems }) => ({ variables: Object.fromEntries(variables), problems }));
+    return texts.map(readDotenv).map((read) => ({ ...read, variables: Object.fromEntries(read.variables) }));
 }"""
 
 
@@ -29,6 +29,12 @@ def test_lines_are_accepted_and_rejected_as_by_import(window):
         "B=c\\\\\nA=b",
         *(text for text in TABLE if not TABLE[text]),
     }
+
+
+def test_placeholders_are_refused_and_warned_of_as_by_import(window):
+    readings = window().load().page.evaluate(READ, [f"A='{value}'" for value in PLACEHOLDERS])
+    verdicts = ["refused" if read["problems"] else "warned" if read["warnings"] else "stored" for read in readings]
+    assert dict(zip(PLACEHOLDERS, verdicts)) == PLACEHOLDERS
 
 
 def test_multiline_value_is_rejected_without_appearing_in_the_message(window):

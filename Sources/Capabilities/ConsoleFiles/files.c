@@ -420,6 +420,9 @@ static const ConsoleFile files[] = {
     {"secrets/permissions.js", (Text){
         #embed "pages/secrets/permissions.js" suffix(, 0)
     }},
+    {"secrets/placeholders.js", (Text){
+        #embed "pages/secrets/placeholders.js" suffix(, 0)
+    }},
     {"secrets/quick-search.js", (Text){
         #embed "pages/secrets/quick-search.js" suffix(, 0)
     }},

@@ -34,6 +34,13 @@ TABLE: dict[str, str | None] = {
     'A=["b #c"]': None, 'A=b"c #d"': None, "A=b'c #d'": None, r'A=["b\"] #c"]': None, "A=# put yours here": None, "A=#": None, "A=#\tb": None,
 }  # fmt: skip
 
+# Maps a value to `refused`, `warned` or `stored`. FileReaderTests checks the import with the same file.
+PLACEHOLDERS: dict[str, str] = {
+    value: verdict
+    for line in Path(__file__).with_name("placeholders.txt").read_text().splitlines()[1:]
+    for verdict, _, value in [line.partition(" ")]
+}
+
 
 @dataclass
 class ImportResult:

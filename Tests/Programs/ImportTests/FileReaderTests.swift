@@ -1,9 +1,20 @@
 import AWSClient
 import ArgumentParser
+import CommandLine
 import Crypto
 import Testing
 
 @testable import Import
+
+/// Returns the values with this verdict from the table that the console's tests use too.
+private func placeholders(_ verdict: String) -> [String] {
+    let tests = #filePath.split(separator: "/").dropLast(3).map { "/\($0)" }.joined()
+    // A missing table must fail the run, instead of leaving the tests without arguments.
+    let table = try! TextFile.read(tests + "/Clients/support/placeholders.txt")
+    return table.split(separator: "\n").filter { $0.hasPrefix(verdict + " ") }.map {
+        String($0.dropFirst(verdict.count + 1))
+    }
+}
 
 @Suite("Options and guards of all file formats")
 struct FileReaderTests {
@@ -25,13 +36,7 @@ struct FileReaderTests {
         #expect(encrypted.values.isEmpty && encrypted.refusals["s"] != nil)
     }
 
-    @Test(
-        arguments: ImportFile.Format.allCases,
-        [
-            "{{ vault_db_password }}", "${{ secrets.DB }}", "{{secret:db#p}}",
-            "{{ssm:/a}}", "<path:secret/data/db#password>", "vault:secret/data/db#password", ">>vault:a/b#c",
-            "ref+gcpsecrets://a/b", "secretref+k8s://a", "keeper://a",
-        ])
+    @Test(arguments: ImportFile.Format.allCases, placeholders("refused"))
     func `a placeholder is refused, skipped or forced`(format: ImportFile.Format, value: String) {
         let text = file(format, value)
         for secret in [nil, "s"] {
@@ -43,19 +48,13 @@ struct FileReaderTests {
         #expect(Set(ReadFile(format, text, isForced: true).values.values) == [value, "b"])
     }
 
-    @Test(
-        arguments: ImportFile.Format.allCases,
-        [
-            "Hello {{ name }}", "{{message}}", "pw={{secret:db#p}}", "a:<path:b#c>@d", "a:ref+sops://b+@d", "((db.pw))",
-            "#{Db.Password}#", "__TOKEN__", "@db.password@", "<your password>", "<%= pw %>", "%env(PW)%",
-            "{{ .Values.dbPassword | quote }}", "{{ .password }}", "{{password_reset_link}}", "{{ secretary }}",
-        ])
+    @Test(arguments: ImportFile.Format.allCases, placeholders("warned"))
     func `a possible placeholder is stored with a warning`(format: ImportFile.Format, value: String) {
         let read = ReadFile(format, file(format, value))
         #expect(Set(read.values.values) == [value, "b"] && read.warnings.contains("A: seems to have a placeholder"))
     }
 
-    @Test(arguments: ["vault:8200/ui#a", "vault:pw@db/a#b", "ref+x", "a{{bc", "{{}}", "<a@b.org>", "<p>a</p>", "@"])
+    @Test(arguments: placeholders("stored"))
     func `a similar value is stored without a warning`(value: String) {
         let read = ReadFile(.yaml, file(.yaml, value))
         #expect(read.values["A"] == value && read.warnings == "")

@@ -2,6 +2,8 @@
 // interpret differently is rejected. Messages give only line numbers, since even what looks like a name may be part of
 // a secret value.
 
+import { placeholderIn } from "./placeholders.js";
+
 const LENGTH_MAX = 256 * 1024;
 const PROBLEMS_MAX = 5;
 const ASSIGNMENT = /(export[ \t]+|(?!export[ \t]))([\w.-]+)([ \t]*)=/y;
@@ -51,12 +53,15 @@ export function readDotenv(source) {
   if (source.trimStart().startsWith("#/-------------------.env.vault")) problems.push("The file is encrypted by dotenv-vault. Decrypt it first.");
   for (const { line, name, value, problem, isLiteral } of problems.length ? [] : statements(source.replace(/\r\n?/g, "\n"))) {
     const refuse = (reason) => problems.push(`Line ${line} ${reason}`);
+    const placeholder = !problem && placeholderIn(value);
     if (problem) refuse(problem);
     else if (ENCRYPTED.some((mark) => value.startsWith(mark))) refuse("has a value that is still encrypted. Decrypt the file first.");
+    else if (placeholder === "reference") refuse("has a reference or placeholder in place of its value. Write the value itself.");
     else if ((variables.get(name) ?? value) !== value) refuse(`gives the variable of line ${firstLines.get(name)} another value. Delete one.`);
     else {
       const refers = !isLiteral && [...value.matchAll(/\$([A-Za-z_]\w*)/g)].some(([, other]) => variables.has(other));
       if (refers) warnings.push(`Line ${line} refers to an earlier variable with $. The reference stays as text, and is not filled in.`);
+      if (placeholder) warnings.push(`Line ${line} seems to have a placeholder, which is stored as written.`);
       if (!variables.has(name)) firstLines.set(name, line);
       variables.set(name, value);
     }
