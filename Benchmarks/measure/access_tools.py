@@ -31,7 +31,7 @@ REQUESTS_PER_PERSON = 50
 
 
 def command_seconds(
-    node: Node, environment: dict[str, str], *words: str, text: str = "", rounds: int = ROUNDS
+    node: Node, environment: dict[str, str], *words: str, text: str = "", rounds: int = ROUNDS, status: int = 0
 ) -> float:
     """Returns the median processor time of the command and the node together."""
 
@@ -41,7 +41,9 @@ def command_seconds(
 
     def once() -> float:
         before = total()
-        subprocess.run([executable(), *words], input=text.encode(), env=environment, capture_output=True, check=True)
+        done = subprocess.run([executable(), *words], input=text.encode(), env=environment, capture_output=True)
+        # A plan that gives up on its comparisons would look fast.
+        assert done.returncode == status and b"too many patterns" not in done.stderr, done.stderr
         return total() - before
 
     return statistics.median(once() for _ in range(rounds))
@@ -118,6 +120,18 @@ def time_apply(count: int, node: Node, provider: ScriptedProvider) -> dict[str, 
     }
 
 
+def time_plan_with_approvals(count: int, node: Node, provider: ScriptedProvider) -> dict[str, float]:
+    """One team has all grants. It reads each folder, and writes it after approval."""
+    grants = [
+        {"team": "developers"} | rights
+        for number in range(count // 2)
+        for rights in ({"read": f"app-{number}/*"}, {"write": f"app-{number}/*", "approvers": "security"})
+    ]
+    text = json.dumps({"name": "benchmark", "grants": grants})
+    words = ("apply", "-", "--dry-run", "--strict")
+    return {"apply --dry-run --strict": command_seconds(node, node.client_environment(), *words, text=text, status=1)}
+
+
 def measure_access_tools(table: Table, place: Path) -> None:
     cases = {
         "100 and 1,000 logins": [partial(time_values, login, count, 32) for count in (100, 1_000)],
@@ -125,6 +139,9 @@ def measure_access_tools(table: Table, place: Path) -> None:
         "8 repetitive values of 6.5 and 65 kB": [partial(time_values, repetitive, 8, size) for size in (6_500, 65_000)],
         "250 and 2,500 requests": [partial(time_requests, count) for count in (250, 2_500)],
         "500 and 5,000 grants": [partial(time_apply, count) for count in (500, 5_000)],
+        "500 and 5,000 new grants of one team, half on approval": [
+            partial(time_plan_with_approvals, count) for count in (500, 5_000)
+        ],
     }
     with ScriptedProvider(place) as provider:
         for number, (what, measurements) in enumerate(cases.items()):

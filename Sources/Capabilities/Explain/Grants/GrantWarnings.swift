@@ -9,7 +9,7 @@ package struct GrantWarnings {
     package static let signInCountMax = 1_000
     /// The number of bypasses that are reported for one grant.
     private static let bypassCountMax = 5
-    /// The cost of ruling out a pair of grants by their first bytes.
+    /// The cost of looking at a pair of grants that may overlap.
     private static let stepsPerPair = 20
 
     private let identities: AccountIdentities
@@ -19,7 +19,7 @@ package struct GrantWarnings {
     private let now: Int64
     /// Bounds the work on patterns. Comparing two costs about the product of their lengths.
     private var stepsLeft = 50_000_000
-    private var grantsByGrantee: [AccessGrant.Grantee: [AccessGrant]] = [:]
+    private var grantsByGrantee: [AccessGrant.Grantee: GrantPrefixIndex] = [:]
     private var reachByGrantee: [AccessGrant.Grantee: [AccessGrant.Grantee]] = [:]
     private var allowsByRole: [String: [(policy: String, statement: AllowStatement)]] = [:]
     /// The roles to which `conclave sign-in grant` has admitted each grantee.
@@ -68,10 +68,10 @@ package struct GrantWarnings {
             warnings.append("Nobody can approve, since \(grant.grantee.label) cannot answer their own requests.")
         }
         var bypasses: [String] = []
-        for grantee in reach(of: grant.grantee) {
-            for other in grants(to: grantee) {
-                guard bypasses.count < Self.bypassCountMax, stepsLeft >= 0 else { break }
-                stepsLeft -= Self.stepsPerPair
+        for grantee in reach(of: grant.grantee) where stepsLeft >= 0 {
+            let candidates = grants(to: grantee).candidates(for: grant)
+            stepsLeft -= candidates.count * Self.stepsPerPair
+            for other in candidates where bypasses.count < Self.bypassCountMax {
                 if let bypass = bypass(of: grant, by: other) { bypasses.append(bypass) }
             }
         }
@@ -120,9 +120,10 @@ package struct GrantWarnings {
         return roles.union([AccessGrant.roleName]).sorted()
     }
 
-    private mutating func grants(to grantee: AccessGrant.Grantee) -> [AccessGrant] {
+    private mutating func grants(to grantee: AccessGrant.Grantee) -> GrantPrefixIndex {
         let grants =
-            grantsByGrantee[grantee] ?? identities.grants(to: grantee, at: issuer).filter { !$0.hasExpired(at: now) }
+            grantsByGrantee[grantee]
+            ?? GrantPrefixIndex(identities.grants(to: grantee, at: issuer).filter { !$0.hasExpired(at: now) })
         grantsByGrantee[grantee] = grants
         return grants
     }
@@ -134,7 +135,7 @@ package struct GrantWarnings {
 
     /// A lesser right, or a pattern inside the guarded one, is a deliberate exception and no bypass.
     private mutating func bypass(of guarded: AccessGrant, by other: AccessGrant) -> String? {
-        guard stepsLeft >= 0, other.right >= guarded.right, other.mayOverlap(guarded),
+        guard stepsLeft >= 0, other.right >= guarded.right,
             (other.grantee, other.right, other.pattern) != (guarded.grantee, guarded.right, guarded.pattern),
             let approvers = guarded.approval?.allApprovers,
             other.approval?.allApprovers.allSatisfy(approvers.contains) != true,
@@ -174,20 +175,6 @@ package struct GrantWarnings {
             ]
         }
         return []
-    }
-}
-
-extension AccessGrant {
-    /// A cheap test that rules out most pairs: the patterns must agree up to the first wildcard or variable.
-    fileprivate func mayOverlap(_ other: AccessGrant) -> Bool {
-        func isLiteral(_ byte: UInt8) -> Bool {
-            byte != UInt8(ascii: "*") && byte != UInt8(ascii: "?") && byte != UInt8(ascii: "$")
-        }
-        for (byte, otherByte) in zip(pattern.utf8, other.pattern.utf8) {
-            guard isLiteral(byte), isLiteral(otherByte) else { return true }
-            if byte != otherByte { return false }
-        }
-        return true
     }
 }
 
