@@ -1,7 +1,6 @@
 """Editing a grant loses none of its terms, and never gives more than the old or the new grant does."""
 
 import json
-from urllib.parse import parse_qs
 
 import pytest
 from looks import check_accessibility
@@ -75,33 +74,29 @@ def test_edit_keeps_every_term_and_refuses_to_undo_another_edit(console, node, n
     assert grants_of(node, name) == []
 
 
-@pytest.mark.parametrize(("pattern", "between"), [("prod/shop/*", ["prod/*", "prod/shop/*"]), ("dev/*", [])])
-def test_policies_overlap_only_if_one_covers_the_other(window, node, program, pattern, between):
-    console, states = open_grants(window()), []
-
-    def observe(route):
-        if parse_qs(route.request.post_data).get("Action") in (["PutUserPolicy"], ["DeleteUserPolicy"]):
-            states.append(patterns_of(node, program))
-        route.fallback()
-
-    console.page.route("**/*", observe)
-    change_pattern(console, program, "prod/*", pattern)
-    console.assert_text("The grant is saved.")
-    assert [*states, patterns_of(node, program)] == [["prod/*"], between, [pattern]]
-
-
-def test_failed_edit_restores_the_old_policy(window, node, program):
-    def refuse_new_policy(route):
-        if "secret:dev/" not in str(parse_qs(route.request.post_data).get("PolicyDocument")):
-            return route.fallback()
-        error = "<ErrorResponse><Error><Code>Throttling</Code><Message>Rate exceeded</Message></Error></ErrorResponse>"
-        return route.fulfill(status=400, body=error, content_type="text/xml")
-
+@pytest.mark.parametrize("pattern", ["prod/shop/*", "dev/*", "ssm:/dev/*"])
+def test_edit_of_a_policy_is_one_write(window, node, program, pattern):
     console = open_grants(window())
-    console.page.route("**/*", refuse_new_policy)
-    change_pattern(console, program, "prod/*", "dev/*")
-    console.assert_text("Rate exceeded")
-    assert patterns_of(node, program) == ["prod/*"]
+    change_pattern(console, program, "prod/*", pattern)
+    console.assert_text("The grant is saved.", f"Nothing that you can see matches {pattern}")
+    assert patterns_of(node, program) == [pattern]
+    console.go("overview")
+    console.assert_text(f"changed a grant of user {program} to read on {pattern}")
+
+
+def test_revocation_names_what_remains_and_outlasts_the_file(window, node, program, tmp_path):
+    file = tmp_path / "access.yaml"
+    file.write_text(json.dumps({"name": program, "grants": [{"user": program, "read": "prod/*"}]}))
+    assert conclave("apply", file, "--yes", **node.client_environment()).returncode == 0
+    own = document("secretsmanager:Get*", Resource="*")
+    node.client(service="iam").put_user_policy(UserName=program, PolicyName="own", PolicyDocument=own)
+    console = open_grants(window())
+    console.expand("These give access too")
+    console.assert_text(f"the policy own of the user {program}")
+    console.press(f"Revoke read prod/* from {program}", "Revoke")
+    console.assert_text("The grant is revoked.", f"may still be allowed by the policy own of the user {program}")
+    again = conclave("apply", file, "--yes", **node.client_environment())
+    assert again.returncode == 2 and "was revoked" in again.stdout and patterns_of(node, program) == []
 
 
 def test_failed_edit_keeps_a_hand_written_policy_with_the_new_name(window, node, program):

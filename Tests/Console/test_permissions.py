@@ -83,9 +83,9 @@ def test_grant_overwrites_nothing_and_falls_back_to_a_managed_policy(console, no
     grant(console.load("secrets", secret, "permissions").sign_in(), "User", name, "Read", secret)
     console.assert_text(f"Somebody has changed the policy {policy}")
     for pattern, advice in (
-        ("arn:aws:x", "not an ARN"),
+        ("arn:aws:x", "is an ARN"),
         ("a b", "up to 512"),
-        ("${aws:UserAgent}", "only the var"),
+        ("${aws:UserAgent}", "unsupported variable"),
     ):
         console.enter("Secrets", pattern)
         console.press("Grant")

@@ -58,6 +58,8 @@ struct ApplyClient {
         switch step {
         case .grant(let change):
             _ = try await send(change, to: ApplyAccessGrant.name) { .changeGrant(account: $0, change) }
+        case .revocation(let change):
+            _ = try await send(change, to: ApplyAccessGrant.name) { .changeRevocation(account: $0, change) }
         case .signIn(let change):
             guard let new = change.new?.item else { break }
             try node().enableSignIn(new.settings, clientSecret: secrets.clientSecret, new.connection)

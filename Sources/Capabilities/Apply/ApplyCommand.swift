@@ -17,7 +17,8 @@ struct ApplyCommand: AsyncParsableCommand {
                 - {team: payments, read: prod/payments/*}
                 - {team: payments, write: prod/*, approvers: security}
 
-            The exit status is 2 for an error, and 1 if --dry-run finds a difference.
+            The plan also names the other rights that give access. A grant that somebody has revoked is not given \
+            again, and fails the run. The exit status is 2 for an error, and 1 if --dry-run finds a difference.
 
             Example:
               conclave apply --export > access.yaml
@@ -28,7 +29,13 @@ struct ApplyCommand: AsyncParsableCommand {
     private struct Report: Encodable {
         let changes: [ChangeSummary]
         let drift: [String]
+        /// Includes the other rights.
         let notes: [String]
+        /// Nil if they were not checked.
+        let otherRights: [String]?
+        let serviceRoles: [String]
+        /// Whether the cluster matched the file before the run, and nothing else gave access.
+        let matches: Bool
         var warnings: [String]
         /// How many of the changes were made.
         var applied = 0
@@ -41,6 +48,8 @@ struct ApplyCommand: AsyncParsableCommand {
     var file: String?
     @Flag(help: "Also remove what a file of this name has applied, and no longer declares.")
     var prune = false
+    @Flag(help: "With --dry-run: also exit with 1 if anything besides the file, functions and runners gives access.")
+    var strict = false
     @Option(
         help: ArgumentHelp(
             "Directory with the files client-secret, for sign-in, and NAME.url, for each receiver.",
@@ -63,6 +72,9 @@ struct ApplyCommand: AsyncParsableCommand {
         guard export == (file == nil) else { throw ValidationError("Give either a file or --export.") }
         guard export || name == nil else { throw ValidationError("--name is for --export; a file declares its own.") }
         if let name, !ManagedBy.isValid([name]) { throw ValidationError("--name \(ApplyFile.nameRule).") }
+        guard !strict || confirmation.isDryRun && !export else {
+            throw ValidationError("--strict is for a file with --dry-run.")
+        }
         guard !export || !prune && options.format == .text else {
             throw ValidationError("--export prints YAML, and takes neither --prune nor --format json.")
         }
@@ -105,27 +117,34 @@ struct ApplyCommand: AsyncParsableCommand {
         for note in notes { FileHandles.printToStandardError("Not exported: \(note.asOneLine)") }
     }
 
-    /// - Returns: Whether the cluster differed from the file.
+    /// - Returns: Whether the cluster differed from the file. With `--strict`, other rights count as a difference.
     private func apply(_ path: String) async throws -> Bool {
         let file = try ApplyFile(TextFile.read(path), path: path)
         guard !onlyGrants || file.grants != nil else {
             throw CommandFailure("'\(path)' has no 'grants', so --only-grants leaves nothing to do")
         }
+        guard !strict || file.grants != nil else {
+            throw CommandFailure("'\(path)' has no 'grants' for --strict to check; for none, write 'grants: []'")
+        }
         let client = try ApplyClient(options.connect(), account: account)
         let secrets = try await FileSecrets(for: file, in: client.isOnNode && !onlyGrants ? secretsDir : nil)
         let plan = try await makePlan(file, at: path, secrets, client)
+        guard !strict || plan.otherRights != nil else {
+            throw CommandFailure("the node cannot list other rights for --strict; upgrade it to release 0.12.0")
+        }
         let remarks = plan.remarks
         var report = Report(
-            changes: plan.steps.map(\.summary), drift: remarks.drift, notes: remarks.notes, warnings: [])
+            changes: plan.summaries, drift: remarks.drift, notes: remarks.notes, otherRights: plan.otherRights,
+            serviceRoles: plan.serviceRoles, matches: plan.matches, warnings: [])
         defer { if options.format == .json { FileHandles.print(JSONText.line(report)) } }
         printText(plan.text)
         warn(remarks.warnings + (confirmation.isDryRun ? remarks.blockers : []), &report)
         await client.warnOfUnmatchedPatterns(in: plan)
-        guard !confirmation.isDryRun else { return plan.hasDifferences }
+        guard !confirmation.isDryRun else { return strict ? !plan.matches : plan.hasDifferences }
 
         if !plan.steps.isEmpty {
             try Self.throwIfAny(remarks.blockers)
-            _ = try confirmation.confirm(typing: "apply", options.format)
+            if plan.changeCount > 0 { _ = try confirmation.confirm(typing: "apply", options.format) }
             // The prompt may have waited for hours.
             if !confirmation.hasConsentFlag, try await makePlan(file, at: path, secrets, client).steps != plan.steps {
                 try Self.throwIfAny(["the cluster has changed since the plan was made; run the command again"])

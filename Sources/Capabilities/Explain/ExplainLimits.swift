@@ -6,7 +6,9 @@ enum ExplainLimits {
         LimitSection(
             "Accounts and identities",
             [
-                .seconds(PutAccessGrant.durationSecondsMax, "Duration of a grant with --for")
+                .seconds(PutAccessGrant.durationSecondsMax, "Duration of a grant with --for"),
+                .count(
+                    OtherRights.listedCountMax, "Other rights that `access list` or a plan names; the rest are counted"),
             ])
     ]
 }

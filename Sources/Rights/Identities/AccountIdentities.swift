@@ -23,6 +23,7 @@ package struct AccountIdentities: Sendable {
     var providerKeys = Table<ProviderKeysRecord>()
     var lastUses = Table<LastUseRecord>()
     var grants = Table<GrantRecord>()
+    var grantRevocations = Table<GrantRevocation>()
 
     /// The number of records that hold each reference.
     private var referenceCounts = ShardedDictionary<RecordReference, Int>()
@@ -104,6 +105,7 @@ package struct AccountIdentities: Sendable {
         accountSettings.byteCount + users.byteCount + groups.byteCount + roles.byteCount + policies.byteCount
             + instanceProfiles.byteCount
             + openIDProviders.byteCount + providerKeys.byteCount + lastUses.byteCount + grants.byteCount
+            + grantRevocations.byteCount
     }
 
     /// Rejects a change that grows the account beyond its size quota.

@@ -54,6 +54,10 @@ struct ModelCluster {
             var editor = editor
             try editor.apply(change)
             identities = editor.identities
+        case .revocation(let change):
+            var editor = editor
+            try editor.apply(change)
+            identities = editor.identities
         case .signIn(let change):
             let signIn = try #require(change.item)
             node.signIn = signIn

@@ -43,7 +43,7 @@ struct OwnershipTests {
 
     @Test mutating func `a grant that was revoked and given again by hand is drift`() throws {
         try cluster.apply("grants: [{team: ops, read: a/*}, {role: app, read: a/*}]")
-        cluster.identities.removeGrants(to: [.team("ops")])
+        cluster.identities.removeGrants { $0.grantee == .team("ops") }
         try grantByHand()
         try cluster.identities.deleteInlinePolicy(policy.policyName, on: .role("app"))
         try cluster.identities.putInlinePolicy(policy.policyName, policy.storedDocument, on: .role("app"))
@@ -77,7 +77,8 @@ struct OwnershipTests {
         }
         #expect(try cluster.plan(text).actions == [])
         #expect(try cluster.plan(text).remarks.drift.count == 1)
-        #expect(try !cluster.plan("grants: []").hasDifferences)
+        #expect(try cluster.plan("grants: []").remarks.drift.count == (isTimed ? 0 : 1))
+        #expect(try cluster.plan("grants: []").actions == [])
         #expect(throws: (any Error).self) { try cluster.perform(stale.steps[0]) }
     }
 

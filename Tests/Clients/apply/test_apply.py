@@ -18,6 +18,7 @@ import pytest
 import yaml
 
 from support.admin import admin_output
+from support.apply import apply, issuer_of, on_node, sign_in_at, write  # noqa: F401
 from support.audit import records
 from support.functions import policy
 from support.grants import DENIED, Person, access, call, new_folder, node_with_sign_in, put_grant
@@ -45,19 +46,6 @@ def node(tmp_path_factory, provider):
 
 
 @pytest.fixture
-def write(tmp_path):
-    """Writes sections to a file whose declared name no other test has."""
-    name = new_name("file")
-
-    def write_file(**sections):
-        path = tmp_path / "access.yaml"
-        path.write_text(json.dumps({"name": name} | {key.replace("_", "-"): one for key, one in sections.items()}))
-        return path
-
-    return write_file
-
-
-@pytest.fixture
 def secrets(tmp_path, provider):
     folder = tmp_path / "secrets"
     folder.mkdir()
@@ -66,27 +54,8 @@ def secrets(tmp_path, provider):
     return folder
 
 
-def apply(node, *arguments, status=0, **environment):
-    done = conclave("apply", *arguments, **node.client_environment() | environment)
-    assert done.returncode == status, done.stdout + done.stderr
-    assert "never-shown" not in done.stdout + done.stderr
-    return done.stdout + done.stderr
-
-
-def on_node(node, *arguments, status=0):
-    return apply(node, *arguments, "--data-dir", node.data, status=status, AWS_SECRET_ACCESS_KEY="")
-
-
 def plan(node, credentials, **query):
     return call(node, credentials, "PlanAccessGrants", query=json.dumps(query))
-
-
-def issuer_of(provider):
-    return {"issuer": provider.url, "ca": provider.ca_file.read_text()}
-
-
-def sign_in_at(provider, node):
-    return issuer_of(provider) | {"client-id": provider.client_id, "public-url": node.endpoint}
 
 
 def test_the_guide_works_as_printed(own_node, provider, secrets, tmp_path, monkeypatch):
@@ -162,10 +131,9 @@ def test_changes_by_hand_are_reported(own_node, provider, write):
         flags = [f"--{key}={value}" for key, value in grantee.items()]
         assert "'conclave apply' restores" in access(node, "revoke", *flags, "--read", "a/+").stderr
     assert "cannot restore" in access(node, "grant", "--team", "ops", "--read", "a/+", "--for", "1h").stderr
-    for count in 2, 0:
-        output = apply(node, file, "--yes", status=2)
-        assert f"Changes: {count}." in output
-        assert "1 of the file's grants could not be applied" in output
+    output = apply(node, file, "--yes", status=2)
+    assert "Changes: 0." in output
+    assert "3 of the file's grants could not be applied" in output
 
 
 @LONG

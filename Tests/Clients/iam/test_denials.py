@@ -350,7 +350,7 @@ OTHERS = {
         DescribeSecret GetRandomPassword GetResourcePolicy ListResourcePolicies ListSecretVersionIds ListSecrets ValidateResourcePolicy""",
     "conclave": """
         CheckStandby DescribeBackups DescribeRotationSchedule ListRunners ListSeals
-        ApplyAccessGrant DescribePerson ListExposedValues PlanAccessGrants
+        ApplyAccessGrant DescribePerson EditPolicyGrant ListExposedValues PlanAccessGrants
         DeleteAccessGrant ListAccessGrants PutAccessGrant ListRequestableAccess ListRequestableNames DescribeOwnAccess
         ApproveAccessRequest CreateAccessRequest DenyAccessRequest EndAccessRequest ListAccessRequests
         DescribeCluster DescribeRotation ExplainAccess GetAuditCost GetClusterStatus GetFunctionCode GetSecretUsage GetStatus ListRegions

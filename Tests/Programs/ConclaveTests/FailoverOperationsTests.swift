@@ -14,7 +14,7 @@ struct FailoverOperationsTests {
         let namesByService = [
             "conclave": """
             AbandonRotation ApplyAccessGrant ApproveAccessRequest CreateAccessRequest DeleteAccessGrant
-            DenyAccessRequest DescribeOwnAccess DescribeRotation DescribeRotationSchedule DescribeSignIn
+            DenyAccessRequest DescribeOwnAccess DescribeRotation DescribeRotationSchedule DescribeSignIn EditPolicyGrant
             EndAccessRequest EndConsoleSession EndSignInSessions ExplainAccess ListAccessGrants ListAccessRequests
             ListMissingRights ListRequestableAccess ListRequestableNames ListRotations ListSignInSessions
             PlanAccessGrants PutAccessGrant RenewConsoleSession RetryRotation SearchParameters SearchSecrets

@@ -12,12 +12,13 @@ struct ShippedServicesTests {
     }
 
     @Test
-    func `only operations on sessions and access requests, and those that filter their results authorize themselves`() {
+    func `only operations on sessions, requests and policy grants, and those that filter authorize themselves`() {
         let deciding = operations { $0.isSelfAuthorizing && !($0 is any ReadOperation.Type) }
         #expect(
             deciding == [
                 "conclave:ApproveAccessRequest", "conclave:CreateAccessRequest", "conclave:DenyAccessRequest",
-                "conclave:DescribeOwnAccess", "conclave:EndAccessRequest", "conclave:EndConsoleSession",
+                "conclave:DescribeOwnAccess", "conclave:EditPolicyGrant",
+                "conclave:EndAccessRequest", "conclave:EndConsoleSession",
                 "conclave:ListAccessRequests",
                 "conclave:ListMissingRights", "conclave:ListRequestableAccess", "conclave:ListRequestableNames",
                 "conclave:RenewConsoleSession", "conclave:SearchParameters",
@@ -53,8 +54,8 @@ struct ShippedServicesTests {
         let namesByService = [
             "conclave": """
             AbandonRotation ApplyAccessGrant ApproveAccessRequest CompleteInvocation CreateAccessRequest
-            DeleteAccessGrant DenyAccessRequest DescribeOwnAccess EndAccessRequest EndConsoleSession EndSignInSessions
-            ListAccessRequests ListRequestableAccess PutAccessGrant RetryRotation TestRotation
+            DeleteAccessGrant DenyAccessRequest DescribeOwnAccess EditPolicyGrant EndAccessRequest EndConsoleSession
+            EndSignInSessions ListAccessRequests ListRequestableAccess PutAccessGrant RetryRotation TestRotation
             """,
             "iam": """
             AddClientIDToOpenIDConnectProvider AddRoleToInstanceProfile AddUserToGroup AttachGroupPolicy

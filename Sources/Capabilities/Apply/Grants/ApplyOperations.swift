@@ -12,11 +12,13 @@ internal import SignIn
 internal import State
 
 extension Service {
-    /// The part of the service `conclave` behind `conclave apply`. It reaches only the grants of the caller's account.
+    /// The part of the service `conclave` that uses ``GrantEditor``. It reaches only the caller's account.
     static let apply = Service(
         name: "conclave", format: .json(targetPrefix: "Conclave."),
-        operations: [PlanAccessGrants.self, ApplyAccessGrant.self], writeMode: .serialized, answersWritesEarly: true,
-        recordedParameters: RecordedParameters(""), secretMembers: [], requiredComponents: []
+        operations: [PlanAccessGrants.self, ApplyAccessGrant.self, EditPolicyGrant.self], writeMode: .serialized,
+        answersWritesEarly: true,
+        recordedParameters: RecordedParameters("RoleName UserName GroupName Right Pattern RemovePolicyName"),
+        secretMembers: [], requiredComponents: []
     ).servingFailover()
 }
 
@@ -60,7 +62,7 @@ enum ApplyAccessGrant: Operation {
     static let cost = CostClass.light
     private static let inputByteCountMax = 32 << 10
 
-    /// The members of a ``Change``.
+    /// The members of a ``Change`` or a ``RevocationChange``.
     struct Input: InputStructure {
         let json: String
 
@@ -88,40 +90,62 @@ enum ApplyAccessGrant: Operation {
 
     static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<NoOutput> {
         let change = try change(in: input)
-        return try call.read { (try GrantQuery.upgradeBlocker(in: $0, for: [change]), try $0.signIn.settings()) }
-            .flatMap {
-                state throws(APIError) in
-                let (blocker, signIn) = state
-                if let blocker { throw APIError(.invalidRequest, blocker) }
-                return try call.changeIdentities { identities -> Result<NoOutput, APIError> in
-                    var editor = GrantEditor(identities: identities, signIn: signIn, now: call.epochSeconds)
-                    do {
-                        try editor.apply(change)
-                        try call.authorize(editor, since: identities)
-                    } catch {
-                        return .failure(error as? APIError ?? APIError(.invalidRequest, GrantEditor.message(of: error)))
-                    }
-                    identities = editor.identities
-                    return .success(NoOutput())
-                }.map { result throws(APIError) in try result.get() }
-            }
+        let settings = try call.read {
+            (try GrantQuery.upgradeBlocker(in: $0, for: change.grantChanges), try $0.signIn.settings())
+        }
+        return try settings.flatMap { state throws(APIError) in
+            let (blocker, signIn) = state
+            if let blocker { throw APIError(.invalidRequest, blocker) }
+            return try call.changeIdentities(isByHand: false) { identities -> Result<NoOutput, APIError> in
+                var editor = GrantEditor(identities: identities, signIn: signIn, now: call.epochSeconds)
+                do {
+                    try change.apply(to: &editor)
+                    try call.authorize(editor, since: identities)
+                } catch {
+                    return .failure(GrantEditor.apiError(for: error))
+                }
+                identities = editor.identities
+                return .success(NoOutput())
+            }.map { result throws(APIError) in try result.get() }
+        }
     }
 
-    private static func change(in input: Input) throws(APIError) -> Change<DeclaredGrant> {
-        guard input.json.utf8.count <= inputByteCountMax,
-            let change = StrictJSON.decode(Change<DeclaredGrant>.self, from: input.json)
-        else { throw .malformedApplyInput }
-        return change
+    private static func change(in input: Input) throws(APIError) -> any GrantWrite {
+        guard input.json.utf8.count <= inputByteCountMax else { throw .malformedApplyInput }
+        if let change = StrictJSON.decode(Change<DeclaredGrant>.self, from: input.json) { return change }
+        if let change = StrictJSON.decode(RevocationChange.self, from: input.json) { return change }
+        throw .malformedApplyInput
     }
 }
 
-extension Change<DeclaredGrant> {
+/// One write of a ``GrantPlan``.
+protocol GrantWrite: Encodable, Sendable {
+    var summary: ChangeSummary { get }
+    /// The write itself, if it changes a grant.
+    var grantChanges: [Change<DeclaredGrant>] { get }
+
+    func apply(to editor: inout GrantEditor) throws
+}
+
+extension GrantWrite {
     var auditFields: AuditFields {
         var fields = AuditFields()
         fields.add(.detail, "\(summary.action.rawValue)=\(summary.item)")
         fields.add(.parameters, String(decoding: JSONText.bytes(self), as: UTF8.self))
         return fields
     }
+}
+
+extension Change: GrantWrite where Item == DeclaredGrant {
+    var grantChanges: [Change<DeclaredGrant>] { [self] }
+
+    func apply(to editor: inout GrantEditor) throws { try editor.apply(self) }
+}
+
+extension RevocationChange: GrantWrite {
+    var grantChanges: [Change<DeclaredGrant>] { [] }
+
+    func apply(to editor: inout GrantEditor) throws { try editor.apply(self) }
 }
 
 /// Decodes the inputs in snake case that the admin socket takes too.

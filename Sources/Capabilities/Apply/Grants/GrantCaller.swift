@@ -9,6 +9,15 @@ struct GrantPermission: Hashable {
     let arn: String
     /// The value of `iam:PolicyARN`.
     var policyARN: String?
+
+    /// Returns an action such as `iam:PutRolePolicy`.
+    static func action(_ verb: String, on holder: PolicyHolder) -> String {
+        switch holder {
+        case .role: "iam:\(verb)RolePolicy"
+        case .user: "iam:\(verb)UserPolicy"
+        case .group: "iam:\(verb)GroupPolicy"
+        }
+    }
 }
 
 /// Keeps a caller of the API from taking away their own right to apply.
@@ -47,21 +56,25 @@ struct LockoutGuard {
 }
 
 extension Call {
-    /// Throws unless the caller may make the editor's changes to `old`, and can still apply a file afterwards.
-    ///
     /// - Parameter previewDeadline: When to skip the remaining permissions. Only for a plan, which may need thousands
     ///   of costly decisions, and whose writes are each authorized in full.
-    func authorize(_ editor: GrantEditor, since old: AccountIdentities, previewDeadline: ContinuousClock.Instant? = nil)
-        throws(APIError)
+    func require(_ permissions: Set<GrantPermission>, previewDeadline: ContinuousClock.Instant? = nil) throws(APIError)
     {
-        guard !editor.permissions.isEmpty else { return }
         let policyARNKey = ConditionKey("iam:PolicyARN")
-        for permission in editor.permissions.sorted(by: { ($0.action, $0.arn) < ($1.action, $1.arn) }) {
+        for permission in permissions.sorted(by: { ($0.action, $0.arn) < ($1.action, $1.arn) }) {
             if let previewDeadline, ContinuousClock.now > previewDeadline { break }
             try services.authorizer.check(.identity(arn: permission.arn, displayName: permission.arn), self) { key in
                 key == policyARNKey ? permission.policyARN.map { .text($0) } : nil
             }.require(Action(permission.action))
         }
+    }
+
+    /// Throws unless the caller may make the editor's changes to `old`, and can still apply a file afterwards.
+    func authorize(_ editor: GrantEditor, since old: AccountIdentities, previewDeadline: ContinuousClock.Instant? = nil)
+        throws(APIError)
+    {
+        guard !editor.permissions.isEmpty else { return }
+        try require(editor.permissions, previewDeadline: previewDeadline)
         let lockout = LockoutGuard(
             person: try services.authorizer.permissions(of: self).person?.identity,
             hasSecondFactor: principal.session?.signIn?.hasSecondFactor == true, ownerID: principal.ownerID)

@@ -12,9 +12,7 @@ extension GrantEditor {
         guard grant.right.takesPattern, grant.approval == nil, grant.requireMfa == nil else {
             throw CommandFailure("audit, admin, require-mfa and approvers are only for a team or a person")
         }
-        guard !pattern.usesUsernameVariable || grant.kind == .user || grant.kind == .group else {
-            throw CommandFailure("sessions of a role have no ${aws:username}; use ${aws:SourceIdentity}")
-        }
+        if grant.kind != .user, grant.kind != .group { try Self.checkForRole(pattern) }
         if let trust = try grant.repositoryTrust() {
             return DeclaredGrant(trust, right: grant.right, pattern: pattern.text)
         }
@@ -60,7 +58,9 @@ extension GrantEditor {
             let stored = storedTrust(ofRole: role)
             current.repositoryId = stored?.repositoryID
             guard try stored == current.repositoryTrust() else {
-                return .reserved(reason: "needs the role \(role), which was edited by hand; delete it, and apply again")
+                return .reserved(
+                    reason: "needs the role \(role), which was edited by hand; restore its trust policy, or delete it "
+                        + "and use 'conclave access grant'")
             }
         }
         let policy = try policy(of: grant)
@@ -68,7 +68,9 @@ extension GrantEditor {
         let documents = all.filter { $0.source.policyName == name }.map(\.document)
         guard !documents.isEmpty else { return .editable(nil) }
         guard documents.allSatisfy({ policy.matches(document: $0) }) else {
-            return .reserved(reason: "has the policy \(name), which was edited by hand; revoke it, and apply again")
+            return .reserved(
+                reason: "has the policy \(name), which was edited by hand; to restore it, use 'conclave access revoke' "
+                    + "and then 'grant'")
         }
         return .editable(Managed(item: current, managedBy: identities.managedBy(ofPolicy: name, on: holder)))
     }
@@ -78,18 +80,18 @@ extension GrantEditor {
         let policy = try policy(of: grant)
         let trust = try grant.repositoryTrust()
         guard let new = change.new else {
-            try remove(policy, from: holder)
+            try removePolicy(named: policy.policyName, from: holder, deletesUnused: true)
             if let trust { try deleteRoleIfUnused(of: trust) }
             return
         }
         if let trust, !change.changesOnlyOwners { try ensureRole(of: trust) }
-        try require("Put", on: holder)
+        require("Put", on: holder)
         if change.old == nil { try add(policy, to: holder) }
         try identities.setManagedBy(new.managedBy, ofPolicy: policy.policyName, on: holder)
     }
 
-    /// Uses a managed policy if the inline ones are full, as `conclave access grant` does.
-    private mutating func add(_ policy: SecretGrant, to holder: PolicyHolder) throws {
+    /// Uses a managed policy if the inline ones are full: a user's have room for only two or three grants.
+    mutating func add(_ policy: SecretGrant, to holder: PolicyHolder) throws {
         let name = policy.policyName
         do { return try identities.putInlinePolicy(name, policy.storedDocument, on: holder) } catch {
             guard error.code == .limitExceeded else { throw error }
@@ -100,7 +102,7 @@ extension GrantEditor {
             let id = UniqueID.make(.policy, random: SecureRandom.bytes(UniqueID.randomByteCount))
             _ = try identities.createPolicy(name, document: policy.storedDocument, id: id, at: now)
         }
-        try require("Attach", on: holder, policyARN: policyARN)
+        require("Attach", on: holder, policyARN: policyARN)
         do { try identities.attachPolicy(policyARN, to: holder) } catch {
             guard error.code == .limitExceeded else { throw error }
             throw IdentityFailure(.limitExceeded, "there is no room for another policy; use fewer, wider patterns")
@@ -111,42 +113,51 @@ extension GrantEditor {
         }
     }
 
-    private mutating func remove(_ policy: SecretGrant, from holder: PolicyHolder) throws {
-        let name = policy.policyName
-        for (source, _) in try identities.policyDocuments(of: holder) where source.policyName == name {
+    /// An inline and a managed policy may have the same name.
+    func policies(named name: String, of holder: PolicyHolder) throws -> [(source: PolicySource, document: String)] {
+        try identities.policyDocuments(of: holder).filter { $0.source.policyName == name }
+    }
+
+    mutating func removePolicy(named name: String, from holder: PolicyHolder, deletesUnused: Bool) throws {
+        for (source, _) in try policies(named: name, of: holder) {
             guard let policyARN = source.arn else {
-                try require("Delete", on: holder)
+                require("Delete", on: holder)
                 try identities.deleteInlinePolicy(name, on: holder)
                 continue
             }
-            try require("Detach", on: holder, policyARN: policyARN)
+            require("Detach", on: holder, policyARN: policyARN)
             try identities.detachPolicy(policyARN, from: holder)
             // IAM refuses this while another identity uses the policy.
-            if (try? identities.deletePolicy(policyARN)) != nil {
+            if deletesUnused, (try? identities.deletePolicy(policyARN)) != nil {
                 permissions.insert(GrantPermission(action: "iam:DeletePolicy", arn: policyARN))
             }
         }
     }
 
     /// Notes a permission such as `iam:PutRolePolicy`.
-    private mutating func require(_ verb: String, on holder: PolicyHolder, policyARN: String? = nil) throws {
-        let kind =
-            switch holder {
-            case .role: "Role"
-            case .user: "User"
-            case .group: "Group"
-            }
-        let arn = try identities.identity(of: holder).arn
-        permissions.insert(GrantPermission(action: "iam:\(verb)\(kind)Policy", arn: arn, policyARN: policyARN))
+    mutating func require(_ verb: String, on holder: PolicyHolder, policyARN: String? = nil) {
+        let holderARN = (try? identities.identity(of: holder).arn) ?? arn("\(holder.kindName)/\(holder.name)")
+        permissions.insert(
+            GrantPermission(action: GrantPermission.action(verb, on: holder), arn: holderARN, policyARN: policyARN))
     }
 
-    private func holder(of grant: DeclaredGrant) throws -> PolicyHolder {
+    func holder(of grant: DeclaredGrant) throws -> PolicyHolder {
         try PolicyHolder(kind: grant.kind.rawValue, name: grant.name) ?? .role(grant.repositoryTrust()?.roleName ?? "")
     }
 
-    private func policy(of grant: DeclaredGrant) throws -> SecretGrant {
-        SecretGrant(
-            access: grant.right, pattern: try SecretPattern(grant.pattern), partition: identities.partition,
-            account: identities.account)
+    func policy(of grant: DeclaredGrant) throws -> SecretGrant {
+        try policy(grant.right, grant.pattern, for: holder(of: grant))
+    }
+
+    func policy(_ right: SecretGrant.Access, _ patternText: String, for holder: PolicyHolder) throws -> SecretGrant {
+        let pattern = try SecretPattern(patternText)
+        if case .role = holder { try Self.checkForRole(pattern) }
+        return SecretGrant(
+            access: right, pattern: pattern, partition: identities.partition, account: identities.account)
+    }
+
+    private static func checkForRole(_ pattern: SecretPattern) throws {
+        guard pattern.usesUsernameVariable else { return }
+        throw CommandFailure("sessions of a role have no ${aws:username}; use ${aws:SourceIdentity}")
     }
 }

@@ -12,7 +12,7 @@ internal import SignIn
 struct GrantEditor {
     enum Lookup {
         case editable(Managed<DeclaredGrant>?)
-        /// Something that no file may touch has the grant's place. The reason continues the grant's label.
+        /// The grant was revoked, or something that no file may touch has its place. The reason continues its label.
         case reserved(reason: String)
     }
 
@@ -44,7 +44,12 @@ struct GrantEditor {
 
     /// Finds the grant that has the same key as a normalized one.
     func lookUp(_ grant: DeclaredGrant) throws -> Lookup {
-        guard grant.kind.isForPeople else { return try lookUpPolicyGrant(grant) }
+        let found = try grant.kind.isForPeople ? lookUpAccessGrant(grant) : lookUpPolicyGrant(grant)
+        if case .editable(_?) = found { return found }
+        return try revocation(of: grant).map { Lookup.reserved(reason: $0.reason) } ?? found
+    }
+
+    private func lookUpAccessGrant(_ grant: DeclaredGrant) throws -> Lookup {
         guard let stored = try storedAccessGrant(grant), !stored.hasExpired(at: now) else { return .editable(nil) }
         guard stored.expiresAt == nil else {
             return .reserved(reason: "exists as a timed grant; revoke that or wait for its end, and apply again")
@@ -71,27 +76,34 @@ struct GrantEditor {
     // MARK: Teams and people
 
     func storedAccessGrant(_ grant: DeclaredGrant) throws -> AccessGrant? {
-        identities.grant(
-            matching: AccessGrant(
-                id: "", issuer: grant.issuer ?? "",
-                grantee: .init(kind: grant.kind == .team ? .team : .person, name: grant.name), right: grant.right,
-                pattern: try SecretPattern(grant.pattern)))
+        identities.grant(matching: try lookupKey(of: grant))
+    }
+
+    /// Returns the grant without its terms.
+    func lookupKey(of grant: DeclaredGrant) throws -> AccessGrant {
+        AccessGrant(
+            id: "", issuer: grant.issuer ?? "",
+            grantee: .init(kind: grant.kind == .team ? .team : .person, name: grant.name), right: grant.right,
+            pattern: try SecretPattern(grant.pattern))
+    }
+
+    /// Notes the permissions of PutAccessGrant or DeleteAccessGrant.
+    mutating func requireForPeople(_ operation: String, _ actions: [String]) {
+        let resources = ["*", arn("role/\(AccessGrant.roleName)")]
+        permissions.insert(GrantPermission(action: operation, arn: "*"))
+        for action in actions { permissions.formUnion(resources.map { .init(action: action, arn: $0) }) }
     }
 
     private mutating func changeAccessGrant(_ grant: DeclaredGrant, _ change: Change<DeclaredGrant>) throws {
         let roleARN = arn("role/\(AccessGrant.roleName)")
-        func require(_ operation: String, _ actions: [String]) {
-            permissions.insert(GrantPermission(action: operation, arn: "*"))
-            for action in actions { permissions.formUnion(["*", roleARN].map { .init(action: action, arn: $0) }) }
-        }
         if let stored = try storedAccessGrant(grant), let old = change.old?.item,
             change.new == nil || grant.dropsSafeguard(of: old)
         {
-            require("conclave:DeleteAccessGrant", AccessGrant.iamActionsToDelete)
+            requireForPeople("conclave:DeleteAccessGrant", AccessGrant.iamActionsToDelete)
             identities.removeGrant(matching: stored)
         }
         guard let new = change.new else { return }
-        require("conclave:PutAccessGrant", AccessGrant.iamActionsToPut)
+        requireForPeople("conclave:PutAccessGrant", AccessGrant.iamActionsToPut)
         if identities.grantRole == nil { permissions.insert(GrantPermission(action: "iam:CreateRole", arn: roleARN)) }
         if !change.changesOnlyOwners { _ = try identities.putGrant(makeAccessGrant(grant), roleID: newRoleID, at: now) }
         if let stored = try storedAccessGrant(grant) { identities.setManagedBy(new.managedBy, ofGrantMatching: stored) }
@@ -112,6 +124,10 @@ struct GrantEditor {
             json.member("ShowNames", approval.showNames == true)
         }
         return try AccessGrant(input: try JSONReader.read(input.utf8.span.bytes), signIn: signIn, at: now)
+    }
+
+    static func apiError(for error: any Error) -> APIError {
+        error as? APIError ?? APIError(.invalidRequest, message(of: error))
     }
 
     /// Returns the sentence of an error that the editor has thrown.

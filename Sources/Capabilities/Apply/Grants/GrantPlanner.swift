@@ -11,7 +11,14 @@ struct GrantPlan: Codable, Equatable, Sendable {
     /// The removals that must precede a change of sign-in or of a provider.
     var withdrawals: [Change<DeclaredGrant>] = []
     var changes: [Change<DeclaredGrant>] = []
+    /// Its notes are the rights that the file does not control.
     var remarks = Remarks()
+    // A node of release 0.11.0 sends none of the next three, and notes only some of the other rights.
+    var revocationChanges: [RevocationChange]?
+    /// The ``OtherRights/serviceRoles``.
+    var serviceRoles: [String]?
+    /// What precedes the name in the ARN of a repository's role.
+    var roleArnPrefix: String?
     /// Only in an export.
     var grants: [DeclaredGrant]?
     /// Only in an export: the names of the files that manage any of the grants.
@@ -29,6 +36,8 @@ struct GrantPlanner {
     private var declared: [DeclaredGrant] = []
     private var indexByKey: [[UInt8]: Int] = [:]
     private var hasExceededQuota = false
+    /// The grants of the file that are not in force as declared.
+    private var unapplied: [DeclaredGrant] = []
 
     /// - Parameter changesIdentities: Whether the same file changes who counts as a grantee.
     init(_ grants: [DeclaredGrant], _ reconciler: Reconciler, editor: GrantEditor, changesIdentities: Bool) {
@@ -38,12 +47,48 @@ struct GrantPlanner {
         plan.remarks.notes = existing.notes
         let changes = reconciler.changes(from: existing.grants, to: declared, &plan.remarks)
         guard plan.remarks.problems.isEmpty else { return }
+        planRevocations(of: reconciler.fileName)
+        reportEditedGrants(of: reconciler.fileName)
         for change in changes { checkTerms(of: change, prunes: reconciler.prunes) }
         order(changes, changesIdentities: changesIdentities)
         for grant in declared {
             guard let trust = try? grant.repositoryTrust(), !self.editor.hasProvider(of: trust) else { continue }
             plan.remarks.addUnapplied(
                 grant, reason: "has lost its IAM provider or audience; restore that with 'conclave access grant'")
+        }
+    }
+
+    /// Makes each revocation name the file exactly if the file declares its grant. A renamed file thus takes it over.
+    private mutating func planRevocations(of fileName: String) {
+        let revocations = editor.identities.allRevocations
+        guard !revocations.isEmpty else { return }
+        let declaredIDs = Set((declared + unapplied).compactMap { try? editor.revocation(of: $0)?.id })
+        var changes: [RevocationChange] = []
+        for revocation in revocations {
+            let old = revocation.managedBy
+            let new = (old.filter { $0 != fileName } + (declaredIDs.contains(revocation.id) ? [fileName] : [])).sorted()
+            let change = RevocationChange(
+                revocationId: revocation.id, label: revocation.label, oldFiles: old, newFiles: new)
+            // The editor refuses only a name beyond the limit, and the other names keep the revocation.
+            if new != old, (try? editor.apply(change)) != nil { changes.append(change) }
+        }
+        plan.revocationChanges = changes
+    }
+
+    /// An edited grant stays drift after it has left the file, since no plan removes what somebody wrote by hand.
+    private mutating func reportEditedGrants(of fileName: String) {
+        func key(_ holder: PolicyHolder?, _ policyName: String?) -> [String?] {
+            [holder?.kindName, holder?.name.lowercased(), policyName]
+        }
+        let reported = Set(
+            unapplied.filter { !$0.kind.isForPeople }.map {
+                key(try? editor.holder(of: $0), try? editor.policy(of: $0).policyName)
+            })
+        for (source, files) in editor.identities.editedGrants
+        where files.contains(fileName) && !reported.contains(key(source.holder, source.policyName)) {
+            plan.remarks.drift.append(
+                "\(source.policyLabel) is no longer in the file, but was edited by hand; "
+                    + "remove it with 'conclave access revoke'")
         }
     }
 
@@ -86,7 +131,9 @@ struct GrantPlanner {
                 }
                 switch try editor.lookUp(grant) {
                 case .editable: declared.append(grant)
-                case .reserved(let reason): plan.remarks.addUnapplied(grant, reason: reason)
+                case .reserved(let reason):
+                    unapplied.append(grant)
+                    plan.remarks.addUnapplied(grant, reason: reason)
                 }
             } catch { addProblem(error, of: written, at: index) }
         }

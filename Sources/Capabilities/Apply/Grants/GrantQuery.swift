@@ -34,12 +34,21 @@ struct GrantQuery: Codable, Sendable {
         let editor = GrantEditor(
             identities: identities, signIn: try node.signIn ?? store.signIn.settings(),
             now: services.now().millisecondsSince1970 / 1_000)
-        guard let grants else { return GrantPlan(exporting: editor) }
+        guard let grants else {
+            var export = GrantPlan(exporting: editor)
+            try addOtherRights(of: identities, to: &export, store, call)
+            return export
+        }
         let planner = GrantPlanner(
             grants, Reconciler(fileName: name, prunes: prune == true), editor: editor,
             changesIdentities: node.changesIdentities)
         var plan = planner.plan
-        guard plan.remarks.problems.isEmpty, !(plan.withdrawals + plan.changes).isEmpty else { return plan }
+        guard plan.remarks.problems.isEmpty else { return plan }
+        try addOtherRights(of: planner.editor.identities, to: &plan, store, call)
+        plan.roleArnPrefix = editor.arn("role/")
+        guard !(plan.withdrawals + plan.changes).isEmpty || plan.revocationChanges?.isEmpty == false else {
+            return plan
+        }
 
         if let blocker = try Self.upgradeBlocker(in: store, for: plan.changes) { plan.remarks.blockers.append(blocker) }
         // The state machine refuses changes to a copied account.
@@ -50,12 +59,31 @@ struct GrantQuery: Codable, Sendable {
             plan.remarks.blockers.append(GrantEditor.message(of: error))
         }
         let warnings =
-            try peopleWarnings(planner, in: account, services)
+            try peopleWarnings(planner, in: account, services) + removalWarnings(planner)
             + repositoryWarnings(
                 planner, allowed: node.providerNames + ProviderSettings.all(in: store).map(\.settings.name))
         var seen: Set<String> = []
         plan.remarks.warnings += warnings.filter { seen.insert($0).inserted }
         return plan
+    }
+
+    private func addOtherRights(
+        of identities: AccountIdentities, to plan: inout GrantPlan, _ store: StateStore, _ call: Call?
+    ) throws {
+        let others = try OtherRights(identities, in: store, for: call)
+        plan.remarks.notes = OtherRights.shortened(others.policies.map(\.text) + others.resources + plan.remarks.notes)
+        plan.serviceRoles = OtherRights.shortened(others.serviceRoles)
+    }
+
+    /// Names the policies that keep a removed grant's access alive, as `conclave access revoke` does. The grants that
+    /// remain are in the file or in the plan already.
+    private func removalWarnings(_ planner: GrantPlanner) throws -> [String] {
+        let editor = planner.editor
+        let removed = (planner.plan.withdrawals + planner.plan.changes).filter { $0.new == nil }.compactMap(\.item)
+        return try removed.filter { !$0.kind.isForPeople }.flatMap { grant in
+            try editor.identities.policiesAllowingReads(of: editor.policy(of: grant), by: editor.holder(of: grant))
+                .filter { !$0.isGrant }.map { "\(grant.label) may still be allowed by \($0.source.policyLabel)" }
+        }
     }
 
     /// Checks the file's grants once, and every other grant whose approval they might bypass.

@@ -23,6 +23,7 @@ enum ApplyRequest: AdminRequest {
     /// The response is a ``PatternVerdict``.
     case checkPattern(account: String, pattern: String)
     case changeGrant(account: String, Change<DeclaredGrant>)
+    case changeRevocation(account: String, RevocationChange)
     /// - Parameter name: A provider's issuer, or a receiver's name.
     case setManagedBy([String], ItemKind, name: String)
 
@@ -36,14 +37,19 @@ enum ApplyRequest: AdminRequest {
         case .planGrants(let account, _, _):
             fields = AuditFields(.read, operation: PlanAccessGrants.name)
             fields.add(.account, account)
-        case .changeGrant(let account, let change):
-            fields = AuditFields(.write, operation: ApplyAccessGrant.name)
-            fields.add(.account, account)
-            fields.add(change.auditFields)
+        case .changeGrant(let account, let change): fields = Self.auditFields(of: change, in: account)
+        case .changeRevocation(let account, let change): fields = Self.auditFields(of: change, in: account)
         case .setManagedBy(let files, let kind, let name):
             fields = AuditFields(
                 .write, ApplyAuditAction.setManagedBy, [kind.rawValue: name, "files": files.joined(separator: " ")])
         }
+        return fields
+    }
+
+    private static func auditFields(of change: some GrantWrite, in account: String) -> AuditFields {
+        var fields = AuditFields(.write, operation: ApplyAccessGrant.name)
+        fields.add(.account, account)
+        fields.add(change.auditFields)
         return fields
     }
 
@@ -62,6 +68,8 @@ enum ApplyRequest: AdminRequest {
             return AdminHandler.Response(json: PatternVerdict(warning: warning))
         case .changeGrant(let account, let change):
             try await Self.apply(change, in: try Self.accountID(account), services)
+        case .changeRevocation(let account, let change):
+            try await Self.apply(change, in: try Self.accountID(account), services)
         case .setManagedBy(let files, let kind, let name):
             let command: Command? =
                 kind == .provider ? .setManagedBy(files, ofProvider: name) : .setManagedBy(files, ofReceiver: name)
@@ -73,9 +81,8 @@ enum ApplyRequest: AdminRequest {
         return AdminHandler.Response()
     }
 
-    private static func apply(_ change: Change<DeclaredGrant>, in account: AccountID, _ services: Services) async throws
-    {
-        if let blocker = try GrantQuery.upgradeBlocker(in: services.state.store, for: [change]) {
+    private static func apply(_ change: some GrantWrite, in account: AccountID, _ services: Services) async throws {
+        if let blocker = try GrantQuery.upgradeBlocker(in: services.state.store, for: change.grantChanges) {
             throw CommandFailure(blocker)
         }
         let signIn = try services.state.store.signIn.settings()
@@ -83,7 +90,7 @@ enum ApplyRequest: AdminRequest {
             try await AccountManager(services).changeIdentities(account) { identities throws(IdentityFailure) in
                 var editor = GrantEditor(
                     identities: identities, signIn: signIn, now: services.now().millisecondsSince1970 / 1_000)
-                do { try editor.apply(change) } catch {
+                do { try change.apply(to: &editor) } catch {
                     throw IdentityFailure(.invalidInput, GrantEditor.message(of: error))
                 }
                 try editor.identities.checkGrowth(since: identities)

@@ -96,7 +96,8 @@ struct NodePlan {
         if let old, old.settings.issuerName != issuer {
             remarks.warnings.append("grants for \(old.settings.issuerName), in any account, admit nobody afterwards")
         }
-        remarks.warnings += new.settings.warnings
+        remarks.warnings +=
+            new.settings.warnings + (old.map { new.settings.wideningWarnings(since: $0.settings) } ?? [])
         identitySteps.append(
             .signIn(Change(old: new == old ? nil : old.map { Managed(item: $0) }, new: Managed(item: new))))
     }

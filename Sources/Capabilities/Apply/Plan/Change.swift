@@ -44,6 +44,10 @@ struct ChangeSummary: Encodable, Equatable {
         case adopt
         /// The file stops managing an item that another file still declares.
         case release
+        /// The file declares a grant that was revoked under another file's name, and now keeps it revoked too.
+        case keep
+        /// The file no longer declares a revoked grant.
+        case forget
     }
 
     let action: Action

@@ -1,5 +1,6 @@
 internal import Backups
 internal import CommandLine
+internal import IAM
 internal import Notifications
 internal import Providers
 
@@ -11,6 +12,7 @@ internal import Providers
 struct Plan {
     enum Step: Equatable {
         case grant(Change<DeclaredGrant>)
+        case revocation(RevocationChange)
         case provider(Change<ProviderSettings>)
         case signIn(Change<DeclaredSignIn>)
         case schedule(Change<ScheduleSettings>)
@@ -19,6 +21,7 @@ struct Plan {
         var summary: ChangeSummary {
             switch self {
             case .grant(let change): change.summary
+            case .revocation(let change): change.summary
             case .provider(let change): change.summary
             case .signIn(let change): change.summary
             case .schedule(let change): change.summary
@@ -28,32 +31,67 @@ struct Plan {
     }
 
     let steps: [Step]
+    /// The number of steps that change more than a record of a revocation.
+    let changeCount: Int
     private(set) var remarks = Remarks()
+    /// What gives access besides the file; nil if that was not fully checked.
+    let otherRights: [String]?
+    /// The roles and users of functions and runners, which are listed and accepted.
+    let serviceRoles: [String]
+    private let roleARNPrefix: String?
 
     /// Either part is nil if it is not applied.
     init(node: NodePlan?, grants: GrantPlan?) {
         let withdrawals = grants?.withdrawals.map(Step.grant) ?? []
         let grantSteps = grants?.changes.map(Step.grant) ?? []
-        steps = [withdrawals, node?.identitySteps ?? [], grantSteps, node?.otherSteps ?? []].flatMap { $0 }
+        let changes = [withdrawals, node?.identitySteps ?? [], grantSteps, node?.otherSteps ?? []].flatMap { $0 }
+        steps = (grants?.revocationChanges ?? []).map(Step.revocation) + changes
+        changeCount = changes.count
+        otherRights = grants?.serviceRoles == nil ? nil : grants?.remarks.notes
+        serviceRoles = grants?.serviceRoles ?? []
+        roleARNPrefix = grants?.roleArnPrefix
         for case let part? in [node?.remarks, grants?.remarks] { remarks.add(part) }
     }
 
-    var hasDifferences: Bool { !steps.isEmpty || !remarks.drift.isEmpty }
+    var hasDifferences: Bool { changeCount > 0 || !remarks.drift.isEmpty }
+
+    /// Whether the file is applied, and nothing else gives access.
+    var matches: Bool { !hasDifferences && otherRights == [] }
+
+    /// The steps as the command prints them. A new grant to a repository names the role that its jobs need.
+    var summaries: [ChangeSummary] {
+        steps.map { step in
+            var summary = step.summary
+            if case .grant(let change) = step, change.old == nil, let roleARNPrefix,
+                let trust = try? change.item?.repositoryTrust()
+            {
+                summary.details.append("role: \(roleARNPrefix)\(trust.roleName)")
+            }
+            return summary
+        }
+    }
 
     var text: String {
         func line(_ word: String, _ text: String) -> String {
             LineWrapping.wrap(text.asOneLine, after: word + String(repeating: " ", count: 9 - word.count)) + "\n"
         }
         var text = ""
-        for summary in steps.map(\.summary) {
+        for summary in summaries {
             text += line(summary.action.rawValue, summary.item)
             text += summary.details.map { line("", "  " + $0) }.joined()
         }
+        let others = Set(otherRights ?? [])
         text += remarks.drift.map { line("drift", $0) }.joined()
-        text += remarks.notes.map { line("note", $0) }.joined()
-        return text
-            + (hasDifferences
-                ? "Changes: \(steps.count). Differences that remain: \(remarks.drift.count).\n"
-                : "The cluster matches the file.\n")
+        text += remarks.notes.map { line(others.contains($0) ? "other" : "note", $0) }.joined()
+        text += serviceRoles.map { line("service", $0) }.joined()
+        return text + conclusion + "\n"
+    }
+
+    private var conclusion: String {
+        if matches { return "The cluster matches the file." }
+        let counts =
+            hasDifferences ? "Changes: \(changeCount). Differences that remain: \(remarks.drift.count)." : "No changes."
+        guard let otherRights else { return counts + " Other access was not checked." }
+        return counts + (otherRights.isEmpty ? "" : " The rights marked 'other' give access too.")
     }
 }

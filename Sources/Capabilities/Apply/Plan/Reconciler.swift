@@ -25,7 +25,6 @@ struct Reconciler {
                 changes.append(Change(old: old, new: new))
             }
         }
-        var foreignItemsByFile: [String: [Item]] = [:]
         for old in existing where undeclared.removeValue(forKey: old.item.key) != nil {
             let others = old.managedBy.filter { $0 != fileName }
             if old.managedBy.isEmpty {
@@ -38,12 +37,8 @@ struct Reconciler {
             } else if others != old.managedBy {
                 remarks.drift.append("\(old.item.label) is no longer in the file; add --prune")
             } else {
-                foreignItemsByFile[others[0], default: []].append(old.item)
+                remarks.notes.append("only a file named '\(others[0])' can remove \(old.item.label)")
             }
-        }
-        for (other, items) in foreignItemsByFile.sorted(by: { $0.key < $1.key }) {
-            let rest = items.count > 1 ? ", and \(items.count - 1) more" : ""
-            remarks.notes.append("only a file named '\(other)' can remove \(items[0].label)\(rest)")
         }
         return changes
     }

@@ -44,6 +44,13 @@ struct AllowStatement {
         return texts("Action")?.contains(where: matches) ?? !(texts("NotAction") ?? []).contains(where: matches)
     }
 
+    /// Whether each of the statement's actions, in lower case and with its wildcards, passes the test.
+    func allowsOnly(_ isAccepted: (String) -> Bool) -> Bool {
+        texts("Action")?.allSatisfy { isAccepted($0.lowercased()) } ?? false
+    }
+
+    func isLimited(toResource arn: String) -> Bool { texts("Resource") == [arn] }
+
     var hasConditions: Bool { json["Condition"] != nil }
 
     /// Whether the statement covers any secret that the ARN pattern matches. With `NotResource` it does, unless that

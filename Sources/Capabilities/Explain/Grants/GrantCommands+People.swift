@@ -80,7 +80,8 @@ extension AccessCommands {
             commandName: "list", abstract: "List the account's grants: who, what, which right, and until when.",
             discussion: """
                 It shows what 'access grant' and 'sign-in grant' made, who has AdministratorAccess, and \
-                what the role conclave-people allows. For other policies, ask 'conclave access who-can'.
+                what the role conclave-people allows. It then names the other policies that give access; for their \
+                effect on a secret, ask 'conclave access who-can'.
 
                 Example:
                   conclave access list
@@ -88,17 +89,30 @@ extension AccessCommands {
 
         @OptionGroup var options: ClientOptions
 
-        private func fetchGrants() async throws -> [GrantRow] {
+        /// A node of release 0.11.0 reports neither other rights nor service roles.
+        private struct Result: Encodable {
+            let grants: [GrantRow]
+            let otherRights: [String]?
+            let serviceRoles: [String]?
+
+            var otherText: String {
+                [("These give access too:", otherRights ?? []), ("Functions and runners:", serviceRoles ?? [])]
+                    .filter { !$0.1.isEmpty }
+                    .map { title, lines in "\n\(title)\n" + lines.map { "  \($0.asOneLine)\n" }.joined() }.joined()
+            }
+        }
+
+        private func fetchGrants(_ client: APIClient) async throws -> [GrantRow] {
             do {
-                return try await options.client(retryPolicy: .query).listAll("Grants", of: ListAccessGrants.name).map(
-                    GrantRow.init)
+                return try await client.listAll("Grants", of: ListAccessGrants.name).map(GrantRow.init)
             } catch let failure as ClientFailure where failure.code == "AccessDeniedException" {
                 throw CommandFailure("\(failure). Your own teams and grants: conclave whoami")
             }
         }
 
         func run() async throws {
-            let grants = try await fetchGrants()
+            let client = try options.client(retryPolicy: .query)
+            let grants = try await fetchGrants(client)
             let rows = grants.map { grant in
                 [
                     "\(grant.kind) \(grant.jobs ?? grant.name)"
@@ -115,11 +129,15 @@ extension AccessCommands {
                 sharedRights.isEmpty
                 ? ""
                 : "\nWarning: \(AccessGrant.sharedRoleWarning)\n" + sharedRights.map { "  \($0.asOneLine)\n" }.joined()
-            options.printResult(
-                ["grants": grants],
+            let others = try await client.callAccessAPI(ListAccessGrants.name) { $0.member("OtherRights", true) }
+            let result = Result(
+                grants: grants, otherRights: others.texts(ifPresent: "OtherRights"),
+                serviceRoles: others.texts(ifPresent: "ServiceRoles"))
+            let table =
                 grants.isEmpty
-                    ? "There are no grants. Make one: conclave access grant --team TEAM --read 'FOLDER/*'\n"
-                    : TextTable.text(["WHO", "WHAT", "RIGHT", "UNTIL", "APPROVAL"], rows) + warning)
+                ? "There are no grants. Make one: conclave access grant --team TEAM --read 'FOLDER/*'\n"
+                : TextTable.text(["WHO", "WHAT", "RIGHT", "UNTIL", "APPROVAL"], rows) + warning
+            options.printResult(result, table + result.otherText)
             var printed: Set<String> = []
             for text in grants.flatMap({ $0.warnings ?? [] }) where printed.insert(text).inserted {
                 FileHandles.printToStandardError("Warning: \(text.asOneLine)")
@@ -209,10 +227,16 @@ struct GrantRow: Encodable {
     /// Warns of what follows from removing or replacing this grant.
     func warnOfConsequences(replacedBy new: GrantRow? = nil) {
         for file in managedBy ?? [] {
-            FileHandles.printToStandardError(
-                new?.expiresAt != nil
-                    ? "Warning: the file '\(file.asOneLine)' cannot restore its permanent grant until this timed one has ended or is revoked."
-                    : "Warning: 'conclave apply' restores the old grant until you change the file '\(file.asOneLine)'.")
+            let name = file.asOneLine
+            let text =
+                if let new {
+                    new.expiresAt == nil
+                        ? "'conclave apply' restores the old terms until you change the file '\(name)'."
+                        : "the file '\(name)' cannot restore its permanent grant; for that, grant it without --for."
+                } else {
+                    GrantRevocation.warning(aboutFile: name)
+                }
+            FileHandles.printToStandardError("Warning: \(text)")
         }
         guard approvers != nil else { return }
         FileHandles.printToStandardError("Warning: all requests and approvals under the old grant have ended.")

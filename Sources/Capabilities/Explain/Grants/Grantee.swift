@@ -1,11 +1,14 @@
 internal import AWSClient
+internal import AccessRequestClient
 internal import CommandLine
 internal import Encodings
 internal import HTTPClient
 internal import Identities
 internal import JSON
 
-/// A role, user or group whose policies a command reads and changes through IAM's API. Every call is idempotent.
+/// A role, user or group whose policies a command reads and changes. Every call is idempotent.
+///
+/// The node's editor makes the changes. With a node of release 0.11.0 or older, IAM's single calls do.
 struct Grantee {
     /// The raw values are spelled as in the names of IAM's operations.
     enum Kind: String { case role = "Role", user = "User", group = "Group" }
@@ -76,11 +79,39 @@ struct Grantee {
 
     // MARK: Changing
 
-    /// Adds the grant as an inline policy, or as a managed policy if that does not fit: a user's inline policies have
-    /// room for only two or three grants.
-    ///
     /// - Returns: Whether anything changed.
     func add(_ grant: SecretGrant) async throws -> Bool {
+        let changed = try await editOnNode { json in
+            json.member("Right", grant.access.rawValue)
+            json.member("Pattern", grant.pattern.text)
+            json.member("OverwriteEdited", true)
+        }
+        if let changed { return changed }
+        return try await addThroughIAM(grant)
+    }
+
+    /// - Returns: Whether there was such a grant.
+    func remove(_ grant: SecretGrant) async throws -> Bool {
+        if let changed = try await editOnNode({ $0.member("RemovePolicyName", grant.policyName) }) { return changed }
+        return try await removeThroughIAM(grant)
+    }
+
+    /// - Returns: Whether anything changed; nil if the node lacks the operation.
+    private func editOnNode(_ write: (inout JSONWriter) -> Void) async throws -> Bool? {
+        let answer = try await client.call("EditPolicyGrant", of: "Conclave", isIdempotent: true) { json in
+            switch kind {
+            case .role: json.member("RoleName", name)
+            case .user: json.member("UserName", name)
+            case .group: json.member("GroupName", name)
+            }
+            write(&json)
+        }
+        return answer.code == "UnknownOperationException" ? nil : try answer.successBody().isTrue("Changed")
+    }
+
+    /// Adds the grant as an inline policy, or as a managed policy if that does not fit: a user's inline policies have
+    /// room for only two or three grants.
+    private func addThroughIAM(_ grant: SecretGrant) async throws -> Bool {
         if grant.matches(document: try await inlinePolicy(grant.policyName)) { return false }
         let isAttached = try await attachedPolicyARNs().contains(grant.managedARN)
         let policyParameters = ["PolicyName": grant.policyName, "PolicyDocument": grant.storedDocument]
@@ -106,8 +137,7 @@ struct Grantee {
             "\(displayName) has no room for another policy; revoke some grants, and grant a pattern that covers them")
     }
 
-    /// - Returns: Whether there was such a grant.
-    func remove(_ grant: SecretGrant) async throws -> Bool {
+    private func removeThroughIAM(_ grant: SecretGrant) async throws -> Bool {
         let isAttached = try await attachedPolicyARNs().contains(grant.managedARN)
         let wasInline =
             try await callForGrantee(

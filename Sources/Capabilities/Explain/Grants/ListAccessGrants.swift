@@ -7,7 +7,7 @@ internal import SignIn
 internal import State
 
 /// Lists what `conclave access grant` and `conclave sign-in grant` have given in the caller's account, and whatever
-/// else is allowed to the role that all people share.
+/// else is allowed to the role that all people share. On request, it lists the ``OtherRights`` instead.
 enum ListAccessGrants: Operation {
     static let name = "ListAccessGrants"
     static let cost = CostClass.query
@@ -16,13 +16,18 @@ enum ListAccessGrants: Operation {
 
     struct Input: InputStructure {
         let token: String?
+        let asksForOtherRights: Bool
 
-        init(reading members: inout Members) { token = members.optional("NextToken", StringShape(1...8_192)) }
+        init(reading members: inout Members) {
+            token = members.optional("NextToken", StringShape(1...8_192))
+            asksForOtherRights = members.flag("OtherRights")
+        }
     }
 
     static func resource(of input: Input, _ call: Call) -> Resource { .any }
 
     static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<ClosureOutput> {
+        if input.asksForOtherRights { return try call.readOffloaded { try otherRights(call, $0) } }
         let token = input.token ?? ""
         guard let cursor = Base64URL.decode(token.utf8.span.bytes) else { throw .invalidNextToken }
         return try call.readOffloaded { store in
@@ -50,6 +55,18 @@ enum ListAccessGrants: Operation {
                 json.member("Grants", objects: page)
                 json.member("NextToken", ifPresent: token)
             }
+        }
+    }
+
+    private static func otherRights(_ call: Call, _ store: StateStore) throws -> ClosureOutput {
+        let others = try call.services.identities.account(call.account).map {
+            try OtherRights($0.identities, in: store, for: call)
+        }
+        let rights = OtherRights.shortened(others.map { $0.policies.map(\.text) + $0.resources } ?? [])
+        let serviceRoles = OtherRights.shortened(others?.serviceRoles ?? [])
+        return ClosureOutput { json in
+            json.array("OtherRights", rights) { $0.string($1) }
+            json.array("ServiceRoles", serviceRoles) { $0.string($1) }
         }
     }
 

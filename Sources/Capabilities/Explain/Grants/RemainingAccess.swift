@@ -1,6 +1,6 @@
 internal import AWSClient
 internal import CommandLine
-internal import Identities
+package import Identities
 internal import JSON
 
 /// Finds the statements that may still let a grantee read the secrets of a revoked grant.
@@ -93,5 +93,19 @@ struct RemainingAccess {
                 "statement \(statement.number) of \(location)"
                     + (statement.hasConditions ? ", if its conditions hold" : ""))
         }
+    }
+}
+
+extension AccountIdentities {
+    /// Returns the policies of the holder and its groups that may still allow reading what a removed grant covered. It
+    /// is the node's form of ``RemainingAccess``, without the policies of secrets.
+    package func policiesAllowingReads(of grant: SecretGrant, by holder: PolicyHolder) -> [(
+        source: PolicySource, isGrant: Bool
+    )] {
+        let action = grant.pattern.isForParameters ? "ssm:GetParameter" : "secretsmanager:GetSecretValue"
+        let policies = ((try? policyDocuments(of: holder)) ?? []) + groupPolicyDocuments(of: holder)
+        return policies.filter { _, document in
+            AllowStatement.all(in: document).contains { $0.allows(action) && $0.covers(grant.resourceARN) }
+        }.map { ($0.source, parseGrant($0.source.policyName, $0.document) != nil) }
     }
 }

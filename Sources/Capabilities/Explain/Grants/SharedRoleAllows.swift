@@ -28,6 +28,14 @@ struct SharedRoleAllows {
         return summaries
     }
 
+    /// Returns the ARNs of the account's other roles whose trust policies name the role or everybody.
+    func trustingRoleARNs() throws -> [String] {
+        guard let role = identities.grantRole else { return [] }
+        return try trustPolicies(naming: role).map(\.arn).filter {
+            $0 != role.arn && ResourceName(arn: $0)?.account == identities.account
+        }
+    }
+
     /// Returns one summary for all grants with the same operations, since a key may have very many.
     private func keyGrants(to role: Identity) throws -> [KeyID: Set<String>] {
         try store.withIndex(KeyGrantee.self) { index, txn in
@@ -71,7 +79,7 @@ struct SharedRoleAllows {
 }
 
 /// A principal that an Allow names.
-private struct AllowedPrincipal<Source: PolicyTable>: RowGroup {
+struct AllowedPrincipal<Source: PolicyTable>: RowGroup {
     let principal: NamedPrincipal
 
     static var table: TableDescription { Source.table }

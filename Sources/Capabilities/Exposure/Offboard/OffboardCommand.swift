@@ -1,6 +1,7 @@
 internal import AWSClient
 package import ArgumentParser
 internal import CommandLine
+internal import Identities
 internal import Operator
 internal import SignIn
 
@@ -57,8 +58,7 @@ package struct OffboardCommand: AsyncParsableCommand {
         FileHandles.print(
             options.format == .json ? JSONText.line(report) : LineWrapping.wrap(report.text(isRotating: rotate)))
         for file in Set(report.access.grants.flatMap { $0.managedBy ?? [] }).sorted() {
-            FileHandles.printToStandardError(
-                "Warning: 'conclave apply' restores their grants until you change the file '\(file.asOneLine)'.")
+            FileHandles.printToStandardError("Warning: \(GrantRevocation.warning(aboutFile: file.asOneLine))")
         }
         for warning in report.exposure?.warnings ?? [] { FileHandles.printToStandardError("Warning: \(warning)") }
         for failure in report.failures { FileHandles.printToStandardError(AccessDenial.rewording("Error: \(failure)")) }

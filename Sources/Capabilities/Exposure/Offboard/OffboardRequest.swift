@@ -49,10 +49,8 @@ enum OffboardRequest: AdminRequest {
             let outcome = try await state.proposeAndWait(command, in: try Self.accountID(account))
             guard outcome == .done else { throw CommandFailure("the cluster refused the change (\(outcome))") }
         case .removeGrants(let account, let person):
-            let grantees = [AccessGrant.Grantee(person: person)].compactMap { $0 }
-            try await AccountManager(services).changeIdentities(try Self.accountID(account)) {
-                $0.removeGrants(to: grantees)
-            }
+            guard let grantee = AccessGrant.Grantee(person: person) else { break }
+            try await Self.removeGrants(to: grantee, in: try Self.accountID(account), services)
         case .rotate(let arn):
             if case .arn(let secret) = SecretIdentifier(arn, in: services.scope) {
                 AuditRecordBuilder.current?.add { $0.add(secret: secret) }
@@ -69,6 +67,23 @@ enum OffboardRequest: AdminRequest {
             return AdminHandler.Response(json: isFailing ? RotationProgress.failing : .running)
         }
         return AdminHandler.Response()
+    }
+
+    /// Works in batches, since each grant takes a row of the change, and its revocation another.
+    private static func removeGrants(to grantee: AccessGrant.Grantee, in account: AccountID, _ services: Services)
+        async throws
+    {
+        let batchSize = StateLimits.identityRowsPerChangeMax / 4
+        var isDone = false
+        while !isDone {
+            try await AccountManager(services).changeIdentities(account) { identities in
+                let old = identities
+                isDone = identities.removeGrants(max: batchSize) { $0.grantee.isSame(as: grantee) }.count < batchSize
+                try identities.trackRevocations(
+                    since: old, by: "an operator", at: services.now().millisecondsSince1970 / 1_000,
+                    in: services.state.store)
+            }
+        }
     }
 
     private static func accountID(_ text: String) throws(CommandFailure) -> AccountID {

@@ -18,14 +18,17 @@ extension Call {
 
     /// Changes the identities of the caller's account. After a concurrent change, `changeCommand` runs again on the newer
     /// identities.
+    ///
+    /// - Parameter isByHand: False for a change of `conclave apply`, whose removals are no revocations.
     package func changeIdentities<Output: Sendable>(
-        _ change: @escaping @Sendable (inout AccountIdentities) throws(IdentityFailure) -> Output
+        isByHand: Bool = true, _ change: @escaping @Sendable (inout AccountIdentities) throws(IdentityFailure) -> Output
     ) throws(APIError) -> Reply<Output> {
-        try changeIdentities(attemptsLeft: Authorizer.attemptsMax, change)
+        try changeIdentities(attemptsLeft: Authorizer.attemptsMax, isByHand: isByHand, change)
     }
 
     private func changeIdentities<Output: Sendable>(
-        attemptsLeft: Int, _ change: @escaping @Sendable (inout AccountIdentities) throws(IdentityFailure) -> Output
+        attemptsLeft: Int, isByHand: Bool,
+        _ change: @escaping @Sendable (inout AccountIdentities) throws(IdentityFailure) -> Output
     ) throws(APIError) -> Reply<Output> {
         try currentAccount().flatMap { account throws(APIError) in
             var identities = account.identities
@@ -38,6 +41,12 @@ extension Call {
                     throw IdentityFailure(.invalidInput, reason)
                 }
                 return output
+            }
+            if isByHand {
+                try store.runQuery {
+                    try identities.trackRevocations(
+                        since: account.identities, by: principal.arn, at: epochSeconds, in: $0)
+                }
             }
             let command = account.changeCommand(to: identities)
             guard !command.rows.isEmpty else { return .now(output) }
@@ -54,7 +63,7 @@ extension Call {
                 guard failure == .accessChanged, principal.kind == .root, attemptsLeft > 1 else {
                     throw APIError(failure)
                 }
-                return try changeIdentities(attemptsLeft: attemptsLeft - 1, change)
+                return try changeIdentities(attemptsLeft: attemptsLeft - 1, isByHand: isByHand, change)
             }
         }
     }

@@ -77,9 +77,7 @@ package struct AccountManager: Sendable {
 
     /// Changes an account with the same optimistic concurrency as IAM's operations: if the account changes
     /// concurrently, the ``ChangeIdentities`` command fails and `changeIdentities` runs again.
-    package func changeIdentities(_ id: AccountID, _ change: (inout AccountIdentities) throws(IdentityFailure) -> Void)
-        async throws
-    {
+    package func changeIdentities(_ id: AccountID, _ change: (inout AccountIdentities) throws -> Void) async throws {
         for _ in 0..<Authorizer.attemptsMax {
             try await services.stateHandle.catchUpUnlessStalled()
             guard let account = try services.identities.account(id) else { throw CommandFailure.noAccount(id) }

@@ -70,9 +70,11 @@ extension SignInCommands {
                 SignInRequest.enable(
                     settings, clientSecret: try clientSecretFile.map(Self.readClientSecret),
                     try provider.connectionSettings(), isForced: force))
-            for warning in settings.warnings { FileHandles.printToStandardError("Warning: \(warning)") }
-            if node.format == .json { return FileHandles.print(json) }
             let answer = try JSONText.value(SignInRequest.EnableResponse.self, from: json)
+            for warning in settings.warnings + (answer.wideningWarnings ?? []) {
+                FileHandles.printToStandardError("Warning: \(warning)")
+            }
+            if node.format == .json { return FileHandles.print(json) }
             let endedSessionsNotice =
                 answer.endedSessions == 0
                 ? "" : " Ended \(describeCount(sessions: answer.endedSessions)) of the former provider or client."

@@ -26,6 +26,8 @@ enum SignInRequest: AdminRequest {
         let endedSessions: Int
         /// If the issuer is new, warns about grants that name a different issuer.
         let warning: String?
+        /// How the change may admit more people; nil if it does not.
+        let wideningWarnings: [String]?
     }
 
     struct EndSessionsResponse: Codable {
@@ -112,7 +114,10 @@ enum SignInRequest: AdminRequest {
         try await proposeAndPropagate(
             .configure(StoredSignInSettings(settings: settings, wrappedSecret: wrappedSecret)), on: node)
         try await providers.removeUnusedSignInRules(except: settings.issuer, services.identities)
-        return EnableResponse(redirectUrl: settings.redirectURL, endedSessions: endedCount, warning: warning)
+        let widening = previousSettings.map(settings.wideningWarnings(since:)) ?? []
+        return EnableResponse(
+            redirectUrl: settings.redirectURL, endedSessions: endedCount, warning: warning,
+            wideningWarnings: widening.isEmpty ? nil : widening)
     }
 
     /// - Parameter signedInPeople: The person of each current session.

@@ -58,6 +58,29 @@ package struct SignInSettings: Codable, Equatable, Sendable {
         return warnings
     }
 
+    /// The changes from `old` by which more people may get a grant, in any account.
+    package func wideningWarnings(since old: SignInSettings) -> [String] {
+        func added(_ values: KeyPath<SignInSettings, [String]>) -> String? {
+            let new = self[keyPath: values].filter { !old[keyPath: values].contains($0) }
+            return new.isEmpty ? nil : new.joined(separator: ", ")
+        }
+        let reasons: [String?] = [
+            isSameClient(as: old) ? nil : "the new issuer or client decides who has which address and teams",
+            groupsClaim == old.groupsClaim
+                ? nil : "teams come from the claim \(groupsClaim), which people must not be able to edit",
+            nameClaim == old.nameClaim
+                ? nil
+                : "names, and patterns with ${aws:SourceIdentity}, follow "
+                    + (nameClaim.map { "the claim \($0)" } ?? "the address or subject"),
+            added(\.mfaAmr).map { "the amr \($0) counts as a second factor" },
+            added(\.mfaAcr).map { "the acr \($0) counts as a second factor" },
+            added(\.scopes).map { "the scope \($0) may add teams or addresses" },
+            asksUserinfo && !old.asksUserinfo ? "teams and addresses from userinfo count" : nil,
+            sessionSeconds > old.sessionSeconds ? "people keep their teams for longer without signing in again" : nil,
+        ]
+        return reasons.compactMap { $0 }.map { "sign-in may admit more people, in every account: \($0)" }
+    }
+
     /// Authentik's issuers have the path `/application/o/SLUG/`.
     var isAuthentik: Bool { issuer.split(separator: "/").dropLast().suffix(2) == ["application", "o"] }
 

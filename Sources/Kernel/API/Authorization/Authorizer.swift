@@ -88,6 +88,14 @@ package struct Authorizer: Sendable {
         return try AuthorizationAttempt(authorizer: self, requirement: requirement, call: call, body: body).run()
     }
 
+    /// Authorizes and runs a write whose input decides which action it needs on the call's ``Call/resource``.
+    package func write<Value: Sendable>(
+        _ action: String, _ call: Call, _ body: @escaping @Sendable (Call) throws(APIError) -> Reply<Value>
+    ) throws(APIError) -> Reply<Value> {
+        let requirement = AccessRequirement(action: Action(action), isReadOnly: false)
+        return try AuthorizationAttempt(authorizer: self, requirement: requirement, call: call, body: body).run()
+    }
+
     /// Creates an access check for a running call that reaches another resource, or needs another permission.
     package func check(_ resource: Resource, _ call: Call, condition: @escaping ConditionValues = { _ in nil })
         throws(APIError) -> AccessCheck

@@ -16,8 +16,8 @@ extension AccountIdentities {
     ///
     /// - Parameter old: The account before the changes.
     package func effect(since old: AccountIdentities) -> ChangeEffect {
-        dirtyKeys.filter { $0.kind != .lastUse }.map { effect(on: $0.kind.recordType, at: $0.sortKey, since: old) }
-            .min() ?? .grants
+        dirtyKeys.filter { $0.kind != .lastUse && $0.kind != .grantRevocation }
+            .map { effect(on: $0.kind.recordType, at: $0.sortKey, since: old) }.min() ?? .grants
     }
 
     private func effect<Record: IdentityRecord>(on type: Record.Type, at sortKey: SortKey, since old: AccountIdentities)

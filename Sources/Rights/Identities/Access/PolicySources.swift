@@ -9,6 +9,9 @@ package struct PolicySource: Hashable, Sendable {
     /// Set for a grant to people, whose ``AccessGrant/label`` replaces the other members in sentences.
     package var grantLabel: String?
 
+    /// Names the policy of a user, group or role in sentences.
+    package var policyLabel: String { "the policy \(policyName) of the \(holderKind) \(holderName)" }
+
     /// Nil for a grant to people.
     package var holder: PolicyHolder? { PolicyHolder(kind: holderKind, name: holderName) }
 }

@@ -20,6 +20,7 @@ extension AccountIdentities {
             case .instanceProfile: "instance profile"
             case .openIDProvider, .providerKeys: "OpenID Connect provider"
             case .grant: "grant to people with the key"
+            case .grantRevocation: "revocation of a file's grant with the key"
             case .account, .lastUse: nil
             }
         return kind.map { "\($0) \(key.sortKey.text)" }

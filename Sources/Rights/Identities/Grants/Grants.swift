@@ -86,20 +86,30 @@ extension AccountIdentities {
         return records.map(\.grant)
     }
 
-    /// Removes all grants to the grantees, for any issuer.
-    @discardableResult
-    package mutating func removeGrants(to grantees: [AccessGrant.Grantee]) -> [AccessGrant] {
-        removeGrants { grant in grantees.contains { $0.isSame(as: grant.grantee) } }
-    }
-
     package typealias PolicyGrant = (source: PolicySource, right: SecretGrant.Access, pattern: String)
 
     /// The policies of roles, users and groups that `conclave access grant` wrote, and each attachment of
     /// `AdministratorAccess`. Scans every role, user and group.
-    package var policyGrants: [PolicyGrant] {
-        let holders: [any PolicyHolding] = Array(roles.all) + Array(users.all) + Array(groups.all)
-        return holders.flatMap { documents(of: $0).compactMap(policyGrant) }
+    package var policyGrants: [PolicyGrant] { holders.flatMap { documents(of: $0).compactMap(policyGrant) } }
+
+    /// The policies of roles, users and groups that are not among the ``policyGrants``.
+    package var otherPolicies: [(source: PolicySource, document: String)] {
+        holders.flatMap { documents(of: $0).filter { policyGrant($0.source, $0.document) == nil } }
     }
+
+    /// The policies that a file of `conclave apply` has written, and that somebody has changed since.
+    package var editedGrants: [(source: PolicySource, managedBy: [String])] {
+        holders.filter { !$0.managedGrants.isEmpty }.flatMap { holder in
+            documents(of: holder).compactMap { source, document -> (source: PolicySource, managedBy: [String])? in
+                guard let mark = holder.managedGrants.first(where: { $0.policyName == source.policyName }),
+                    parseGrant(source.policyName, document)?.policyName != source.policyName
+                else { return nil }
+                return (source, mark.managedBy)
+            }
+        }
+    }
+
+    private var holders: [any PolicyHolding] { Array(roles.all) + Array(users.all) + Array(groups.all) }
 
     /// The policies of the ``grantRole`` that are not among the ``policyGrants``.
     package var grantRolePolicies: [(source: PolicySource, document: String)] {
@@ -127,7 +137,7 @@ extension AccountIdentities {
     }
 
     /// - Returns: Nil unless the policy is exactly what `conclave access grant` writes.
-    func parseGrant(_ name: String, _ document: String) -> SecretGrant? {
+    package func parseGrant(_ name: String, _ document: String) -> SecretGrant? {
         guard let access = [SecretGrant.Access.read, .write].first(where: { name.hasPrefix("conclave-\($0)-") }),
             let arn = (try? JSONReader.read(document.utf8.span.bytes))?.list("Statement").first?["Resource"]?.text,
             let pattern = SecretPattern(arn: arn)

@@ -1,5 +1,5 @@
 /// Names the files of `conclave apply` that declare a grant to a role, user or group. It is stored in the holder's row
-/// from feature level 10 on, and is dropped when the policy is replaced, deleted or detached.
+/// from feature level 10 on, and stays while the holder has a policy of that name, even an edited one.
 struct ManagedGrantMark: Codable, Equatable, Sendable {
     let policyName: String
     let managedBy: [String]
@@ -32,6 +32,22 @@ extension AccountIdentities {
         record.managedGrants.removeAll { $0.policyName == name }
         if !files.isEmpty { record.managedGrants.append(ManagedGrantMark(policyName: name, managedBy: files)) }
         put(record)
+    }
+
+    func hasPolicy(named name: String, _ holder: any PolicyHolding) -> Bool {
+        sources(of: holder).contains { $0.policyName == name }
+    }
+
+    func droppingUnusedMarks(of holder: any PolicyHolding) -> any PolicyHolding {
+        var changed = holder
+        changed.managedGrants.removeAll { !hasPolicy(named: $0.policyName, holder) }
+        return changed
+    }
+
+    /// Returns the policies of the groups that a user is in; none for another holder.
+    package func groupPolicyDocuments(of holder: PolicyHolder) -> [(source: PolicySource, document: String)] {
+        let ids = ((try? find(holder)) as? UserRecord)?.groups ?? []
+        return ids.compactMap { groups[id: $0] }.flatMap { documents(of: $0) }
     }
 
     /// Returns the holder's inline and attached policies.

@@ -26,8 +26,7 @@ extension AccountIdentities {
             throw PolicyRecord.notFound(arn)
         }
         record.attachedPolicies.remove(at: position)
-        record.managedGrants.removeAll { $0.policyName == policy?.name }
-        put(record)
+        put(droppingUnusedMarks(of: record))
     }
 
     package func attachedPolicies(

@@ -19,7 +19,6 @@ extension AccountIdentities {
         }
         guard documents.fitsInRecord else { throw .documentsTooLong }
         record.inlinePolicies = policies.sorted { SortKey($0.name) < SortKey($1.name) }
-        record.managedGrants.removeAll { $0.policyName == name }
         put(record)
     }
 
@@ -35,8 +34,7 @@ extension AccountIdentities {
     package mutating func deleteInlinePolicy(_ name: String, on holder: PolicyHolder) throws(IdentityFailure) {
         var record = try find(holder)
         record.inlinePolicies.remove(at: try inlinePolicyIndex(of: name, on: record))
-        record.managedGrants.removeAll { $0.policyName == name }
-        put(record)
+        put(droppingUnusedMarks(of: record))
     }
 
     package func inlinePolicyNames(on holder: PolicyHolder, _ request: PageRequest) throws(IdentityFailure) -> Page<

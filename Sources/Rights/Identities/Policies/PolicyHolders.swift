@@ -15,6 +15,20 @@ package enum PolicyHolder: Sendable {
         default: return nil
         }
     }
+
+    package var kindName: String {
+        switch self {
+        case .user: UserRecord.kindName
+        case .group: GroupRecord.kindName
+        case .role: RoleRecord.kindName
+        }
+    }
+
+    package var name: String {
+        switch self {
+        case .user(let name), .group(let name), .role(let name): name
+        }
+    }
 }
 
 extension AccountIdentities {

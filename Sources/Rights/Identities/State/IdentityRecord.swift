@@ -31,6 +31,7 @@ enum RowKind: UInt8, CaseIterable, Sendable {
     case lastUse = 8
     case providerKeys = 9
     case grant = 10
+    case grantRevocation = 11
 
     var recordType: any IdentityRecord.Type {
         switch self {
@@ -44,6 +45,7 @@ enum RowKind: UInt8, CaseIterable, Sendable {
         case .lastUse: LastUseRecord.self
         case .providerKeys: ProviderKeysRecord.self
         case .grant: GrantRecord.self
+        case .grantRevocation: GrantRevocation.self
         }
     }
 
@@ -51,7 +53,7 @@ enum RowKind: UInt8, CaseIterable, Sendable {
     var affectsAuthorization: Bool {
         switch self {
         case .user, .group, .role, .policy, .grant: true
-        case .account, .instanceProfile, .openIDProvider, .lastUse, .providerKeys: false
+        case .account, .instanceProfile, .openIDProvider, .lastUse, .providerKeys, .grantRevocation: false
         }
     }
 }

@@ -66,6 +66,11 @@ package struct IdentityRowSummary: Equatable, Sendable {
         case .grant:
             let grant = try decode(GrantRecord.self).grant
             self.init(type: "access-grant", arn: "\(grant.label) in \(account)", uniqueID: grant.id)
+        case .grantRevocation:
+            let revocation = try decode(GrantRevocation.self)
+            self.init(
+                type: "grant-revocation", arn: "the revocation of \(revocation.label) in \(account)",
+                uniqueID: "\(revocation.revokedAt)")
         }
     }
 

@@ -52,7 +52,7 @@ export function termsEditor(old = {}) {
 }
 
 /** Whether the caller can tell that no name matches. Only the text before the first wildcard is checked. */
-async function matchesNothing(pattern) {
+export async function matchesNothing(pattern) {
   const name = pattern.replace(/^ssm:\/?/, "/");
   const [Prefix] = name.match(/^[^*?$]*/);
   const found = await conclave(name === pattern ? "SearchSecrets" : "SearchParameters", { Prefix, MaxResults: 1 }).catch(() => undefined);

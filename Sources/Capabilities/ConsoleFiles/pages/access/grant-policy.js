@@ -1,4 +1,4 @@
-// Builds a grant's policy, byte for byte as `conclave access grant` does. SecretGrant.swift explains the design.
+// Builds a grant's policy for previews and the policy editor, and recognizes it. SecretGrant.swift explains the design.
 
 import { ownARN } from "../api/session.js";
 import { VERSION } from "./policy-text.js";
@@ -52,13 +52,6 @@ export function grantStatements(access, pattern) {
 }
 
 export const grantDocument = (access, pattern) => JSON.stringify({ Version: VERSION, Statement: grantStatements(access, pattern) });
-
-export async function grantName(access, pattern) {
-  const digest = new Uint8Array(await crypto.subtle.digest("SHA-256", new TextEncoder().encode(pattern)));
-  const hex = Array.from(digest.slice(0, 8), (byte) => byte.toString(16).padStart(2, "0")).join("");
-  const words = (pattern.match(/[a-z\d]+/gi) ?? []).join("-").slice(0, 64);
-  return ["conclave", access, words, hex].filter(Boolean).join("-");
-}
 
 /** Returns `{ access, pattern }` if the text is exactly a grant's policy; otherwise undefined. */
 export function grantIn(text) {

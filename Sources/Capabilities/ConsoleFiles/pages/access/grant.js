@@ -6,7 +6,7 @@ import { ask, button } from "../ui/actions.js";
 import { fill, h, notice } from "../ui/dom.js";
 import { field, input, select, suggestions } from "../ui/forms.js";
 import { quiet } from "../ui/layout.js";
-import { addPolicyGrant, replacePolicyGrant } from "./grant-iam.js";
+import { putPolicyGrant } from "./grant-iam.js";
 import { grantToPeople, termsEditor } from "./grant-people.js";
 import { grantDocument, PATTERN_HINT } from "./grant-policy.js";
 import { lateSuggestions, listAll } from "./names.js";
@@ -28,12 +28,12 @@ const isPeople = (kind) => kind === "Team" || kind === "Person";
 
 export function needsFor(kind, arn) {
   if (isPeople(kind)) return [["conclave:PutAccessGrant", "*"], ["iam:PutRolePolicy"], ["iam:UpdateAssumeRolePolicy"]];
-  return [`Put${kind}Policy`, `Get${kind}Policy`, `ListAttached${kind}Policies`].map((name) => [`iam:${name}`, arn]);
+  return [[`iam:Put${kind}Policy`, arn]];
 }
 
-/** Warns that a change by hand does not last if `conclave apply` owns the grant. */
+/** Warns that the file of `conclave apply` must follow a change by hand. */
 export function managedNotice({ ManagedBy }, more) {
-  const advice = h("p", "Change the file too, or the next ", h("code", "conclave apply"), " restores the grant as the file has it.", more);
+  const advice = h("p", "Change the file too. Until then, ", h("code", "conclave apply"), " fails if the grant is gone.", more);
   return ManagedBy && notice("warn", `A file manages this grant: ${ManagedBy.join(", ")}.`, advice);
 }
 
@@ -53,8 +53,8 @@ function askForGrant(title, holder, patterns, old) {
     for (const element of [...accountOptions, terms.element]) element.hidden = element.disabled = !isForPeople;
     if (!isForPeople && ACCOUNT_RIGHTS.includes(access.value)) access.value = "read";
     patternField.hidden = pattern.disabled = ACCOUNT_RIGHTS.includes(access.value);
-    fill(patternField.lastChild, PATTERN_HINT, isForPeople && " For parameters, write ssm:/prod/shop/*.");
-    policy.hidden = isForPeople;
+    fill(patternField.lastChild, PATTERN_HINT, " For parameters, write ssm:/prod/shop/*.");
+    policy.hidden = isForPeople || pattern.value.startsWith("ssm:");
     try {
       fill(preview, policyView(grantDocument(access.value, asPattern(pattern.value))));
     } catch (error) {
@@ -66,8 +66,7 @@ function askForGrant(title, holder, patterns, old) {
     const [[kind, name], Right, text] = [holder.read(), access.value, asPattern(pattern.value)];
     let notes = [];
     if (isPeople(kind)) notes = await grantToPeople({ [kind]: name, Right, Pattern: ACCOUNT_RIGHTS.includes(Right) ? undefined : text, ...terms.read(), ReplacesGrantId: old?.GrantId });
-    else if (old) await replacePolicyGrant(kind, name, old, { Right, Pattern: text });
-    else await addPolicyGrant(kind, name, Right, text);
+    else notes = await putPolicyGrant(kind, name, { Right, Pattern: text }, old);
     fill(done, [old ? "The grant is saved." : "Access is granted.", ...notes].filter(Boolean).join(" "));
   }
 
@@ -76,7 +75,7 @@ function askForGrant(title, holder, patterns, old) {
   draw();
   const accessField = field("Access", access, "A writer can also create and delete these secrets, but cannot change who may read them. An auditor sees the audit trail, all names and who has access, but no value.");
   const content = [holder.element, accessField, patternField, suggestions(pattern, Promise.resolve(patterns)), terms.element, policy];
-  const managed = old && managedNotice(old, " If you change the access or the secrets, your grant then stays beside it.");
+  const managed = old && managedNotice(old, " It reverts a change of approval or second factor.");
   const ending = old?.Approvers && quiet("A change ends this grant's open requests and approved access.");
   ask({ title, content: [managed, content, ending], label: old ? "Save" : "Grant", change, done });
 }

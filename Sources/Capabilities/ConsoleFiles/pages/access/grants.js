@@ -3,7 +3,7 @@
 import { all, conclave } from "../api/services.js";
 import { ask, button } from "../ui/actions.js";
 import { fill, h } from "../ui/dom.js";
-import { ago, badge, card, count, quiet, rowActions } from "../ui/layout.js";
+import { ago, badge, card, count, fold, quiet, rowActions } from "../ui/layout.js";
 import { attempt } from "../ui/problem.js";
 import { deleteRoleIfUnused, removePolicyGrant } from "./grant-iam.js";
 import { editGrant, grantButton, managedNotice, needsFor } from "./grant.js";
@@ -45,12 +45,12 @@ function whatOf(grant) {
   return isAboutRole(grant) ? ["The role ", identityLink("role", grant.Role)] : scopeOf(grant);
 }
 
-/** Removes a grant, and returns the grantee's other grants that overlap it, as far as they are known. */
+/** Removes a grant, and returns sentences about what still gives the same access, as far as that is known. */
 async function remove(grant) {
   const [[kind, name], { Right, Pattern, PolicyName }] = [holderOf(grant), grant];
-  if (!PolicyName) return (await conclave("DeleteAccessGrant", { [kind]: name, Right, Pattern })).Remaining;
-  await removePolicyGrant(kind, name, PolicyName);
-  return [];
+  if (PolicyName) return removePolicyGrant(kind, name, PolicyName);
+  const { Remaining } = await conclave("DeleteAccessGrant", { [kind]: name, Right, Pattern });
+  return Remaining.length ? [`${grant.Name} still has a grant to ${Remaining.map(accessText).join(", and to ")}.`] : [];
 }
 
 /** Deletes a repository's role after its last grant, and returns a sentence about the outcome, if there is one. */
@@ -64,11 +64,11 @@ async function cleanUpRole({ Role }) {
 
 function revokeNeeds(grant) {
   const [kind] = holderOf(grant);
-  return grant.PolicyName ? [[`iam:ListAttached${kind}Policies`], [`iam:Delete${kind}Policy`]] : [["conclave:DeleteAccessGrant", "*"], ["iam:DeleteRolePolicy"]];
+  return grant.PolicyName ? [[`iam:Delete${kind}Policy`]] : [["conclave:DeleteAccessGrant", "*"], ["iam:DeleteRolePolicy"]];
 }
 
-/** The console writes policies only for secrets. Editing a grant of another provider would move it to the current one. */
-const isEditable = ({ PolicyName, Pattern, GrantId, OtherIssuer }) => (PolicyName ? Pattern && !Pattern.startsWith("ssm:") : GrantId && !OtherIssuer);
+/** AdministratorAccess has no pattern to edit. Editing a grant of another provider would move it to the current one. */
+const isEditable = ({ PolicyName, Pattern, GrantId, OtherIssuer }) => (PolicyName ? Pattern : GrantId && !OtherIssuer);
 
 function editButton(grant) {
   const holder = holderOf(grant);
@@ -81,7 +81,7 @@ function revokeButton(grant) {
   async function change() {
     const remaining = await remove(grant);
     const roleNote = isRepository(grant) && (await cleanUpRole(grant));
-    fill(done, "The grant is revoked.", roleNote, remaining.length > 0 && ` ${grant.Name} still has a grant to ${remaining.map(accessText).join(", and to ")}.`);
+    fill(done, "The grant is revoked.", roleNote, remaining.map((text) => ` ${text}`));
   }
   const content = [
     managedNotice(grant),
@@ -125,7 +125,15 @@ async function list() {
   });
 }
 
+/** Lists what else gives access, as `conclave access list` does. */
+async function otherRights() {
+  const { OtherRights = [], ServiceRoles = [] } = await conclave("ListAccessGrants", { OtherRights: true });
+  const folded = (title, lines) => lines.length > 0 && fold(title, h("ul", lines.map((text) => h("li", text))));
+  return [folded("These give access too", OtherRights), folded("Functions and runners", ServiceRoles)];
+}
+
 export async function grantsCard() {
-  const [granter, content] = await Promise.all([grantButton(), attempt(list)]);
-  return card("Grants", granter, content, h("small", "Policies can give more. A secret's Permissions tab shows everybody who has access to it."));
+  const both = async () => h(".stack", await Promise.all([list(), otherRights()]));
+  const [granter, content] = await Promise.all([grantButton(), attempt(both)]);
+  return card("Grants", granter, content, h("small", "A secret's Permissions tab shows everybody who has access to it."));
 }

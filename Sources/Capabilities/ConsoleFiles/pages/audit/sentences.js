@@ -63,6 +63,14 @@ function aboutAppliedGrant({ eventName, additionalEventData: details }) {
   return action && [`applied a file that ${FILE_ACTIONS[action]} the grant to `, strong(details[action])];
 }
 
+function aboutPolicyGrant({ eventName, requestParameters: members }) {
+  const kind = eventName === "EditPolicyGrant" && ["role", "user", "group"].find((each) => members?.[`${each}Name`]);
+  if (!kind) return undefined;
+  const holder = [kind, " ", strong(members[`${kind}Name`])];
+  if (!members.right) return ["removed the policy ", members.removePolicyName, " from ", holder];
+  return members.removePolicyName ? ["changed a grant of ", holder, " to ", scope(members)] : ["gave ", holder, " ", scope(members)];
+}
+
 function aboutPolicy({ eventName, requestParameters: members }) {
   const [, verb, kind] = eventName.toLowerCase().match(/^(put|attach|delete|detach)(role|user|group)policy$/) ?? [];
   if (!verb || !members) return undefined;
@@ -84,4 +92,4 @@ function aboutResource(record) {
   return [`${past} the ${nouns.join(" ")}`, target && [nouns.length > 1 ? " of " : " ", shortName ? strong(shortName) : target]];
 }
 
-export const sentence = (record) => h("p.sentence", caller(record), " ", aboutAccess(record) || aboutAppliedGrant(record) || aboutPolicy(record) || aboutResource(record));
+export const sentence = (record) => h("p.sentence", caller(record), " ", aboutAccess(record) || aboutAppliedGrant(record) || aboutPolicyGrant(record) || aboutPolicy(record) || aboutResource(record));

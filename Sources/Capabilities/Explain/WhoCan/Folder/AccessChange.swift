@@ -28,7 +28,7 @@ struct AccessChange: Encodable {
 struct AccessChanges {
     private static let holderKinds = ["Role", "User", "Group"]
     static let actions =
-        ["PutAccessGrant", "DeleteAccessGrant", "ApplyAccessGrant", "RemovePersonalGrants"]
+        ["PutAccessGrant", "DeleteAccessGrant", "ApplyAccessGrant", "EditPolicyGrant", "RemovePersonalGrants"]
         + holderKinds.flatMap { kind in ["Put", "Delete", "Attach", "Detach"].map { "\($0)\(kind)Policy" } }
         + ["CreatePolicy", "CreatePolicyVersion", "SetDefaultPolicyVersion", "AddUserToGroup", "RemoveUserFromGroup"]
         + ["UpdateAssumeRolePolicy", "PutResourcePolicy", "DeleteResourcePolicy", "UndoChange", "ReplaceAccount"]
@@ -47,7 +47,9 @@ struct AccessChanges {
     /// Oldest first.
     var all: [AccessChange] {
         changes.compactMap { change in
-            guard let grant = change.policyName.flatMap({ policyGrants[$0] }), change.details.isEmpty else {
+            guard let grant = change.policyName.flatMap({ policyGrants[$0] }),
+                change.details.isEmpty || change.details == ["removed"]
+            else {
                 return change
             }
             var change = change
@@ -71,6 +73,9 @@ struct AccessChanges {
         case "PutAccessGrant", "DeleteAccessGrant":
             isRelevant = describeGrant(parameters, replacing: details["replaces"]?.text, in: &change)
         case "ApplyAccessGrant": isRelevant = describeAppliedGrant(parameters, in: &change)
+        case "EditPolicyGrant":
+            if record.outcome != AuditOutcome.ok.rawValue { change.details.append("the call may have failed") }
+            return addPolicyGrantEdit(parameters, as: change)
         case "RemovePersonalGrants":
             change.principal = details["person"]?.text.map { "person \($0)" }
             isRelevant = true
@@ -120,7 +125,7 @@ struct AccessChanges {
     private func describeAppliedGrant(_ parameters: JSONValue, in change: inout AccessChange) -> Bool {
         let old = parameters["old"]?["item"]
         let new = parameters["new"]?["item"]
-        guard let grant = new ?? old else { return true }
+        guard let grant = new ?? old else { return parameters["revocation_id"] == nil }
         func text(_ grant: JSONValue?) -> String? {
             grant.map { grant in
                 JSONWriter.text { json in
@@ -135,6 +140,28 @@ struct AccessChanges {
         change.details = [new == nil ? "removed" : old == nil ? "added" : "changed"]
         if new?["approval"] != nil { change.details.append("on request") }
         return text(old) != text(new) && concerns(right: change.right, pattern: change.pattern)
+    }
+
+    /// One call may remove a grant and give another.
+    private mutating func addPolicyGrantEdit(_ parameters: JSONValue, as call: AccessChange) {
+        var change = call
+        describePolicyChange(parameters, in: &change)
+        if let name = parameters["removePolicyName"]?.text {
+            var removal = change
+            removal.policyName = name
+            removal.details.insert("removed", at: 0)
+            changes.append(removal)
+        }
+        guard let right = parameters["right"]?.text.flatMap(SecretGrant.Access.init),
+            let pattern = try? SecretPattern(parameters["pattern"]?.text ?? "")
+        else { return }
+        let grant = SecretGrant(access: right, pattern: pattern, partition: "", account: "")
+        policyGrants[grant.policyName] = grant
+        change.right = right.rawValue
+        change.pattern = pattern.text
+        change.policyName = grant.policyName
+        change.details.insert("added", at: 0)
+        if concerns(right: change.right, pattern: change.pattern) { changes.append(change) }
     }
 
     private mutating func describePolicyChange(_ parameters: JSONValue, in change: inout AccessChange) {
