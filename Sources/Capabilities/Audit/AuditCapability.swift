@@ -86,12 +86,11 @@ package struct AuditCapability: Capability, RemovalObserver {
         let copier = TrailCopier(
             clusterMember: node.member, store: node.store, trail: node.trail, in: node.directory,
             retention: early.settings.retention, reserveByteCount: early.settings.reserveFreeByteCount,
-            logger: node.logger)
+            sinkNames: early.settings.recording?.sinks.map(\.name) ?? [], logger: node.logger)
         handler = AuditHandler(copier: copier)
         if let trail = node.trail, let settings = early.settings.recording {
             audit = await NodeAudit(
-                trail, settings, startupRecords: early.startupRecords, copier: copier, in: node.directory,
-                logger: node.logger)
+                trail, settings, startupRecords: early.startupRecords, copier: copier, logger: node.logger)
         } else {
             audit = nil
             if access(node.directory.auditDirectory, F_OK) == 0 {
@@ -116,6 +115,7 @@ package struct AuditCapability: Capability, RemovalObserver {
 
     package func prepareRemoval(of node: UInt64) async throws -> [String] {
         try await handler.copier.copyBeforeRemoval(from: node)
+            + handler.copier.unforwardedWarnings(beforeRemovalOf: node)
     }
 
     package func addMetrics(to page: inout MetricsPage) {
@@ -124,7 +124,7 @@ package struct AuditCapability: Capability, RemovalObserver {
     }
 
     package func findings() async throws -> [Finding] {
-        try AuditFindings(node: node, forwarders: audit?.forwarders ?? []).allFindings() + handler.copier.findings()
+        try AuditFindings(node: node, audit: audit, copier: handler.copier).allFindings() + handler.copier.findings()
     }
 
     package func close() async {

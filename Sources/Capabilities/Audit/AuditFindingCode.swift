@@ -7,6 +7,7 @@ enum AuditFindingCode: String, FindingCode {
     case auditFailing = "audit-failing"
     case auditDamaged = "audit-damaged"
     case auditNotForwarded = "audit-not-forwarded"
+    case auditHistoryShort = "audit-history-short"
     case auditNotCopied = "audit-not-copied"
     case auditCopyFailing = "audit-copy-failing"
     case auditCopyDamaged = "audit-copy-damaged"
@@ -40,9 +41,18 @@ enum AuditFindingCode: String, FindingCode {
                 .warning,
                 meaning: """
                     The [sink, syslog server](docs/run/audit.md#forward-it) or \
-                    [archive](docs/run/audit.md#archive-it-in-s3) has accepted no waiting record for 15 seconds.
+                    [archive](docs/run/audit.md#archive-it-in-s3) has accepted no waiting record for 15 seconds, or \
+                    still lacks records of a node that is removed or down.
                     """,
                 fix: "Fix the receiver, or the node's setting.")
+        case .auditHistoryShort:
+            FindingEntry(
+                .advice,
+                meaning: """
+                    A node [deletes records](docs/run/audit.md#how-long-it-is-kept) before `audit-keep-days`, because \
+                    of `audit-keep-bytes`.
+                    """,
+                fix: "Set the size that the finding names, or lower `audit-keep-days`.")
         case .auditNotCopied:
             FindingEntry(
                 .warning,

@@ -287,6 +287,17 @@ def test_duplicates_are_dropped_and_clusters_are_kept_apart(archive: Archive) ->
 
 
 @LONG
+def test_search_says_when_the_archive_begins_too_late(archive: Archive) -> None:
+    archive.add(make_events([5, 6], start=START + DAY))
+    for period in (("--since", "2026-01-01"), ("--until", "2026-01-01")):
+        done = archive.run("search", *period)
+        assert done.returncode == 2 and "the archive has none from before 2026-02-01" in done.stderr, done
+    done = archive.run("export")
+    assert done.returncode == 0 and "reaches back to 2026-02-01" in done.stderr, done
+    assert len(archive.records("search", "--since", "2026-02-01T00:00:06Z")) == 1
+
+
+@LONG
 def test_search_reads_only_the_days_that_it_needs(archive: Archive, proxy: S3Proxy) -> None:
     # Record 4 began before midnight, and ended after record 3.
     days = [([1, 2], 0), ([3], 1), ([4], 0), ([5, 6], 1), ([7, 8], 2)]

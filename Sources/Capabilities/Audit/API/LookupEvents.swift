@@ -51,11 +51,14 @@ enum LookupEvents: Operation {
         var events: [CloudTrailEvent] = []
         var nextToken: String?
         var missingNodes: [UInt64] = []
+        /// How far a search without a start has looked, in milliseconds since 1970; nil if no gap limits it.
+        var trailStart: Int64?
 
         func write(to json: inout JSONWriter) {
             json.array("Events", events) { json, event in json.object { event.writeLookupResult(to: &$0) } }
             json.member("NextToken", ifPresent: nextToken)
             if !missingNodes.isEmpty { json.array("MissingNodes", missingNodes) { $0.integer(Int64($1)) } }
+            if let trailStart { json.member("TrailStart", trailStart / 1_000) }
         }
     }
 
@@ -87,8 +90,18 @@ enum LookupEvents: Operation {
                 event.viewerAccount = call.account.description
                 if input.attribute.map(event.matches) ?? true { output.events.append(event) }
             }
-            output.missingNodes = search.damagedNodes.union(search.failures.keys).sorted()
-            if !search.isAtEnd { output.nextToken = encodePageToken(for: search.positions, scope, call) }
+            var missingNodes = search.damagedNodes.union(search.failures.keys)
+            if search.isAtEnd {
+                let trails = recorder.clusterTrails
+                let reach = await TrailReach(
+                    of: try AuditOverview.Member.all(in: call.services.state.store), keys: try trails.chainKeys(),
+                    in: trails)
+                missingNodes.formUnion(reach.gaps(in: query).map(\.node))
+                output.trailStart = reach.limit(of: query)
+            } else {
+                output.nextToken = encodePageToken(for: search.positions, scope, call)
+            }
+            output.missingNodes = missingNodes.sorted()
             return output
         }
         return .later(output)

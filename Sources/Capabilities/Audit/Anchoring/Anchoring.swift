@@ -13,8 +13,7 @@ internal import State
 /// It keeps running while auditing is off, so that no record stays pending.
 struct Anchoring: Sendable {
     private let trail: Trail
-    /// Nil if the trail is forwarded: copies are not, so a record that only a copy has would never reach the receiver.
-    private let copies: TrailCopies?
+    private let copies: TrailCopies
     private let clusterMember: ClusterMember
     private let store: StateStore
     /// The last anchor that this process is known to have set.
@@ -22,7 +21,7 @@ struct Anchoring: Sendable {
     /// Pending records that are already in the trail, but not yet cleared from the state.
     private var clearableKeys: Set<PendingAuditRecords.Key> = []
 
-    init(_ trail: Trail, _ copies: TrailCopies?, _ clusterMember: ClusterMember, _ store: StateStore) {
+    init(_ trail: Trail, _ copies: TrailCopies, _ clusterMember: ClusterMember, _ store: StateStore) {
         self.trail = trail
         self.copies = copies
         self.clusterMember = clusterMember
@@ -126,7 +125,7 @@ struct Anchoring: Sendable {
         var hasKnownOutcome =
             isLocalNode
             ? try trail.findRequests(Set(requestIDs), after: searchStart)
-            : (try? copies?[ChainID(node: node.raw)]?.reader.findRequests(Set(requestIDs), after: searchStart)) ?? [:]
+            : (try? copies[ChainID(node: node.raw)]?.reader.findRequests(Set(requestIDs), after: searchStart)) ?? [:]
         var keys = [PendingAuditRecords.Key]()
         var records = [AuditRecord]()
         for entry in pendingEntries {

@@ -59,10 +59,28 @@ struct ArchiveSearch {
         }
     }
 
+    /// Returns the gaps before the archive's first records, if the search has gone back that far. A lifecycle rule
+    /// has deleted those records, or their node had before it got the archive.
+    private mutating func gapsAtStart() async throws -> TrailGaps {
+        var gaps = TrailGaps()
+        guard let firstDay = archive.foldersByDay.keys.min(), scannedDays.isSuperset(of: days),
+            query.since < (firstDay + 1) * ArchiveFolder.millisecondsPerDay
+        else { return gaps }
+        if days.isEmpty { try await scan(firstDay) { _ in } }
+        var reach = TrailReach()
+        for (node, nodeCoverage) in coverage.sorted(by: { $0.key < $1.key }) {
+            guard let oldest = nodeCoverage.assemble().trails.first, oldest.first > 1 else { continue }
+            reach.gaps.append(TrailReach.Gap(node: node.id, end: oldest.firstTime, cause: .notArchived))
+        }
+        gaps.add(reach, for: query)
+        return gaps
+    }
+
     /// Prints what the scanned days lack to standard error.
     ///
     /// - Throws: Exit status 2 if records may have been left out.
     mutating func throwIfIncomplete() async throws {
+        let startGaps = try await gapsAtStart()
         if coverage.values.contains(where: { $0.assemble().findings.contains { $0.kind == .missing } }) {
             // A record has the time at which its call began, so around midnight the numbers alternate between days.
             for day in Set(scannedDays.flatMap { [$0 - 1, $0 + 1] }).subtracting(scannedDays) {
@@ -78,7 +96,7 @@ struct ArchiveSearch {
                 "Records of node \(node.id) in \(node.region) may be missing or altered. \($0.text)"
             }
         }
-        for sentence in sentences { FileHandles.printToStandardError(sentence.asOneLine) }
-        if !sentences.isEmpty { throw AuditClient.incompleteExitCode }
+        for sentence in sentences + startGaps.sentences { FileHandles.printToStandardError(sentence.asOneLine) }
+        if !sentences.isEmpty || startGaps.hasMissingRecords { throw AuditClient.incompleteExitCode }
     }
 }

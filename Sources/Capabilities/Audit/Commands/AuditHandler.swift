@@ -84,10 +84,7 @@ struct AuditHandler: ClusterTrails {
         // Trails must be readable even without a quorum.
         let isCurrent = (try? await clusterMember.catchUp()) != nil
         if !isCurrent { await clusterMember.stateHandle.waitUntilVisibleOrStalled() }
-        let members = try store.nodes().map {
-            AuditOverview.Member(
-                id: $0.id.raw, isRemoved: $0.state != .active, anchor: try store.auditAnchor(of: $0.id))
-        }
+        let members = try AuditOverview.Member.all(in: store)
         let storedChains = await copier.refreshKnownChains(unlessWithin: copyListMaxAge)
         let copies = storedChains.filter { !$0.isOriginal }.sorted {
             ($0.chain.key, $0.holder) < ($1.chain.key, $1.holder)

@@ -38,6 +38,9 @@ struct AuditOverview: Codable, Sendable {
         let id: UInt64
         let isRemoved: Bool
         let anchor: AuditAnchor
+        /// In milliseconds since 1970. Nil from a node before release 0.12.0, as is `removedAt`.
+        let addedAt: Int64?
+        var removedAt: Int64?
     }
 
     let region: String

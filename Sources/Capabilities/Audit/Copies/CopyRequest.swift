@@ -19,10 +19,12 @@ enum CopyRequest: Codable, Sendable {
     /// Tells the receiver to copy now, because node `leaving` is about to stop or be removed. Returns true when the
     /// attempt ends, even if it failed.
     case catchUp(leaving: UInt64)
+    /// Returns the receiver's ``ForwardedPositions``. Nodes before release 0.12.0 answer with an error.
+    case forwardedPositions
 
     var timeoutSeconds: Int64 {
         switch self {
-        case .holdings: 3
+        case .holdings, .forwardedPositions: 3
         case .batch: 5
         case .head, .read, .catchUp: 20
         }

@@ -61,7 +61,8 @@ extension TrailCopier {
     /// Compresses finished files and deletes those beyond the retention limits.
     ///
     /// - Parameter lastPass: The previous pruning pass.
-    /// - Returns: The latest pruning pass, which is `lastPass` if this call skipped it.
+    /// - Returns: The latest pruning pass, which is `lastPass` if this call skipped it. Nil while pruning waits for a
+    ///   sink, so that it resumes at once.
     private func compressAndPrune(after lastPass: PruningPass?) throws -> PruningPass? {
         try copies.findRestoredBranches()
         // A file's age counts from when it was compressed, so neither compress nor delete unless the cluster confirms
@@ -74,6 +75,10 @@ extension TrailCopier {
         let peerIDs = peers
         // Pruning must still run if compression fails for lack of space.
         let compressionResult = Result { try copies.compressClosedFiles(at: ageStart) { !peerIDs.contains($0) } }
+        guard !hasUnforwardedCopies else {
+            _ = try compressionResult.get()
+            return nil
+        }
         if case .success(false) = compressionResult, let lastPass, abs(time - lastPass.time) < 3_600_000,
             lastPass.prunesByAge == prunesByAge
         {

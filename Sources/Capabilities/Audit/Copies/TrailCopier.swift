@@ -46,6 +46,7 @@ package final class TrailCopier: Sendable {
         /// The record count that other nodes have yet to confirm, and since when it has been waiting. Used to measure
         /// copy lag.
         var awaitingConfirmation: (count: UInt64, since: ContinuousClock.Instant) = (0, .now)
+        var forwarding = ForwardingState(positions: [:])
         var tasks: [Task<Void, Never>] = []
         var isClosed = false
     }
@@ -67,10 +68,13 @@ package final class TrailCopier: Sendable {
     let state = Mutex(State())
 
     /// Starts copying. Call ``close()`` to stop.
+    ///
+    /// - Parameter sinkNames: The sinks to which this node forwards records.
     package init(
         clusterMember: ClusterMember, store: StateStore, trail: Trail?, in directory: DataDirectory,
         retention: Retention,
         reserveByteCount: Int,
+        sinkNames: [String],
         logger: Logger
     ) {
         self.clusterMember = clusterMember
@@ -83,9 +87,11 @@ package final class TrailCopier: Sendable {
         copies = TrailCopies(path: directory.auditCopiesDirectory) { store.keyring.trailKey(of: NodeID($0)) }
         clusterMember.handleAuditCopyQueries { [weak self] in await self?.answer($0) ?? ByteBuffer() }
         state.withLock {
+            for name in sinkNames { $0.forwarding.positions[name] = [:] }
             $0.tasks = [
                 Task { await self.runFetchLoop() }, Task { await self.pollKnownChains() },
                 Task { await self.runHousekeeping() }, Task { await self.watchForDamage() },
+                Task { await self.trackForwarding() },
             ]
         }
     }
@@ -225,6 +231,8 @@ package final class TrailCopier: Sendable {
             case .catchUp(let node):
                 await catchUp(leaving: node)
                 return encoded(true)
+            case .forwardedPositions:
+                return encoded(state.withLock { $0.forwarding.positions })
             }
         } catch {
             return CopyAnswer.encode(TrailAnswer<Bool>(error: "\(error)"))

@@ -1,9 +1,7 @@
 internal import AuditRecords
 internal import AuditTrail
-internal import CommandLine
 internal import Logging
 internal import Operator
-internal import Processes
 internal import Synchronization
 
 /// An external destination to which audit records are forwarded.
@@ -28,23 +26,20 @@ struct Batching {
     let interval: Swift.Duration
 }
 
-/// Forwards a node's records to a sink, in order and at least once. It reads them from the trail's files, so API calls
-/// never wait for it.
+/// Forwards records to a sink, in order and at least once. It reads them from files, so API calls never wait for it.
 final class Forwarder: Sendable {
     private static let backoffSecondsMax = 30
     /// How long records may wait without progress before a finding is raised.
     private static let stallThreshold = Swift.Duration.seconds(15)
 
     let sink: any AuditSink
+    private let queue: any ForwardingQueue
+    private let batching: Batching
+    /// This node's trail, which records what forwarding has skipped.
     private let trail: Trail
-    private let positionFile: String
-    private let position: Atomic<UInt64>
     /// When delivery of the oldest pending record started, and the error of the last attempt.
     private let currentAttempt = Mutex<(since: ContinuousClock.Instant, error: String?)?>(nil)
     private let isStopping = Atomic(false)
-
-    /// The first record that the sink has not confirmed.
-    var nextRecord: UInt64 { position.load(ordering: .relaxed) }
 
     /// The reason why delivery has stalled; nil if it has not.
     var stallReason: String? {
@@ -57,42 +52,33 @@ final class Forwarder: Sendable {
     /// Whether a sink with a batching interval has pending records and no error, so they are only waiting for the
     /// interval to end or are in flight.
     var hasPendingBatch: Bool {
-        sink.batching.interval > .zero && nextRecord <= trail.head.count && currentAttempt.withLock { $0?.error == nil }
+        batching.interval > .zero && queue.backlog != nil && currentAttempt.withLock { $0?.error == nil }
     }
 
     /// Skips the batching interval from now on. Called when the node stops, since it may never start again.
     func flushForShutdown() { isStopping.store(true, ordering: .relaxed) }
 
-    init(to sink: any AuditSink, from trail: Trail, in directory: DataDirectory) {
+    init(to sink: any AuditSink, from queue: any ForwardingQueue, batching: Batching, trail: Trail) {
         self.sink = sink
+        self.queue = queue
+        self.batching = batching
         self.trail = trail
-        let file = "\(directory.auditDirectory)/forwarded-\(sink.name)"
-        positionFile = file
-        // If the position file is missing or not signed by this node, all records are sent again.
-        let text = (try? TextFile.read(file)) ?? ""
-        let savedPosition = UInt64(text.prefix { $0 != " " }) ?? 1
-        position = Atomic(
-            text == Self.signedPositionLine(savedPosition, sink, trail)
-                ? min(savedPosition, trail.atStartup.count + 1) : 1)
     }
 
-    private static func signedPositionLine(_ position: UInt64, _ sink: any AuditSink, _ trail: Trail) -> String {
-        "\(position) \(trail.signature(of: "\(sink.name) \(position)"))\n"
-    }
-
-    func run(node: UInt64, region: String, logger: Logger) async {
-        let batching = sink.batching
+    func run(region: String, logger: Logger) async {
         var backoffSeconds = 1
         var batchLimit = batching.countMax
         var nextDeliveryAt = ContinuousClock.now
         repeat {
-            let pendingCount = trail.head.count + 1 - min(trail.head.count + 1, nextRecord)
-            guard pendingCount > 0,
-                .now >= nextDeliveryAt || pendingCount >= batching.countMax || isStopping.load(ordering: .relaxed)
+            guard let pendingCount = queue.backlog?.records.count else {
+                currentAttempt.withLock { $0 = nil }
+                continue
+            }
+            guard .now >= nextDeliveryAt || pendingCount >= batching.countMax || isStopping.load(ordering: .relaxed)
             else { continue }
             do {
-                while nextRecord <= trail.head.count, !Task.isCancelled,
-                    try await forwardBatch(batchLimit, node: node, region: region)
+                while let backlog = queue.backlog, !Task.isCancelled,
+                    try await forwardBatch(of: backlog, limit: batchLimit, region: region)
                 {
                     batchLimit = min(batchLimit + batchLimit / 16 + 1, batching.countMax)
                 }
@@ -117,38 +103,34 @@ final class Forwarder: Sendable {
     }
 
     /// - Returns: Whether more records are waiting.
-    private func forwardBatch(_ limit: Int, node: UInt64, region: String) async throws -> Bool {
+    private func forwardBatch(of backlog: Backlog, limit: Int, region: String) async throws -> Bool {
         currentAttempt.withLock { $0 = $0 ?? (.now, nil) }
-        let (events, page) = try await runBlocking { [self] in try readBatch(limit, node: node, region: region) }
+        let (chain, first) = (backlog.chain, backlog.records.lowerBound)
+        let (events, page) = try await readBatch(of: chain, from: first, limit: limit, region: region)
         if !events.isEmpty { try await sink.deliver(events, region: region) }
-        if nextRecord + UInt64(events.count) < page.next {
+        if first + UInt64(events.count) < page.next {
             trail.recordEvent(
                 AuditFields(
                     .act, AuditCapabilityAction.auditRecordsNotForwarded,
-                    ["to": sink.name, "among": "\(nextRecord) to \(page.next - 1)"]
+                    ["to": sink.name, "among": "\(first) to \(page.next - 1)", "node": page.origin?.description]
                 ).with(.failed))
         }
-        position.store(page.next, ordering: .relaxed)
         currentAttempt.withLock { $0 = nil }
-        // Ignore write errors: a full disk must not stop forwarding, which lets old records be deleted. At worst some
-        // records are sent twice.
-        try? await runBlocking { [self] in
-            try TextFile.write(Self.signedPositionLine(page.next, sink, trail), to: positionFile)
-        }
+        await queue.confirm(chain, before: page.next)
         return !page.isLast
     }
 
     /// Reads one batch. Pages are limited in bytes, so a large batch takes several; capping the page count bounds
     /// memory use.
-    private func readBatch(_ limit: Int, node: UInt64, region: String) throws -> (
+    private func readBatch(of chain: ChainID, from first: UInt64, limit: Int, region: String) async throws -> (
         events: [CloudTrailEvent], last: AuditPage
     ) {
         var events = [CloudTrailEvent]()
-        var start = nextRecord
+        var start = first
         var remainingPageCount = limit / Batching.immediate.countMax
         while true {
-            let page = try trail.search(AuditQuery(), from: start, limit: limit - events.count)
-            events += try page.entries(of: node).map { CloudTrailEvent($0, region: region) }
+            let page = try await queue.page(of: chain, from: start, limit: limit - events.count)
+            events += try page.entries(of: chain.node).map { CloudTrailEvent($0, region: region) }
             start = page.next
             remainingPageCount -= 1
             if page.isLast || events.count >= limit || remainingPageCount <= 0 { return (events, page) }

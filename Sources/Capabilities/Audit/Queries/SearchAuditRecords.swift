@@ -123,9 +123,11 @@ package struct SearchAuditRecords: TrailAdminQuery {
         if nextToken == nil, page.records.isEmpty || actions != nil {
             page.gaps.notes += try Self.values(action, actions).compactMap { client.trailSetting?.typoHint(about: $0) }
         }
-        for (node, reason) in search.failures.sorted(by: <) { page.gaps.add(failure: reason, of: node, for: viewer) }
-        for (node, note) in search.gapMessages.sorted(by: <) { page.gaps.add(note: note, on: node, for: viewer) }
-        for node in search.damagedNodes.sorted() { page.gaps.add(damageOn: node) }
+        page.gaps.add(search, for: viewer)
+        // A search for the newest records meets the start of the trail only on its last page.
+        if order != .follow, search.isAtEnd || order == .oldest && nextToken == nil {
+            page.gaps.add(await client.reach(), for: query)
+        }
         cursor.positions = search.positions
         cursor.ends = search.endRecordByNode
         if order == .follow {

@@ -40,7 +40,7 @@ struct TallyCursor: TrailCursor {
         return matchingSecrets
     }
 
-    /// Aggregates the next range of records. Adds a note to `gaps` if a node's trail does not reach back far enough.
+    /// Aggregates the next range of records. Adds what is missing to `gaps`.
     mutating func nextTally(
         _ subject: AuditTally.Metric, of query: AuditQuery, from client: AuditClient, for viewer: Viewer,
         gaps: inout TrailGaps
@@ -54,9 +54,6 @@ struct TallyCursor: TrailCursor {
         while let trailKey = trails.first, total.readings.count + total.calls.count < Self.rowsPerPage, .now < deadline
         {
             do {
-                if next == 1, let note = try await lateStartNote(of: trailKey, subject, client) {
-                    gaps.notes.append(note)
-                }
                 var partialTally: AuditTally = try await client.send(trailKey, .tally(subject, query, from: next))
                 await partialTally.subtractDuplicates(in: trailKey, matching: query, of: client)
                 total.add(partialTally)
@@ -78,20 +75,7 @@ struct TallyCursor: TrailCursor {
             trails = Array(trails.dropFirst())
             next = 1
         }
+        if trails.isEmpty { gaps.add(await client.reach(), for: query) }
         return total
-    }
-
-    /// Returns a note if an active node's trail begins after `since`, so that earlier calls may be missing from the
-    /// tally.
-    private func lateStartNote(of trailKey: UInt64, _ subject: AuditTally.Metric, _ client: AuditClient) async throws
-        -> String?
-    {
-        guard client.activeNodes.contains(where: { $0.id == trailKey }),
-            let oldest = try await client.search(AuditQuery(), on: trailKey, from: 1, limit: 1).entries(of: trailKey)
-                .first,
-            oldest.head.count > 1 || subject == .readings, oldest.record.time > since
-        else { return nil }
-        return
-            "The trail of node \(trailKey) begins at \(CloudTrailEvent(oldest, region: client.overview.region).time); earlier calls may be missing."
     }
 }

@@ -2,6 +2,7 @@ internal import API
 internal import AuditTrail
 internal import ArgumentParser
 internal import CommandLine
+internal import Encodings
 internal import FoundationEssentials
 package import Operator
 
@@ -70,16 +71,37 @@ package struct TrailGaps: Codable, Sendable {
     struct Missing: Codable, Sendable {
         let node: UInt64
         let reason: String
+        /// True if the records are gone, so that asking again does not help; otherwise nil.
+        var isPermanent: Bool?
     }
 
-    /// Nodes whose records exist but are not included.
+    /// Nodes whose records are not included.
     private(set) var missing: [Missing] = []
     /// Notes for the user, as complete sentences.
     var notes: [String] = []
 
     package var hasMissingRecords: Bool { !missing.isEmpty }
+    /// Whether a later search may find all the missing records.
+    package var isRetryable: Bool { hasMissingRecords && !missing.contains { $0.isPermanent == true } }
     package var sentences: [String] {
         notes + missing.map { "Records of node \($0.node) may be missing: \($0.reason)." }
+    }
+
+    /// Adds what a search has left out.
+    mutating func add(_ search: ClusterSearch, for viewer: Viewer) {
+        for (node, reason) in search.failures.sorted(by: <) { add(failure: reason, of: node, for: viewer) }
+        for (node, note) in search.gapMessages.sorted(by: <) { add(note: note, on: node, for: viewer) }
+        for node in search.damagedNodes.sorted() { add(damageOn: node) }
+    }
+
+    /// Adds the gaps in the query's period. A query without a period gets a note that says how far it has looked.
+    mutating func add(_ reach: TrailReach, for query: AuditQuery) {
+        missing += reach.gaps(in: query).map { Missing(node: $0.node, reason: $0.reason, isPermanent: true) }
+        if let time = reach.limit(of: query) {
+            notes.append(
+                "The audit trail reaches back to \(UTCTime(millisecondsSince1970: time).text); earlier calls may be missing."
+            )
+        }
     }
 
     /// A node's error text may reveal record counts of all accounts, so only viewers of the whole cluster get it.

@@ -2,7 +2,6 @@ internal import AuditRecords
 package import AuditTrail
 internal import Encodings
 package import Operator
-internal import Raft
 package import State
 
 /// Reads the audit records of all nodes from within a node, for another capability.
@@ -12,26 +11,31 @@ package struct TrailScanner {
 
     private static let pageRecordCountMax = 20_000
     private static let pageTimeLimit = Swift.Duration.seconds(5)
-    /// How long after joining a node may write its first record.
-    private static let startupMilliseconds: Int64 = 300_000
 
-    private let node: NodeContext
     private let viewer: Viewer
     private var client: AuditClient
     /// What was missing in the scans so far.
     package private(set) var gaps = TrailGaps()
 
     package init(on node: NodeContext, for viewer: Viewer, isLaterPage: Bool = false) async throws {
-        self.node = node
         self.viewer = viewer
         client = try await AuditClient(inProcess: node, isLaterPage: isLaterPage)
     }
 
-    /// Visits one page of matching records, oldest first. The caller must hide what the viewer may not see.
+    /// Visits one page of matching records, oldest first. The caller must hide what the viewer may not see. The last
+    /// page adds the gaps in the query's period to ``gaps``.
     ///
     /// - Parameter visit: Returns false to end the page.
     /// - Returns: The start of the next page; nil at the end.
     package mutating func scanPage(_ query: AuditQuery, from positions: Positions?, _ visit: (AuditEntry) -> Bool)
+        async throws -> Positions?
+    {
+        let next = try await readPage(query, from: positions, visit)
+        if next == nil { gaps.add(await reach(), for: query) }
+        return next
+    }
+
+    private mutating func readPage(_ query: AuditQuery, from positions: Positions?, _ visit: (AuditEntry) -> Bool)
         async throws -> Positions?
     {
         client.trailKeys = positions?.keys.sorted() ?? client.overview.trails
@@ -40,38 +44,28 @@ package struct TrailScanner {
         for _ in 0..<Self.pageRecordCountMax {
             guard let entry = await search.next(before: deadline), visit(entry) else { break }
         }
-        for (node, reason) in search.failures.sorted(by: <) { gaps.add(failure: reason, of: node, for: viewer) }
-        for (node, note) in search.gapMessages.sorted(by: <) { gaps.add(note: note, on: node, for: viewer) }
-        for node in search.damagedNodes.sorted() { gaps.add(damageOn: node) }
+        gaps.add(search, for: viewer)
         return search.isAtEnd ? nil : search.positions
     }
 
     package mutating func scanAll(_ query: AuditQuery, _ visit: (AuditEntry) -> Void) async throws {
+        try await scanRemainingRecords(query, visit)
+        gaps.add(await reach(), for: query)
+    }
+
+    /// Like ``scanAll(_:_:)``, for a caller that handles the trail's ``reach()`` itself.
+    package mutating func scanRemainingRecords(_ query: AuditQuery, _ visit: (AuditEntry) -> Void) async throws {
         var positions: Positions?
         repeat {
             try Task.checkCancellation()
-            positions = try await scanPage(query, from: positions) {
+            positions = try await readPage(query, from: positions) {
                 visit($0)
                 return true
             }
         } while positions != nil
     }
 
-    /// Returns the time from which every active node has its records; nil if no node has any.
-    package func start() async throws -> Timestamp? {
-        var firstTimes: [Int64] = []
-        var lateStarts: [Int64] = []
-        for member in try node.store.nodes() where member.state == .active {
-            let page = try? await client.search(AuditQuery(), on: member.id.raw, from: 1, limit: 1)
-            guard let oldest = try page?.entries(of: member.id.raw).first else { continue }
-            firstTimes.append(oldest.record.time)
-            let isWhole =
-                oldest.head.count == 1
-                && oldest.record.time <= member.addedAt.millisecondsSince1970 + Self.startupMilliseconds
-            if !isWhole { lateStarts.append(oldest.record.time) }
-        }
-        return (lateStarts.max() ?? firstTimes.min()).map { Timestamp(millisecondsSince1970: $0) }
-    }
+    package func reach() async -> TrailReach { await client.reach() }
 
     package var isOff: Bool { client.trailSetting?.isOff == true }
 
@@ -86,7 +80,7 @@ package struct TrailScanner {
         query.require(AuditKind.act.rawValue, in: .kind)
         var sentences: Set<String> = isOff ? ["The audit trail is off."] : []
         var switchedOffAt: [UInt64: Int64] = [:]
-        try await scanAll(query) { entry in
+        try await scanRemainingRecords(query) { entry in
             let time = entry.record.time
             switch entry.record.fields[.action].flatMap(AuditCapabilityAction.init) {
             case .stopLogging:

@@ -1,19 +1,25 @@
 internal import AuditTrail
+internal import Encodings
 internal import Node
 internal import Operator
 internal import State
+internal import Synchronization
+internal import Telemetry
 
 /// Builds the findings about one node's audit trail.
 struct AuditFindings {
     let node: NodeContext
-    let forwarders: [Forwarder]
+    /// Nil on a node without a trail.
+    let audit: NodeAudit?
+    let copier: TrailCopier
 
     private var nodeName: String { "node \(node.member.node.id)" }
 
     func allFindings() throws -> [Finding] {
-        guard let trail = node.trail else { return [try offOnNodeFinding()] }
-        return [failingFinding(trail), damagedFinding(trail), try offFinding(trail)].compactMap { $0 }
-            + forwarders.compactMap(notForwardedFinding)
+        guard let trail = node.trail, let audit else { return [try offOnNodeFinding()] }
+        return [failingFinding(trail), damagedFinding(trail), try offFinding(trail), shortHistoryFinding(audit)]
+            .compactMap { $0 } + audit.forwarders.compactMap(notForwardedFinding)
+            + audit.copyForwarders.flatMap(copiesNotForwardedFindings)
     }
 
     private func offOnNodeFinding() throws -> Finding {
@@ -55,6 +61,33 @@ struct AuditFindings {
             text:
                 "Records of the node's audit trail were changed or removed, or cannot be read. 'conclave audit verify' names them.",
             advice: "conclave audit repair --data-dir ITS_DIRECTORY")
+    }
+
+    private func shortHistoryFinding(_ audit: NodeAudit) -> Finding? {
+        guard let history = audit.history.withLock({ $0 }),
+            let byteCount = history.neededByteCount(for: copier.retention, at: WallClock.milliseconds)
+        else { return nil }
+        let start = UTCTime(millisecondsSince1970: history.oldestTime).text
+        return Finding(
+            AuditFindingCode.auditHistoryShort, subject: nodeName,
+            text: "The node's audit trail reaches back only to \(start), because its size limit is too small for "
+                + "\(copier.retention.days) days. Searches and offboarding cannot see earlier calls.",
+            advice: "Set 'audit-keep-bytes: \(byteCount)' on every node, and restart them one by one. Each disk needs "
+                + "that space once for each node. If a shorter history is enough, lower audit-keep-days instead.")
+    }
+
+    private func copiesNotForwardedFindings(_ forwarder: Forwarder) -> [Finding] {
+        let sink = forwarder.sink
+        return Dictionary(grouping: copier.copyBacklogs(for: sink.name), by: \.chain.node).map { node, backlogs in
+            let count = backlogs.reduce(0) { $0 + $1.records.count }
+            return Finding(
+                AuditFindingCode.auditNotForwarded, subject: "\(sink.name) of node \(node)",
+                text: "Node \(node) cannot forward \(count) of its audit records, so the other nodes send their copy"
+                    + (forwarder.stallReason.map { ", which fails: \($0)" } ?? "")
+                    + ". Until it has arrived, they delete no copies.",
+                advice: "If this lasts, fix the receiver that the setting '\(sink.settingName)' names, or correct the "
+                    + "setting. The nodes retry by themselves.")
+        }
     }
 
     private func notForwardedFinding(_ forwarder: Forwarder) -> Finding? {

@@ -21,8 +21,15 @@ final class NodeAudit: Sendable {
     private let trail: Trail
     let recorder: CallRecorder
     let switchMonitor: AuditSwitchMonitor
+    /// One for each sink, for this node's own records.
     let forwarders: [Forwarder]
+    /// One for each sink, for the records that their own node cannot forward.
+    let copyForwarders: [Forwarder]
+    /// Nil until the first housekeeping pass has found a record.
+    let history = Mutex<TrailHistory?>(nil)
 
+    private let retention: Retention
+    private let ownQueues: [OwnRecordsQueue]
     private let clusterMember: ClusterMember
     private let store: StateStore
     private let logger: Logger
@@ -36,7 +43,7 @@ final class NodeAudit: Sendable {
     /// - Parameter startupRecords: The audit records of how the node's keys were opened at startup.
     init(
         _ trail: Trail, _ settings: AuditSettings, startupRecords: [AuditRecord], copier: TrailCopier,
-        in directory: DataDirectory, logger: Logger
+        logger: Logger
     ) async {
         let clusterMember = copier.clusterMember
         let store = copier.store
@@ -45,7 +52,18 @@ final class NodeAudit: Sendable {
         self.store = store
         self.logger = logger
         recorder = CallRecorder(trail, retention: settings.retention, clusterTrails: AuditHandler(copier: copier))
-        forwarders = settings.sinks.map { Forwarder(to: $0, from: trail, in: directory) }
+        retention = settings.retention
+        let ownQueues = settings.sinks.map { OwnRecordsQueue(for: $0.name, from: trail, copier: copier) }
+        self.ownQueues = ownQueues
+        forwarders = zip(settings.sinks, ownQueues).map {
+            Forwarder(to: $0, from: $1, batching: $0.batching, trail: trail)
+        }
+        // Copies that are forwarded do not grow, so waiting would not fill a batch.
+        copyForwarders = settings.sinks.map {
+            Forwarder(
+                to: $0, from: CopiedRecordsQueue(sinkName: $0.name, copier: copier),
+                batching: Batching(countMax: $0.batching.countMax, interval: .zero), trail: trail)
+        }
         switchMonitor = AuditSwitchMonitor(
             trail, settings, startupRecords: startupRecords, clusterMember: clusterMember, store: store, logger: logger)
         startTask { await self.runTicker() }
@@ -54,11 +72,8 @@ final class NodeAudit: Sendable {
         startTask { await DamageMonitor(trail: trail, node: clusterMember.node.id, store: store, logger: logger).run() }
         startTask { await self.runAnchoring(copies: copier.copies) }
         startTask { await self.runHousekeeping(retention: settings.retention) }
-        for forwarder in forwarders {
-            startTask {
-                await forwarder.run(
-                    node: self.clusterMember.node.id.raw, region: self.store.scope.region, logger: logger)
-            }
+        for forwarder in forwarders + copyForwarders {
+            startTask { await forwarder.run(region: store.scope.region, logger: logger) }
         }
     }
 
@@ -132,7 +147,7 @@ final class NodeAudit: Sendable {
     private var hasTrailFinding: Bool { (trail.recording.isOn && trail.isFailing) || trail.damage.isKnown }
 
     private func runAnchoring(copies: TrailCopies) async {
-        var anchoring = Anchoring(trail, forwarders.isEmpty ? copies : nil, clusterMember, store)
+        var anchoring = Anchoring(trail, copies, clusterMember, store)
         let task = PeriodicTask("anchor its audit trail", store, logger)
         // This also runs while the trail is off, to anchor the last records and clear the last pending ones.
         for await _ in anchorWakeups.stream where trail.isInUse {
@@ -171,7 +186,7 @@ final class NodeAudit: Sendable {
             let isOn = trail.recording.isOn
             // Skip the pass unless one of these has changed. `needed` is the first record that must be kept.
             let inputs = (
-                count: trail.head.count, needed: isOn ? forwarders.map(\.nextRecord).reduce(anchoredRecord, min) : 0,
+                count: trail.head.count, needed: isOn ? ownQueues.map(\.nextRecord).reduce(anchoredRecord, min) : 0,
                 hour: hour, prunesByAge: mayPruneByAge(at: WallClock.milliseconds)
             )
             if let previousInputs, previousInputs == inputs { return }
@@ -209,6 +224,10 @@ final class NodeAudit: Sendable {
             isTimeTrusted: isConfirmed, mayPruneByAge: mayPruneByAge)
         let uncompressedByteCount = try trail.uncompressedByteCount()
         byteCounts.withLock { $0 = (remainingByteCount, uncompressedByteCount) }
+        // A file that cannot be read is reported as audit-damaged.
+        let measured = try? TrailHistory(
+            of: trail, compressedByteCount: remainingByteCount, after: history.withLock { $0 })
+        history.withLock { $0 = measured }
         try compressionResult.get()
     }
 
@@ -239,13 +258,22 @@ final class NodeAudit: Sendable {
         page.add(
             "conclave_audit_compressed_bytes", .gauge,
             "Size of the trail's compressed files, which audit-keep-bytes limits.", compressedByteCount)
+        let now = WallClock.milliseconds
+        let history = history.withLock { $0 }
+        page.add(
+            "conclave_audit_history_seconds", .gauge, "Age of the oldest record in this node's own audit trail.",
+            history?.seconds(at: now) ?? 0)
+        page.add(
+            "conclave_audit_needed_bytes", .gauge,
+            "While size cuts the trail short, the audit-keep-bytes that would hold audit-keep-days; otherwise 0.",
+            history?.neededByteCount(for: retention, at: now) ?? 0)
         page.add(
             "conclave_audit_unanchored_records", .gauge, "Records after this node's last anchor.",
             count - min(count, max(anchoredCountInState, anchoredCount.load(ordering: .relaxed))))
         page.add(
             "conclave_audit_unforwarded_records", .gauge,
             "Records that the syslog server, the sink or the archive has not confirmed.",
-            forwarders.map { (labels: [("to", $0.sink.name)], value: count + 1 - min(count + 1, $0.nextRecord)) })
+            ownQueues.map { (labels: [("to", $0.sinkName)], value: count + 1 - min(count + 1, $0.nextRecord)) })
     }
 }
 

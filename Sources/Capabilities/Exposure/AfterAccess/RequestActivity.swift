@@ -35,11 +35,11 @@ struct RequestActivity {
         // A batch may also have returned values that the person may read without an approval.
         for (arn, accessed) in candidates.byARN where request.covers(arn) { accessedValues.add(accessed, of: arn) }
         let gaps = scanner.gaps
-        let beginsInTime = try await scanner.start().map { $0 <= access.lowerBound } ?? false
+        let beginsInTime = await scanner.reach().start.map { $0 <= access.lowerBound } ?? false
         let interruption = try await scanner.interruptions(since: access.lowerBound).first
         let permanentReason = interruption ?? (beginsInTime ? nil : "The audit trail does not reach back far enough.")
         incompleteReason = permanentReason ?? gaps.sentences.first
-        isRetryable = permanentReason == nil && gaps.hasMissingRecords
+        isRetryable = permanentReason == nil && gaps.isRetryable
     }
 
     /// Whether the call may have used the request's approval.

@@ -29,7 +29,10 @@ export async function lookUp(AttributeKey, AttributeValue, members, hidesLookups
   return {
     records: events.map((event) => recordOf(event.CloudTrailEvent)),
     hidden: page.Events.length - events.length,
-    gaps: (page.MissingNodes ?? []).map((node) => `Records of node ${node} may be missing.`),
+    gaps: [
+      ...(page.MissingNodes ?? []).map((node) => `Records of node ${node} may be missing.`),
+      ...(page.TrailStart ? [`The audit trail reaches back to ${new Date(page.TrailStart * 1000).toISOString().replace(".000", "")}; earlier calls may be missing.`] : []),
+    ],
     next: page.NextToken,
   };
 }
