@@ -5,6 +5,7 @@ internal import Operator
 enum ExposureAuditAction: String, DocumentedAuditAction {
     // Operator commands
     case findValue = "FindValue"
+    case personAccessFound = "PersonAccessFound"
     case removePersonalGrants = "RemovePersonalGrants"
     case rotateExposedSecret = "RotateExposedSecret"
 
@@ -16,6 +17,8 @@ enum ExposureAuditAction: String, DocumentedAuditAction {
     var summary: String {
         switch self {
         case .findValue: "An operator searched all secrets and parameters for a value. The value is not recorded."
+        case .personAccessFound:
+            "An offboarding or its dry run found a person's teams and grants. A later run reads them from this record."
         case .removePersonalGrants: "An operator offboarded a person, which removed their grants in an account."
         case .rotateExposedSecret:
             "An operator offboarded a person, and started the rotation of a secret that they know."

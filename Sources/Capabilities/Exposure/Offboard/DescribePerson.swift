@@ -7,6 +7,7 @@ internal import CommandLine
 internal import Crypto
 internal import Encodings
 internal import Identities
+internal import NIOCore
 internal import Node
 internal import Operator
 internal import Processes
@@ -57,9 +58,12 @@ struct DescribePerson: AdminQuery {
                 try store.accessRequests.open(in: account), try store.accessRequests.ended(in: account)
             )
         }
+        var scanner = try await TrailScanner(on: node, for: viewer, isLaterPage: nextToken != nil)
+        let gapEnd = await scanner.reach().gapsEnd
+        let past = gapEnd == nil ? PastAccess() : try await PastAccess(in: account, from: &scanner)
         let storedIdentities =
             sessions.map { SignInIdentity($0.person) } + (requests + endedRequests).map { SignInIdentity($0.requester) }
-        var scanner = try await TrailScanner(on: node, for: viewer, isLaterPage: nextToken != nil)
+            + past.snapshots.flatMap(\.content.identities)
         if cursor.found == nil {
             let name = cursor.candidates.name
             let query = Self.signIns(by: [name, name.lowercased()], in: account)
@@ -85,11 +89,52 @@ struct DescribePerson: AdminQuery {
             cursor.sharedAddresses.formUnion(storedIdentities.compactMap(found.addressShared))
         }
         let isTrailComplete = !scanner.isOff && !scanner.gaps.hasMissingRecords
-        return try await runBlocking { [cursor] in
-            Answer(
-                access: try access(
-                    cursor, sessions: sessions, requests: requests, in: account, isTrailComplete: isTrailComplete,
-                    services))
+        let (access, snapshots) = try await runBlocking { [cursor] in
+            var access = try self.access(cursor, sessions: sessions, requests: requests, in: account, services)
+            let earlier = past.snapshots.filter { [access] in $0.content.describes(access) }
+            let earlierTeams = earlier.compactMap(\.content.teams)
+            if !earlierTeams.isEmpty { access.teams = Set(earlierTeams.joined() + (access.teams ?? [])).sorted() }
+            let earlierGrants = Set(earlier.flatMap(\.content.grants))
+            if cursor.found == nil, earlier.isEmpty, !access.hasPersonalGrants {
+                let text = unknownPersonText(
+                    among: sessions, in: account, isTrailComplete: isTrailComplete && gapEnd == nil)
+                guard gapEnd != nil else { throw CommandFailure(text) }
+                access.warning = text
+            }
+            if let gapEnd {
+                let removed = Dictionary(grouping: past.revokedGrants.union(earlierGrants), by: \.account)
+                access.possible = try (account.map { [$0] } ?? store.accounts()).compactMap { [access] id in
+                    guard let identities = try services.identities.account(id)?.identities else { return nil }
+                    return try PossibleAccess(
+                        of: access, in: id, identities, removed: removed[id.description] ?? [], until: gapEnd)
+                }
+            }
+            let sessionAccounts = sessions.filter { $0.person.subject == cursor.found?.subject }.map {
+                $0.role.account.description
+            }
+            return (
+                access,
+                Self.snapshots(
+                    of: access, grants: earlierGrants.union(access.grants), in: sessionAccounts + earlier.map(\.account)
+                )
+            )
+        }
+        if let trail = node.trail, trail.recording.isRecordingCalls {
+            for fields in snapshots { _ = try await trail.recordEvent(fields).get() }
+        }
+        return Answer(access: access)
+    }
+
+    /// Returns one audit record for each of the accounts, and for each account of a grant.
+    private static func snapshots(of person: PersonAccess, grants: Set<PersonAccess.Grant>, in accounts: [String])
+        -> [AuditFields]
+    {
+        let grantsByAccount = Dictionary(grouping: grants, by: \.account)
+        return Set(accounts).union(grantsByAccount.keys).sorted().map { account in
+            PastAccess.Snapshot(
+                subject: person.names.subject, sessionNames: person.names.sessionNames, addresses: person.addresses,
+                teams: person.teams, grants: grantsByAccount[account] ?? []
+            ).auditFields(in: account)
         }
     }
 
@@ -105,7 +150,7 @@ struct DescribePerson: AdminQuery {
     /// - Parameter account: Nil for all accounts.
     private func access(
         _ cursor: Cursor, sessions: [SignInSession], requests: [AccessRequestRecord], in account: AccountID?,
-        isTrailComplete: Bool, _ services: Services
+        _ services: Services
     ) throws -> PersonAccess {
         let store = services.state.store
         let found = cursor.found
@@ -122,19 +167,24 @@ struct DescribePerson: AdminQuery {
             guard let identities = try services.identities.account(id)?.identities else { continue }
             access.addGrants(of: identities, in: id, otherNames: found?.otherNames ?? [])
         }
-        guard
-            found != nil || !access.grants.isEmpty || access.approverOf != nil
-                || access.remaining.contains(where: { $0.kind == "person" })
-        else {
-            let similar = Spelling.nearest(to: person, among: Set(sessions.map(\.person.name)).sorted()).prefix(5)
-            throw CommandFailure(
-                "nobody called '\(person)' has a session, a grant, a request or a recorded sign-in"
-                    + (account == nil ? "" : " in your account")
-                    + (isTrailComplete ? "" : ", but the audit trail is off or incomplete")
-                    + (similar.isEmpty ? "; try their subject" : "; did you mean \(similar.joined(separator: " or "))?")
-            )
-        }
         return access
+    }
+
+    private func unknownPersonText(among sessions: [SignInSession], in account: AccountID?, isTrailComplete: Bool)
+        -> String
+    {
+        let similar = Spelling.nearest(to: person, among: Set(sessions.map(\.person.name)).sorted()).prefix(5)
+        return "nobody called '\(person)' has a session, a grant, a request or a recorded sign-in"
+            + (account == nil ? "" : " in your account")
+            + (isTrailComplete ? "" : ", but the audit trail is off or incomplete")
+            + (similar.isEmpty ? "; try their subject" : "; did you mean \(similar.joined(separator: " or "))?")
+    }
+}
+
+extension PersonAccess {
+    /// Whether a grant names the person, as its grantee or as an approver.
+    fileprivate var hasPersonalGrants: Bool {
+        !grants.isEmpty || approverOf != nil || remaining.contains { $0.kind == "person" }
     }
 }
 

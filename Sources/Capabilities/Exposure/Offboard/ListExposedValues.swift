@@ -39,6 +39,8 @@ struct ListExposedValues: AdminQuery {
 
     struct Answer: Codable, PagedAnswer, Sendable {
         var values: [Value] = []
+        /// Returned instead of `values` for a query with `patterns`. Their `lastSeen` is the end of the trail's gap.
+        var possibleValues: [Value]?
         var accessKeys: [Key] = []
         /// The grants that the person gave or changed. Nil from a node of release 0.10.0.
         var givenGrants: [PersonAccess.Grant]?
@@ -55,12 +57,15 @@ struct ListExposedValues: AdminQuery {
     static let cost = CostClass.scan
     static let requiresQuorum = true
     /// Limits the resources whose versions one page decrypts.
-    private static let resourcesPerPageMax = 500
+    static let resourcesPerPageMax = 500
     /// Each name is compared with every record.
     private static let nameCountMax = 20
 
     let subject: String?
     let sessionNames: [String]
+    /// With these members of a ``PossibleAccess``, the query lists what the person could have read unrecorded.
+    var account: String?
+    var patterns: [String]?
     var nextToken: String?
 
     func send(_ node: AdminClient) throws -> Answer { try node.query(self) }
@@ -70,6 +75,7 @@ struct ListExposedValues: AdminQuery {
         guard (1...Self.nameCountMax).contains(names.count), names.allSatisfy({ $0.utf8.count <= 300 }) else {
             throw CommandFailure("give the subject and the session names that DescribePerson returns")
         }
+        if let patterns { return try await possibleValues(matching: patterns, for: viewer, on: node) }
         let person = PersonNames(subject: subject, sessionNames: sessionNames)
         let account = viewer.account?.description
         var scanner = try await TrailScanner(on: node, for: viewer, isLaterPage: nextToken != nil)
@@ -77,7 +83,10 @@ struct ListExposedValues: AdminQuery {
         var createdKeys: [String: Timestamp] = [:]
         var givenGrants = GivenGrants()
         let start = try nextToken.map { try PageCursor.decode(TrailScanner.Positions.self, $0) }
-        let next = try await scanner.scanPage(person.query, from: start) { entry in
+        var query = person.query
+        // The question covers all time, so every gap counts.
+        query.since = 0
+        let next = try await scanner.scanPage(query, from: start) { entry in
             let fields = entry.record.fields
             // The first account of a record is the caller's.
             guard person.isCaller(in: fields), account == nil || fields[.account] == account else { return true }
@@ -99,7 +108,7 @@ struct ListExposedValues: AdminQuery {
             return page
         }
         if nextToken == nil {
-            page.trailStart = try await scanner.start().map(Self.text)
+            page.trailStart = await scanner.reach().start.map(Self.text)
             page.warnings += try await scanner.interruptions(since: nil)
         }
         page.warnings += scanner.gaps.sentences
@@ -108,7 +117,7 @@ struct ListExposedValues: AdminQuery {
         return page
     }
 
-    private static func page(of accessedValues: AccessedValues, for viewer: Viewer, _ services: Services) -> Answer {
+    static func page(of accessedValues: AccessedValues, for viewer: Viewer, _ services: Services) -> Answer {
         let store = services.state.store
         let accessed = accessedValues.byARN.filter { arn, _ in
             viewer.account == nil
@@ -144,7 +153,7 @@ struct ListExposedValues: AdminQuery {
         }
     }
 
-    private static func text(_ time: Timestamp) -> String {
+    static func text(_ time: Timestamp) -> String {
         UTCTime(millisecondsSince1970: time.millisecondsSince1970).text.prefix(19) + "Z"
     }
 }

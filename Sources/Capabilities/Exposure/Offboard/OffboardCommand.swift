@@ -15,7 +15,8 @@ package struct OffboardCommand: AsyncParsableCommand {
             the command covers all accounts of this region; from another machine, your account.
 
             The exit status is 1 if a step failed, and 2 if the list may be incomplete: audit records are missing, \
-            or a secret or parameter cannot be read.
+            or a secret or parameter cannot be read. If old records are gone, the command also lists what the person \
+            could have read then.
 
             Example:
               conclave access offboard alice@example.org --dry-run
@@ -36,10 +37,13 @@ package struct OffboardCommand: AsyncParsableCommand {
 
     @Flag(
         help: """
-            Rotate the listed secrets that have a rotation, and wait for it. With alternating users or Valkey that \
-            takes two rotations, after which applications must read the secret again.
+            Rotate the secrets that the person read or wrote, if they have a rotation, and wait for it. With \
+            alternating users or Valkey that takes two rotations, after which applications must read the secret again.
             """)
     var rotate = false
+
+    @Flag(help: "Like --rotate, and also rotate the secrets that they could have read before the audit trail begins.")
+    var rotatePossible = false
 
     package init() {}
 
@@ -47,10 +51,12 @@ package struct OffboardCommand: AsyncParsableCommand {
         let transport = try options.connect()
         var report = OffboardReport(access: try await transport.findPerson(person), isDryRun: dryRun)
         if case .api = transport { report.coversAllAccounts = false }
+        report.rotatesPossibleValues = rotatePossible
+        let rotate = rotate || rotatePossible
         // Access ends first, so that the person reads nothing after the trail was searched.
         if !dryRun { await endAccess(&report, by: transport) }
         do {
-            report.exposure = try await transport.exposure(of: report.access.names)
+            report.exposure = try await transport.exposure(of: report.access)
             if rotate, !dryRun { try await rotateValues(&report, by: transport) }
         } catch {
             report.failures.append("Cannot list what the person knows: \(error)")
@@ -60,6 +66,7 @@ package struct OffboardCommand: AsyncParsableCommand {
         for file in Set(report.access.grants.flatMap { $0.managedBy ?? [] }).sorted() {
             FileHandles.printToStandardError("Warning: \(GrantRevocation.warning(aboutFile: file.asOneLine))")
         }
+        if let warning = report.access.warning { FileHandles.printToStandardError("Warning: \(warning.asOneLine)") }
         for warning in report.exposure?.warnings ?? [] { FileHandles.printToStandardError("Warning: \(warning)") }
         for failure in report.failures { FileHandles.printToStandardError(AccessDenial.rewording("Error: \(failure)")) }
         if !report.failures.isEmpty { throw ExitCode.failure }
@@ -100,7 +107,8 @@ package struct OffboardCommand: AsyncParsableCommand {
         var failedARNs: Set<String> = []
         for round in 1...Self.rotationRoundsMax {
             // Another rotation would not change the part that the first one has left.
-            let values = (report.exposure?.values ?? []).filter {
+            let possibleValues = rotatePossible ? report.exposure?.possibleValues ?? [] : []
+            let values = ((report.exposure?.values ?? []) + possibleValues).filter {
                 $0.notRotatableReason == nil && $0.state != .notCompared && !failedARNs.contains($0.arn)
                     && (round == 1 || $0.state != .partlyChanged)
             }
@@ -115,7 +123,7 @@ package struct OffboardCommand: AsyncParsableCommand {
                     report.rotatedNames.append(value.name)
                 }
             }
-            report.exposure = try await transport.exposure(of: report.access.names)
+            report.exposure = try await transport.exposure(of: report.access)
         }
     }
 

@@ -6,6 +6,7 @@ struct OffboardReport: Encodable {
     var access: PersonAccess
     let isDryRun: Bool
     var coversAllAccounts = true
+    var rotatesPossibleValues = false
     /// What the person still knows, after any rotations. Nil if the search has failed.
     var exposure: ListExposedValues.Answer?
     /// The ARNs of the rotated secrets.
@@ -16,9 +17,8 @@ struct OffboardReport: Encodable {
     func text(isRotating: Bool) -> String {
         let rotatedList = rotatedNames.isEmpty ? "" : "Rotated:\n" + rotatedNames.map { "  \($0)\n" }.joined()
         let sections = [
-            endedText, rotatedList, valuesText(isRotating: isRotating), keysText, givenGrantsText, approverText,
-            remainingText,
-            scopeText,
+            endedText, rotatedList, valuesText(isRotating: isRotating), possibleValuesText, keysText,
+            possibleKeysText, givenGrantsText, approverText, remainingText, scopeText,
         ]
         return sections.filter { !$0.isEmpty }.joined(separator: "\n")
     }
@@ -50,12 +50,16 @@ struct OffboardReport: Encodable {
                 """
         }
         guard !exposure.values.isEmpty else {
+            if exposure.isIncomplete {
+                return "The records are incomplete. Those that exist show no working value that they read or wrote. "
+                    + reach
+            }
             return "No value that they read or wrote \(isPaired ? "in this region " : "")still works. " + reach
         }
         let rows = exposure.values.map { value in
             [
                 value.account, value.name, value.state.rawValue, value.lastSeen,
-                advice(on: value, isRotating: isRotating),
+                advice(on: value, isRotating: isRotating, flag: "--rotate"),
             ]
         }
         return "Values that they read or wrote, and that may still work:\n"
@@ -63,19 +67,49 @@ struct OffboardReport: Encodable {
             + "Copies under other names are not listed; 'conclave operator find-value' finds them.\n"
     }
 
-    private func advice(on value: ListExposedValues.Value, isRotating: Bool) -> String {
+    private var possibleValuesText: String {
+        guard let values = exposure?.possibleValues else { return "" }
+        let basis =
+            (access.teams == nil ? "Their teams are unknown, so the grants of all teams count. " : "")
+            + "Grants that were revoked in that time, and resource policies, are not checked."
+            + (coversAllAccounts ? "\n" : " Only names that you may read or describe are listed.\n")
+        guard !values.isEmpty else { return "Their grants add no value for the time without records. " + basis }
+        let rows = values.map {
+            [
+                $0.account, $0.name, $0.state.rawValue,
+                advice(on: $0, isRotating: rotatesPossibleValues, flag: "--rotate-possible"),
+            ]
+        }
+        return "Values that they could have read in the time without records, and that may still work:\n"
+            + TextTable.text(["ACCOUNT", "NAME", "STATE", "TO DO"], rows) + basis
+    }
+
+    private func advice(on value: ListExposedValues.Value, isRotating: Bool, flag: String) -> String {
         if value.state == .notCompared { return "check on a node: you may not read it" }
         if let reason = value.notRotatableReason { return "change by hand: \(reason)" }
         if rotated.contains(value.arn) { return "change by hand: its rotation has not replaced it" }
-        return isRotating && isDryRun ? "would be rotated" : "rotate, or add --rotate"
+        return isRotating && isDryRun ? "would be rotated" : "rotate, or add \(flag)"
     }
 
     private var keysText: String {
         guard let keys = exposure?.accessKeys, !keys.isEmpty else { return "" }
-        let rows = keys.map { [$0.accessKeyId, $0.user, $0.isActive ? "active" : "inactive", $0.createdAt] }
         return
             "Access keys that they created. Replace these; 'conclave audit search --principal KEY' shows their use:\n"
-            + TextTable.text(["KEY", "USER", "STATUS", "CREATED"], rows)
+            + table(of: keys)
+    }
+
+    private var possibleKeysText: String {
+        let recordedIDs = Set((exposure?.accessKeys ?? []).map(\.accessKeyId))
+        let keys = (access.possible ?? []).flatMap(\.accessKeys).filter { !recordedIDs.contains($0.accessKeyId) }
+        guard !keys.isEmpty else { return "" }
+        return "Access keys that they could have created in the time without records. Replace any of unknown origin:\n"
+            + table(of: keys)
+    }
+
+    private func table(of keys: [ListExposedValues.Key]) -> String {
+        TextTable.text(
+            ["KEY", "USER", "STATUS", "CREATED"],
+            keys.map { [$0.accessKeyId, $0.user, $0.isActive ? "active" : "inactive", $0.createdAt] })
     }
 
     private var givenGrantsText: String {

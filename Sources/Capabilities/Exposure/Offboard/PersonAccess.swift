@@ -30,7 +30,7 @@ struct PersonAccess: Codable, Sendable {
     let addresses: [String]
     /// Those of `addresses` that the provider has also verified for another subject. Their grants are not removed.
     let sharedAddresses: [String]
-    /// The person's groups at the provider; nil unless they have a session.
+    /// The person's groups at the provider; nil unless a session, or an earlier offboarding, tells them.
     var teams: [String]?
     var sessions = 0
     var requests: [Request] = []
@@ -42,6 +42,10 @@ struct PersonAccess: Codable, Sendable {
     /// end the approvals of other people.
     var approverOf: [Grant]?
     let otherRegions: [String]
+    /// What the person could have used while the audit trail has a gap; nil if it has none.
+    var possible: [PossibleAccess]?
+    /// Says that nothing is on record about the person. That is an error unless the audit trail has a gap.
+    var warning: String?
 
     init(_ person: PersonCandidates.Candidate, sharedAddresses: Set<String>, otherRegions: [String]) {
         names = PersonNames(subject: person.subject, sessionNames: person.sessionNames.sorted())

@@ -17,8 +17,30 @@ extension QueryTransport {
         }
     }
 
+    /// Lists what the audit trail shows, and then what the person could have read in its gaps.
+    func exposure(of person: PersonAccess) async throws -> ListExposedValues.Answer {
+        var total = try await recordedExposure(of: person.names)
+        guard let possible = person.possible else { return total }
+        let recordedARNs = Set(total.values.map(\.arn))
+        var values: [ListExposedValues.Value] = []
+        for access in possible {
+            var query = ListExposedValues(
+                subject: person.names.subject, sessionNames: person.names.sessionNames, account: access.account,
+                patterns: access.patterns)
+            repeat {
+                let page = try await send(query)
+                values += (page.possibleValues ?? []).filter { !recordedARNs.contains($0.arn) }
+                for warning in page.warnings where !total.warnings.contains(warning) { total.warnings.append(warning) }
+                query.nextToken = page.nextToken
+            } while query.nextToken != nil
+        }
+        total.possibleValues = values.sorted { ($0.account, $0.name) < ($1.account, $1.name) }
+        total.isIncomplete = true
+        return total
+    }
+
     /// Merges all pages.
-    func exposure(of person: PersonNames) async throws -> ListExposedValues.Answer {
+    private func recordedExposure(of person: PersonNames) async throws -> ListExposedValues.Answer {
         var query = ListExposedValues(subject: person.subject, sessionNames: person.sessionNames)
         var total = ListExposedValues.Answer()
         var values: [String: ListExposedValues.Value] = [:]
