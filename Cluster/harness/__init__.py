@@ -12,6 +12,7 @@
 | `sessions`, `clients`, `bench`, `objects`, `replica`, `worker`, `history` | the workload over the AWS API |
 | `all_clears`, `application` | whether a node that calls itself healthy serves an application |
 | `final` | what every node must show when all is healed |
+| `trail`, `sink` | what the audit trail and its sink must have |
 | `deletions` | what is scheduled for deletion, and must outlast a wrong clock |
 | `replica_check` | what replicas in another region promise |
 | `measures`, `report`, `timeline` | what is said about the run |

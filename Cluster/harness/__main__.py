@@ -29,6 +29,7 @@ from .nemesis import Abilities, ClockLeap
 from .network import LoopbackNetwork, NamespaceNetwork, Network, namespaces_work
 from .program import REPOSITORY, Program, executable, unpacked
 from .schedule import EVERY, OF_REGIONS, WITH_REGIONS, Schedule, chosen
+from .sink import Sink
 from .state_faults import HangState
 from .system import HarnessError
 
@@ -142,7 +143,7 @@ class ChaosRun:
             pair_regions="" if regions > 1 else "no --regions 2", hang_state="" if shutil.which("gcc") else "gcc is not installed")
         return Place(folder, tag, network, abilities, images=not fill)
 
-    def _start(self, place: Place, stack: ExitStack) -> list[Cluster]:
+    def _start(self, place: Place, stack: ExitStack, sink: Optional[Sink]) -> list[Cluster]:
         """One cluster, or two that are paired."""
         options = self._options
         program = Program(Path(executable()))
@@ -155,7 +156,7 @@ class ChaosRun:
                 folder.mkdir()
             cluster = Cluster(
                 folder, place.tag, program, place.network, stack, images=place.images, throttles=not place.abilities.slow_disk, previous=previous,
-                region=region, options=["--audit", "false"] if options.is_trail_off else [])
+                region=region, options=["--audit", "false"] if options.is_trail_off else sink.node_options if sink else [])
             cluster.can_hang_states = HangState.name in options.nemeses and not place.abilities.hang_state
             cluster.start(options.nodes, self._say)
             clusters.append(cluster)
@@ -168,7 +169,8 @@ class ChaosRun:
     def _run(self, place: Place, stack: ExitStack) -> int:
         options = self._options
         kinds, skipped = chosen(options.nemeses, options.nodes, place.abilities)
-        clusters = self._start(place, stack)
+        sink = Sink(place.folder, place.network.host_address(), stack) if options.audit else None
+        clusters = self._start(place, stack, sink)
         deletions = [ScheduledDeletions(cluster) for cluster in clusters if ClockLeap in kinds or AllClocksJump in kinds]
         judge = HealthJudge()
         stack.callback(judge.stop)
@@ -200,7 +202,7 @@ class ChaosRun:
         findings = [*schedule.findings, *(end for cluster in clusters for end in cluster.unexpected_ends), *finale.findings]
         findings += [finding for scheduled in deletions for finding in scheduled.check()]
         findings += [finding for fault in schedule.faults for finding in fault.check()]
-        unrecorded, trails = trail.check(clusters[0], workers.call_files) if options.audit else ([], "")
+        unrecorded, trails = trail.check(clusters[0], workers.call_files, sink.received) if sink else ([], "")
         findings += unrecorded + [str(violation) for violation in judge.violations]
         if measures.first_write_after is None:
             findings.append("no write succeeded after the last fault was healed")

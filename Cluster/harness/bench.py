@@ -65,7 +65,7 @@ class Client:
         nodes = endpoints.nodes()
         answer = endpoints.call(node or self.rng.choice(nodes), operation, **parameters)
         self.bench.calls.write({
-            "node": answer.node, "returned": answer.returned, "brings": parameters.get("ClientRequestToken"),
+            "node": answer.node, "returned": answer.returned, "succeeded": answer.kind == "ok", "brings": parameters.get("ClientRequestToken"),
             "request": answer.response.get("ResponseMetadata", {}).get("RequestId"),
             "saw": TOKEN.findall(str(answer.response)) if answer.kind == "ok" else []})
         return answer

@@ -38,6 +38,7 @@ class Network(Protocol):
     # Whether packets can be lost at random, and clients cut off from a node.
     has_packets: bool
 
+    def host_address(self) -> str: ...
     def add(self, slot: int) -> Addresses: ...
     def prefix(self, slot: int) -> list[str]: ...
     def started(self, slot: int, pid: int) -> None: ...
@@ -104,6 +105,10 @@ class NamespaceNetwork:
     @property
     def _host(self) -> str:
         return f"{self._net}.254"
+
+    def host_address(self) -> str:
+        """Where nodes reach the harness."""
+        return self._host
 
     def _address(self, slot: int) -> str:
         return f"{self._net}.{slot}"
@@ -201,6 +206,9 @@ class LoopbackNetwork:
 
     def __init__(self, delay_seconds: float = 0) -> None:
         self._proxies = LinkProxies(delay_seconds)
+
+    def host_address(self) -> str:
+        return "127.0.0.1"
 
     def certificate_names(self) -> list[str]:
         return []

@@ -18,6 +18,7 @@ from typing import Any
 from .cluster import Cluster
 from .history import lines
 from .program import Refused
+from .sink import ReceivedRecords
 
 SHOWN_MAX = 5
 # A write whose own record was lost gets a substitute 20 seconds later, by a clock that may have been set back.
@@ -97,7 +98,7 @@ def search_last_answers(cluster: Cluster, calls: Iterable[dict[str, Any]]) -> li
     ]
 
 
-def check(cluster: Cluster, call_files: list[Path]) -> tuple[list[str], str]:
+def check(cluster: Cluster, call_files: list[Path], received: ReceivedRecords) -> tuple[list[str], str]:
     """Returns the findings and a summary. The cluster must be healthy again."""
     deadline = time.monotonic() + LATE_SECONDS
     while True:
@@ -110,5 +111,7 @@ def check(cluster: Cluster, call_files: list[Path]) -> tuple[list[str], str]:
         findings, summary = compare(lines(call_files), map(json.loads, records), cluster.nodes, cluster.recorded_until)
         findings += unfound
         if not findings or time.monotonic() > deadline:
-            return findings, summary
+            event_ids = {json.loads(record)["eventID"] for record in records}
+            findings += received.check(list(lines(call_files)), event_ids)
+            return findings, f"{summary}; {len(event_ids):,} records looked for at the sink"
         time.sleep(1)

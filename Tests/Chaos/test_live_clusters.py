@@ -58,7 +58,7 @@ def test_guarantees_hold_across_two_regions() -> None:
 @LONG
 @pytest.mark.about("audit")
 def test_guarantees_hold_when_nodes_are_destroyed() -> None:
-    chaos("--seed", 3, "--nemeses", "destroy,kill,partition,full-disk")
+    chaos("--seed", 3, "--nemeses", "destroy,membership,kill,partition,full-disk")
 
 
 @LONG

@@ -6,6 +6,7 @@ from typing import Any
 
 import pytest
 
+from harness.sink import ReceivedRecords
 from harness.trail import compare
 
 MEMBERS = {1, 2}
@@ -69,3 +70,15 @@ def test_answer_of_a_removed_node_needs_a_record_if_there_was_time_to_copy_it() 
     ]
     findings, summary = compare(CALLS, [WRITE, READ, LATE, record("gone", "of a removed node")], MEMBERS, {3: 101})
     assert findings == [] and "1 of nodes that are gone" in summary
+
+
+def test_sink_needs_every_record_and_every_answered_write() -> None:
+    calls = [{"brings": "answered", "succeeded": True}, {"brings": "refused", "succeeded": False}]
+    received = ReceivedRecords()
+    received.add({**WRITE, "eventID": "1", "errorCode": "Refused"})
+    assert received.compare(calls, {"1", "2"}) == [
+        "answered writes that never reached the sink: 1, such as answered",
+        "audit records that never reached the sink: 1, such as 2",
+    ]
+    received.add({**WRITE, "eventID": "2"})
+    assert received.compare(calls, {"1", "2"}) == []
