@@ -242,6 +242,20 @@ def test_a_caller_who_may_not_see_everything_is_told(node):
     assert "there is no secret" in refusal(run_remote(node, new_account_root(node), *WHO_CAN, f"{folder}/"))
 
 
+@LONG
+def test_a_period_with_a_pause_of_the_trail_is_incomplete(make_node):
+    node = make_node().start()
+    folder, times = new_folder(node, "db"), []
+    for verb in ("enable", "disable", "enable"):
+        times.append(moment())
+        assert on_node(node)("audit", verb).returncode == 0
+    after = moment()
+    for command in (USAGE, WHO_CAN):
+        done = as_root(node)(*command, f"{folder}/", "--since", times[1])
+        assert done.returncode == 2 and "The audit trail was off from" in done.stderr, done.stderr
+        assert report(as_root(node), *command, f"{folder}/", "--since", after)["is_complete"]
+
+
 def test_a_secret_named_like_a_folder_keeps_its_answer(node):
     folder = new_folder(node, "", "db")
     assert report(as_root(node), *WHO_CAN, f"{folder}/")["principals"][0]["principal"] == ROOT

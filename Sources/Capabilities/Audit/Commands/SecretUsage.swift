@@ -9,7 +9,8 @@ package struct SecretUsage: AsyncParsableCommand {
     private struct Report: Encodable {
         var since = ""
         var until: String?
-        var isComplete = true
+        /// Nil unless ``SecretUsage/isReview``, since only then all kinds of gaps are checked.
+        var isComplete: Bool?
         var secrets: [SecretUsageSummary] = []
     }
 
@@ -58,8 +59,9 @@ package struct SecretUsage: AsyncParsableCommand {
         if days != nil, period.isGiven { throw ValidationError("give either --days, or --since and --until") }
     }
 
-    /// Whether the question is about the past, and so also about secrets that have since been deleted.
-    private var includesDeleted: Bool { readers || period.isGiven || format == .csv }
+    /// Whether the question is about a period, and not about today's secrets. Deleted secrets then count, and so do
+    /// times without records.
+    private var isReview: Bool { readers || period.isGiven || format == .csv }
 
     package func run() async throws {
         let days = try days.map {
@@ -73,7 +75,8 @@ package struct SecretUsage: AsyncParsableCommand {
             let pattern = text.map { NameSelection($0).patternText }
             let query = GetSecretUsage(
                 secret: pattern, days: days, principal: principal.first, principals: principal.furtherValues,
-                since: bounds?.since, until: bounds?.until, includeDeleted: includesDeleted ? true : nil)
+                since: bounds?.since, until: bounds?.until, includeDeleted: isReview ? true : nil,
+                includeInterruptions: isReview ? true : nil)
             var found = try await summaries(of: query, &reader, &report)
             // A secret's name can end in a slash too, and takes precedence over the folder.
             if let text, text != pattern, found.contains(where: { $0.name == text }) {
@@ -93,7 +96,7 @@ package struct SecretUsage: AsyncParsableCommand {
             seenARNs.insert($0.arn).inserted
                 && (principal.isEmpty && !readers ? !unused || $0.unused : !$0.readings.isEmpty)
         }.sorted { $0.arn < $1.arn }
-        report.isComplete = !reader.isIncomplete
+        if isReview { report.isComplete = !reader.isIncomplete }
         FileHandles.print(output(report, asOneTable: hasPattern))
         try reader.throwIfIncomplete()
     }
@@ -126,7 +129,7 @@ package struct SecretUsage: AsyncParsableCommand {
         var summaries = secrets.map {
             SecretUsageSummary($0, Array((readTotals.removeValue(forKey: $0.arn) ?? [:]).values), since: since)
         }
-        for (arn, totals) in readTotals where includesDeleted {
+        for (arn, totals) in readTotals where isReview {
             let secret = GetSecretUsage.Secret(
                 arn: arn, account: ARN(arn)?.account ?? "", name: ValueSelection.name(of: arn) ?? arn, lastReadOn: nil,
                 labels: [:])

@@ -5,6 +5,7 @@ internal import CommandLine
 internal import Encodings
 internal import FoundationEssentials
 package import Operator
+internal import State
 
 /// An admin query that reads the audit trails. The same code runs in a node for API callers, and in the CLI when it
 /// uses the admin socket.
@@ -79,12 +80,14 @@ package struct TrailGaps: Codable, Sendable {
     private(set) var missing: [Missing] = []
     /// Notes for the user, as complete sentences.
     var notes: [String] = []
+    /// Sentences about the times in which calls were not recorded; nil unless the query asks for them.
+    private(set) var interruptions: [String]?
 
-    package var hasMissingRecords: Bool { !missing.isEmpty }
+    package var hasMissingRecords: Bool { !missing.isEmpty || interruptions?.isEmpty == false }
     /// Whether a later search may find all the missing records.
-    package var isRetryable: Bool { hasMissingRecords && !missing.contains { $0.isPermanent == true } }
+    package var isRetryable: Bool { !missing.isEmpty && !missing.contains { $0.isPermanent == true } }
     package var sentences: [String] {
-        notes + missing.map { "Records of node \($0.node) may be missing: \($0.reason)." }
+        notes + (interruptions ?? []) + missing.map { "Records of node \($0.node) may be missing: \($0.reason)." }
     }
 
     /// Adds what a search has left out.
@@ -102,6 +105,13 @@ package struct TrailGaps: Codable, Sendable {
                 "The audit trail reaches back to \(UTCTime(millisecondsSince1970: time).text); earlier calls may be missing."
             )
         }
+    }
+
+    /// Adds the times in a period in which the trail was off, or could not be written.
+    mutating func addInterruptions(since: Int64, until: Int64, of client: AuditClient, for viewer: Viewer) async throws
+    {
+        var scanner = TrailScanner(client, for: viewer)
+        interruptions = try await scanner.interruptions(since: Timestamp(millisecondsSince1970: since), until: until)
     }
 
     /// A node's error text may reveal record counts of all accounts, so only viewers of the whole cluster get it.

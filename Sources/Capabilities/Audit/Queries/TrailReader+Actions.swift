@@ -12,6 +12,7 @@ extension TrailReader {
             search.outcomes = [AuditOutcome.ok.rawValue, AuditOutcome.unknown.rawValue]
             search.since = since
             search.until = until
+            search.includeInterruptions = start == 0 ? true : nil
             search.order = .oldest
             search.limit = SearchAuditRecords.limitMax
             repeat {

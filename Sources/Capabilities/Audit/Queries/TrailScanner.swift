@@ -22,6 +22,11 @@ package struct TrailScanner {
         client = try await AuditClient(inProcess: node, isLaterPage: isLaterPage)
     }
 
+    init(_ client: AuditClient, for viewer: Viewer) {
+        self.viewer = viewer
+        self.client = client
+    }
+
     /// Visits one page of matching records, oldest first. The caller must hide what the viewer may not see. The last
     /// page adds the gaps in the query's period to ``gaps``.
     ///
@@ -70,7 +75,9 @@ package struct TrailScanner {
     package var isOff: Bool { client.trailSetting?.isOff == true }
 
     /// Describes each time since `start` in which calls were not recorded, or their records were lost, in a sentence.
-    package mutating func interruptions(since start: Timestamp?) async throws -> [String] {
+    ///
+    /// - Parameter until: Leaves out a pause that began after this time, in milliseconds since 1970, and has ended.
+    package mutating func interruptions(since start: Timestamp?, until: Int64 = .max) async throws -> [String] {
         let since = start?.millisecondsSince1970 ?? .min
         func minute(_ time: Int64) -> String { UTCTime(millisecondsSince1970: time).text.prefix(16) + "Z" }
         var query = AuditQuery()
@@ -90,7 +97,8 @@ package struct TrailScanner {
                 }
                 switchedOffAt[entry.node] = switchedOffAt[entry.node] ?? time
             case .startLogging:
-                guard let offTime = switchedOffAt.removeValue(forKey: entry.node), time >= since else { return }
+                guard let offTime = switchedOffAt.removeValue(forKey: entry.node), time >= since, offTime <= until
+                else { return }
                 sentences.insert("The audit trail was off from \(minute(offTime)) to \(minute(time)).")
             default:
                 // An `AuditGap` hides no answered call if the node refused calls meanwhile, or missed no record.
