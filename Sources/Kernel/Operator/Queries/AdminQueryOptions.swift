@@ -25,7 +25,7 @@ package struct QueryTargetOptions: ParsableArguments {
         help:
             "Directory of a node that runs on this machine. (or CONCLAVE_DATA_DIR) Without one, the command calls the API if a profile or an endpoint is set, and else asks the package's node."
     )
-    var dataDir: String?
+    package var dataDir: String?
 
     @OptionGroup(title: "From another machine (default: the AWS_... variables)") var identity: IdentityOptions
 
