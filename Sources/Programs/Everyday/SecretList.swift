@@ -155,7 +155,7 @@ struct SecretList: AsyncParsableCommand {
     /// Returns the time in the format of ``Entry/valueCreated``, so that the two compare as strings.
     private static func cutoffTime(forAge text: String) throws -> String {
         let age = try DurationText.seconds(text, option: "--older-than") * 1_000
-        return UTCTime(millisecondsSince1970: max(0, WallClock.now.millisecondsSince1970 - age)).text.prefix(19) + "Z"
+        return UTCTime(millisecondsSince1970: max(0, WallClock.milliseconds - age)).text.prefix(19) + "Z"
     }
 
     /// Returns a sentence about the secrets whose values may be old without being listed; nil if there are none.

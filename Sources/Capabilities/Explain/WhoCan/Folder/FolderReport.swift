@@ -42,7 +42,7 @@ struct FolderReport: Encodable {
 
     /// Prints why the report is incomplete, if it is, to standard error.
     init(of patterns: [String], since: String, until: String?, _ transport: QueryTransport) async throws {
-        let now = WallClock.now.millisecondsSince1970
+        let now = WallClock.milliseconds
         func absolute(_ time: String) throws -> String {
             UTCTime(millisecondsSince1970: max(0, try Moment(time).millisecondsSince1970(now: now))).text
         }
