@@ -1,4 +1,4 @@
-package import ArgumentParser
+internal import ArgumentParser
 internal import CommandLine
 
 /// The period of a report from the audit trail.
