@@ -7,10 +7,10 @@ package struct PeriodOptions: ParsableArguments {
         help: ArgumentHelp(
             "The start of the period: 2026-01-31 (days begin at 00:00 UTC), 2026-01-31T12:00:00Z, or an age: 12h, 90d. (default: 30d)",
             valueName: "time"))
-    package var since: String?
+    var since: String?
 
     @Option(help: ArgumentHelp("The period ends before this time. (default: now)", valueName: "time"))
-    package var until: String?
+    var until: String?
 
     package init() {}
 
