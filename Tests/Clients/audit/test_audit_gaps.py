@@ -24,7 +24,7 @@ from support.sign_in import enable
 from support.trail_gaps import prune_trail
 from support.waiting import wait_for
 
-pytestmark = [pytest.mark.about("audit", "exposure"), LONG]
+pytestmark = pytest.mark.about("audit", "exposure")
 
 SECRET = "prod/stripe"
 # Commands that ask about a period, which must exit with 2.
@@ -57,6 +57,7 @@ READERS = {
     "LookupEvents.swift": "here",
     "SearchAuditRecords.swift": "search, here",
     "TrailScanner.swift": "offboard, here",
+    "TrailAdminQuery.swift": "usage and who-can, here",
     "RequestActivity.swift": "falls back to all that the request covered; see Tests/Clients/exposure",
     # The console's pages are in Tests/Console/test_audit_gaps.py.
     "audit/activity.js": "the Audit page and the Activity tab",
@@ -69,17 +70,15 @@ READERS = {
 
 
 def test_every_reader_is_listed():
-    call = re.compile(r"\b(TrailReader|TrailScanner|ClusterSearch|lookUp|lookUpBy|searchBy)\(")
-    files = [*(REPOSITORY / "Sources").rglob("*.swift"), *(REPOSITORY / "Sources").rglob("*.js")]
-    names = {
-        file.name if file.suffix == ".swift" else f"{file.parent.name}/{file.name}"
-        for file in files
-        if call.search(file.read_text())
-    }
+    sources = REPOSITORY / "Sources"
+    call = re.compile(r"\b(TrailReader|TrailScanner|ClusterSearch)\(")
+    names = {file.name for file in sources.rglob("*.swift") if call.search(file.read_text())}
+    call = re.compile(r"\b(lookUp|lookUpBy|searchBy)\(")
+    names |= {f"{file.parent.name}/{file.name}" for file in sources.rglob("*.js") if call.search(file.read_text())}
     assert names == set(READERS)
 
 
-@pytest.fixture(scope="module", params=["pruned", "node down", "restored"])
+@pytest.fixture(scope="module", params=[pytest.param(fault, marks=LONG) for fault in ("pruned", "node down", "restored")])
 def scene(request, tmp_path_factory, provider):
     """A cluster that lacks records of the time in which a person has read SECRET."""
     folder = tmp_path_factory.mktemp("gaps")
@@ -158,6 +157,7 @@ def test_question_that_avoids_the_gap_is_complete(scene):
         assert done.returncode == 0 and "may be missing" not in done.stderr, done
 
 
+@LONG
 def test_copies_fill_what_a_node_has_deleted(tmp_path, request):
     cluster = Cluster(tmp_path, options=AUDITED)
     request.addfinalizer(cluster.end)
@@ -169,6 +169,7 @@ def test_copies_fill_what_a_node_has_deleted(tmp_path, request):
     assert (done.returncode, done.stderr) == (0, "") and "CreateSecret" in done.stdout, done
 
 
+@LONG
 def test_status_advises_a_size_that_ends_the_advice(make_node):
     node = make_node(options=AUDITED).start()
     assert metrics(node)["conclave_audit_needed_bytes"] == 0 and not findings_with_code(node, "audit-history-short")
