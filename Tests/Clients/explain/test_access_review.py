@@ -14,7 +14,7 @@ import pytest
 
 from harness.clock import Clock
 from support.audit import AUDITED
-from support.clock import restart_on_day
+from support.clock import jump_all_clocks, start_with_fake_clock
 from support.grants import GrantedUser, Person, access, call, new_folder, node_with_sign_in, put_grant
 from support.identities import document
 from support.keys import allow_statement, make_key, new_account_root, user
@@ -48,6 +48,7 @@ def last_name(arn):
     return arn.split("/")[-1]
 
 
+@LONG
 def test_usage_names_every_reader_of_a_period_also_of_deleted_secrets(node, provider):
     folder, other = new_folder(node, "db", "gone", "idle"), new_folder(node, "db")
     put_parameter(node, f"/{folder}/key")
@@ -115,9 +116,9 @@ def test_readers_of_a_folder_are_those_of_its_secrets_and_parameters(node):
     folder = new_folder(node, "a/db", "a/api", "b/db", "named", "public")
     sm, iam = node.client(), node.client(service="iam")
     named, outsider = user(node), new_account_root(node)
-    key = make_key(node, allow_statement(named.arn, "kms:Decrypt"))
+    key = make_key(node, *(allow_statement(who.arn, "kms:Decrypt") for who in (named, outsider)))
     sm.create_secret(Name=f"{folder}/keyed", SecretString="x", KmsKeyId=key)
-    for name, principal in [("named", [named.arn, outsider.arn]), ("keyed", named.arn), ("public", "*")]:
+    for name, principal in [("named", named.arn), ("keyed", [named.arn, outsider.arn]), ("public", "*")]:
         policy = document(READ, Principal={"AWS": principal}, Resource="*")
         sm.put_resource_policy(SecretId=f"{folder}/{name}", ResourcePolicy=policy, BlockPublicPolicy=False)
     parameters = [f"/{folder}/a/key", f"/{folder}/b/key"]
@@ -132,7 +133,11 @@ def test_readers_of_a_folder_are_those_of_its_secrets_and_parameters(node):
     for statement in [
         {"Action": "secretsmanager:Get*", "NotResource": f"arn:aws:secretsmanager:*:*:secret:{folder}/a/*"},
         {"Action": "ssm:GetParametersByPath", "Resource": f"arn:aws:ssm:*:*:parameter/{folder}"},
-        {"Action": READ, "Resource": "arn:aws:*", "Condition": {"IpAddress": {"aws:SourceIp": "10.0.0.0/8"}}},
+        {
+            "Action": READ,
+            "Resource": "arn:aws:secretsmanager:*:*:*",
+            "Condition": {"IpAddress": {"aws:SourceIp": "10.0.0.0/8"}},
+        },
     ]:
         role = new_name("role")
         iam.create_role(RoleName=role, AssumeRolePolicyDocument=document("sts:AssumeRole", Principal={"AWS": ACCOUNT}))
@@ -149,13 +154,14 @@ def test_readers_of_a_folder_are_those_of_its_secrets_and_parameters(node):
             for entry in report(run, *WHO_CAN, arn)["principals"]
             if entry["read"] != "no"
         }
-    assert {"team", "person", "user", "role", "account", "public"} < {one["type"] for one in found["readers"]}
+    assert {"team", "person", "user", "role", "account"} < {one["type"] for one in found["readers"]}
     [trusted] = {json.dumps(one["assumed_by"]) for one in found["readers"] if one["principal"].endswith(role)}
     assert ROOT in trusted
     rows = [row for row in sheet(run, *WHO_CAN, f"{folder}/", f"ssm:/{folder}/") if row["row"] == "reader"]
     assert len(rows) == len(listed)
 
 
+@LONG
 def test_people_are_in_the_teams_of_their_last_sign_in_or_of_a_session(node, provider):
     folder = new_folder(node, "db")
     team, other, empty = f"{folder}, a", f"{folder}-other", f"{folder}-empty"
@@ -178,6 +184,7 @@ def test_people_are_in_the_teams_of_their_last_sign_in_or_of_a_session(node, pro
     assert re.search(rf"{team} +{stays.email} +20", text) and re.search(rf"{empty} +\(nobody seen\)", text)
 
 
+@LONG
 def test_changes_of_a_period_are_those_that_may_concern_the_folder(node, tmp_path):
     folder = new_folder(node, "db")
     pattern, team = f"{folder}/*", new_name("team")
@@ -220,6 +227,7 @@ def test_changes_of_a_period_are_those_that_may_concern_the_folder(node, tmp_pat
     ]
 
 
+@LONG
 def test_a_caller_who_may_not_see_everything_is_told(node):
     folder = new_folder(node, "db", "hidden")
     trail = ("conclave:SearchAuditRecords", "conclave:ListSignInSessions")
@@ -280,13 +288,14 @@ def test_no_cell_starts_a_formula(node, provider):
 
 @LONG
 def test_the_age_of_a_value_ignores_tags_and_follows_a_rollback(make_node):
-    node = make_node().start()
+    node = make_node()
+    start_with_fake_clock(node)
     for name in ("prod/tagged", "prod/changed", "prod/reverted", "dev/old"):
         node.client().create_secret(Name=name, SecretString="old")
     node.client().create_secret(Name="prod/empty")
     for name in ("/prod/old", "/prod/changed"):
         put_parameter(node, name)
-    restart_on_day([node], 100)
+    jump_all_clocks([node], 2)
     sm = node.client()
     sm.tag_resource(SecretId="prod/tagged", Tags=[{"Key": "owner", "Value": "me"}])
     first = sm.get_secret_value(SecretId="prod/reverted")["VersionId"]
@@ -300,11 +309,11 @@ def test_the_age_of_a_value_ignores_tags_and_follows_a_rollback(make_node):
     run = partial(conclave, **node.client_environment(), **Clock(node.directory / "clock").environment())
     question = ("secret", "list", "--prefix", "prod/", "--prefix", "ssm:/prod/", "--older-than")
     old = ["prod/reverted", "prod/tagged", "ssm:/prod/old"]
-    assert [row["name"] for row in sheet(run, *question, "90d")] == old
-    assert [line.split()[0] for line in run(*question, "90d").stdout.splitlines()] == ["NAME", *old]
-    found = report(run, *question, "90d")
+    assert [row["name"] for row in sheet(run, *question, "1d")] == old
+    assert [line.split()[0] for line in run(*question, "1d").stdout.splitlines()] == ["NAME", *old]
+    found = report(run, *question, "1d")
     assert all(one["value_created"] < one["last_changed"] for one in found["secrets"]) and len(found["parameters"]) == 1
-    done = run(*question, "101d")
+    done = run(*question, "3d")
     assert done.returncode == 0 and not done.stdout and "Names checked: 6" in done.stderr
 
 

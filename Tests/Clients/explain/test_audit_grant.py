@@ -36,6 +36,15 @@ ALLOWED = {
     "secretsmanager": "DescribeSecret GetResourcePolicy ListSecretVersionIds ListSecrets",
     "ssm": "DescribeParameters ListTagsForResource",
 }
+# The operations whose right has another name.
+ACTIONS = {
+    "DescribeRotationSchedule": "DescribeRotation",
+    "PlanAccessGrants": "ListAccessGrants",
+    "Invoke": "InvokeFunction",
+    "ReEncrypt": "ReEncryptFrom",
+}
+# No policy decides these.
+UNDECIDED = {"AssumeRoleWithWebIdentity", "RetireGrant"}
 
 
 @pytest.fixture(scope="module")
@@ -80,23 +89,32 @@ def test_the_grant_allows_only_the_listed_operations(node, provider, auditor):
         "ssm": node.client(service="ssm").get_parameter(Name=f"/{folder}/key")["Parameter"]["ARN"],
         "kms": make_key(node),
     }
-    put_grant(node, Team="others", Pattern="elsewhere/*")
+    put_grant(node, Team="others", Pattern="elsewhere/*", Approvers="approvers")
     with urlopen(f"http://{(node.data / 'ops-address').read_text().strip()}/metrics", timeout=30) as page:
         operations = sorted(set(re.findall(r'service="(\w+)",operation="(\w+)"', page.read().decode())))
     assert len(operations) > 200
 
     def allowed(person):
         questions = [
-            {"Action": f"{service}:{name}".replace("PlanAccessGrants", "ListAccessGrants"), "Resource": resource}
+            {"Action": f"{service}:{ACTIONS.get(name, name)}", "Resource": resource}
             for service, name in operations
             for resource in ("*", resources.get(service, resources["secretsmanager"]))
         ]
         answers = []
         for start in range(0, len(questions), 100):
             answers += person.call("ListMissingRights", Questions=questions[start : start + 100])["Answers"]
-        return {operations[index // 2] for index, answer in enumerate(answers) if not answer}
+        decided = {operations[index // 2] for index, answer in enumerate(answers) if "Problem" not in answer}
+        assert {name for _, name in set(operations) - decided} == UNDECIDED
+        return {index for index, answer in enumerate(answers) if not answer}
 
-    added = allowed(auditor) - allowed(Person(node, provider, "others"))
+    def allowed_only_to(person):
+        return {operations[index // 2] for index in allowed(person) - without_rights}
+
+    without_rights = allowed(Person(node, provider, "approvers"))
+    put_grant(node, Team="admins", Right="admin")
+    reads = {("secretsmanager", "GetSecretValue"), ("ssm", "GetParameter"), ("kms", "Decrypt"), ("lambda", "Invoke")}
+    assert reads < allowed_only_to(Person(node, provider, "admins"))
+    added = allowed_only_to(auditor)
     assert added == {(service, name) for service, names in ALLOWED.items() for name in names.split()}
 
 
@@ -170,7 +188,7 @@ def test_a_file_gives_exports_and_prunes_the_grant(node, provider, tmp_path):
     person = Person(node, provider, team)
     assert re.search(rf"team: {team}\W+audit: true", person.run("apply", "--export").stdout)
     apply(node, tmp_path)
-    assert person.run("apply", "--export").returncode == 1
+    assert "You may not" in person.run("apply", "--export").stderr
 
 
 @LONG
