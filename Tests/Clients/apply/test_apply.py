@@ -60,7 +60,7 @@ def plan(node, credentials, **query):
 
 def test_the_guide_works_as_printed(own_node, provider, secrets, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
-    text = GUIDE.read_text().replace("/var/lib/conclave", str(own_node.data))
+    text = GUIDE.read_text().replace("sudo conclave apply", f"conclave apply --data-dir {own_node.data}")
     grants, sections = re.findall(r"```yaml\n(.*?)```", text, re.DOTALL)
     export, write, check, whole = map(shlex.split, re.findall(r"^    conclave apply ([^>\n]*)", text, re.MULTILINE))
     enable(own_node, provider)
@@ -76,7 +76,7 @@ def test_the_guide_works_as_printed(own_node, provider, secrets, tmp_path, monke
     assert apply(own_node, "--export").startswith("name: production\n")
     assert "the file 'production' manages" in apply(own_node, "--export", "--name", "other")
     rows = call(own_node, None, "ListAccessGrants")["Grants"]
-    assert [row["ManagedBy"] for row in rows] == [["production"]] * 6
+    assert [row["ManagedBy"] for row in rows] == [["production"]] * 7
     assert "repository" in [row["Kind"] for row in rows]
 
     ca = json.dumps(provider.ca_file.read_text())

@@ -101,7 +101,7 @@ def test_offboarded_person_stays_out(node, provider, write, place):
     file = write(grants=[{"person": person.email, "read": secret}, {"team": team, "read": "other"}])
     apply(node, file, "--yes")
     person.sign_in()
-    access(node, "offboard", person.email, "--yes", *(["--data-dir", node.data] if place == "node" else []))
+    access(node, "offboard", person.email, *(["--data-dir", node.data] if place == "node" else []))
     output = " ".join(apply(node, file, "--yes", status=2).split())
     assert f"was revoked by {'an operator' if place == 'node' else 'arn:'}" in output
     assert person.sign_in().read(secret) == DENIED
@@ -151,7 +151,7 @@ def test_revocation_survives_a_promotion(standby, write):
 
 @LONG
 def test_commands_work_during_an_upgrade_and_claim_no_match(make_node, write):
-    node = make_node(binary=previous_executable()).start()
+    node = make_node(binary=previous_executable("--last")).start()
     grantee = new_grantee(node, "user")
     file = write(grants=[grantee | {"read": "a"}])
     by_hand(node, "grant", grantee)

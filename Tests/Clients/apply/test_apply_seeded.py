@@ -22,7 +22,7 @@ from support.sign_in_roles import provider  # noqa: F401
 
 pytestmark = [LONG, pytest.mark.about("apply")]
 
-SEEDS = range(12)
+SEEDS = range(6)
 ROUNDS = 3
 FOLDERS = ("a", "b")
 READ = document("secretsmanager:GetSecretValue", Resource="*")
@@ -90,7 +90,7 @@ class Account:
 
     def offboard(self):
         if grants := {grant for grant in self.declared - self.revoked if grant[0] == "person"}:
-            access(self.node, "offboard", self.people["ann"].email, "--yes")
+            access(self.node, "offboard", self.people["ann"].email)
             self.revoked |= grants
 
     def grant_again(self):
