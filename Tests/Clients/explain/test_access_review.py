@@ -8,13 +8,15 @@ from __future__ import annotations
 import base64
 import json
 import re
+import time
+from email.utils import parsedate_to_datetime
 from functools import partial
 
 import pytest
 
 from harness.clock import Clock
 from support.audit import AUDITED
-from support.clock import jump_all_clocks, start_with_fake_clock
+from support.clock import start_with_fake_clock
 from support.grants import GrantedUser, Person, access, call, new_folder, node_with_sign_in, put_grant
 from support.identities import document
 from support.keys import allow_statement, make_key, new_account_root, user
@@ -26,6 +28,7 @@ from support.remote import run_remote
 from support.review import as_root, moment, on_node, report, sheet
 from support.sign_in import enable
 from support.sign_in_roles import provider  # noqa: F401
+from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("explain", "audit", "everyday")
 
@@ -295,7 +298,16 @@ def test_the_age_of_a_value_ignores_tags_and_follows_a_rollback(make_node):
     node.client().create_secret(Name="prod/empty")
     for name in ("/prod/old", "/prod/changed"):
         put_parameter(node, name)
-    jump_all_clocks([node], 2)
+    # Signatures allow five minutes between the clocks.
+    clock = Clock(node.directory / "clock")
+    clock.jump(240)
+    wait_for(
+        lambda: (
+            parsedate_to_datetime(node.call("GetRandomPassword", {}).headers["date"]).timestamp() > time.time() + 200
+        ),
+        30,
+        "the clock",
+    )
     sm = node.client()
     sm.tag_resource(SecretId="prod/tagged", Tags=[{"Key": "owner", "Value": "me"}])
     first = sm.get_secret_value(SecretId="prod/reverted")["VersionId"]
@@ -306,14 +318,14 @@ def test_the_age_of_a_value_ignores_tags_and_follows_a_rollback(make_node):
     )
     put_parameter(node, "/prod/changed", Overwrite=True)
 
-    run = partial(conclave, **node.client_environment(), **Clock(node.directory / "clock").environment())
+    run = partial(conclave, **node.client_environment(), **clock.environment())
     question = ("secret", "list", "--prefix", "prod/", "--prefix", "ssm:/prod/", "--older-than")
     old = ["prod/reverted", "prod/tagged", "ssm:/prod/old"]
-    assert [row["name"] for row in sheet(run, *question, "1d")] == old
-    assert [line.split()[0] for line in run(*question, "1d").stdout.splitlines()] == ["NAME", *old]
-    found = report(run, *question, "1d")
+    assert [row["name"] for row in sheet(run, *question, "3m")] == old
+    assert [line.split()[0] for line in run(*question, "3m").stdout.splitlines()] == ["NAME", *old]
+    found = report(run, *question, "3m")
     assert all(one["value_created"] < one["last_changed"] for one in found["secrets"]) and len(found["parameters"]) == 1
-    done = run(*question, "3d")
+    done = run(*question, "1h")
     assert done.returncode == 0 and not done.stdout and "Names checked: 6" in done.stderr
 
 

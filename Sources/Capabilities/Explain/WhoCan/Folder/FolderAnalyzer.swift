@@ -21,7 +21,8 @@ struct FolderAnalyzer {
     private let selection: ValueSelection
     private let onlyAccount: AccountID?
     private let actions: [QueriedAction]
-    private let deadline: ContinuousClock.Instant
+    /// Counts from the end of the indexing, which would otherwise leave a large account no time for its page.
+    private var deadline = ContinuousClock.now
     private var grants = PrefixIndex<AccessGrant>()
     private var usersAndRoles = PrefixIndex<AnalyzedPrincipal.Name>()
     private var resolved: [AnalyzedPrincipal.Name: AnalyzedPrincipal?] = [:]
@@ -47,7 +48,6 @@ struct FolderAnalyzer {
             (selection.isForParameters
             ? ParameterAccessAnalyzer.allActions() : SecretAccessAnalyzer.allActions(services)).filter(\.returnsValues)
         trustAnalyzer = RoleTrustAnalyzer(principals, expandsAccount: false)
-        deadline = .now + Self.timeLimit
         for grant in principals.currentGrants {
             grants.add(grant, under: Array(grant.pattern.prefix { !"*?$".contains($0) }.utf8))
         }
@@ -57,6 +57,7 @@ struct FolderAnalyzer {
                 usersAndRoles.add(name, under: prefix)
             }
         }
+        deadline = .now + Self.timeLimit
     }
 
     /// Adds the readers of a secret or a parameter, unless it has just been deleted.
