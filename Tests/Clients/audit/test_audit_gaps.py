@@ -78,7 +78,9 @@ def test_every_reader_is_listed():
     assert names == set(READERS)
 
 
-@pytest.fixture(scope="module", params=[pytest.param(fault, marks=LONG) for fault in ("pruned", "node down", "restored")])
+@pytest.fixture(
+    scope="module", params=[pytest.param(fault, marks=LONG) for fault in ("pruned", "node down", "restored")]
+)
 def scene(request, tmp_path_factory, provider):
     """A cluster that lacks records of the time in which a person has read SECRET."""
     folder = tmp_path_factory.mktemp("gaps")
