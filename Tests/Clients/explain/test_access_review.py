@@ -8,6 +8,7 @@ from __future__ import annotations
 import base64
 import json
 import re
+import subprocess
 import time
 from email.utils import parsedate_to_datetime
 from functools import partial
@@ -21,8 +22,8 @@ from support.grants import GrantedUser, Person, access, call, new_folder, node_w
 from support.identities import document
 from support.keys import allow_statement, make_key, new_account_root, user
 from support.marks import LONG
-from support.node import ACCOUNT, executable, new_name
-from support.operator import conclave, refusal
+from support.node import ACCOUNT, executable, new_name, plain_environment
+from support.operator import refusal
 from support.release import previous_executable
 from support.remote import run_remote
 from support.review import as_root, moment, on_node, report, sheet
@@ -318,7 +319,11 @@ def test_the_age_of_a_value_ignores_tags_and_follows_a_rollback(make_node):
     )
     put_parameter(node, "/prod/changed", Overwrite=True)
 
-    run = partial(conclave, **node.client_environment(), **clock.environment())
+    def run(*words):
+        # Through `env`, for the same reason as in `start_with_fake_clock`.
+        variables = plain_environment(**node.client_environment(), **clock.environment())
+        return subprocess.run(["env", executable(), *words], env=variables, capture_output=True, text=True, timeout=60)
+
     question = ("secret", "list", "--prefix", "prod/", "--prefix", "ssm:/prod/", "--older-than")
     old = ["prod/reverted", "prod/tagged", "ssm:/prod/old"]
     assert [row["name"] for row in sheet(run, *question, "3m")] == old
