@@ -17,7 +17,6 @@ extension AccessCommands {
                 period's changes of grants. It exits with status 2 if some of that may be missing.
 
                 Example:
-                  conclave access who-can prod/payments/db
                   conclave access who-can prod/ ssm:/prod/ --since 90d --format csv
                 """)
         @OptionGroup var options: QueryTargetOptions
