@@ -11,11 +11,12 @@ from types import SimpleNamespace
 
 import pytest
 
+from support.admin import admin_json
 from support.audit import AUDITED
 from support.cluster import Cluster
 from support.copies import OldSnapshot
 from support.exposure import administrator, provider  # noqa: F401
-from support.findings import findings_with_code, wait_for_no_finding
+from support.findings import WATCHED, findings_with_code, wait_for_no_finding
 from support.marks import LONG
 from support.metrics import metrics
 from support.node import REPOSITORY, executable, plain_environment, with_options
@@ -157,6 +158,26 @@ def test_question_that_avoids_the_gap_is_complete(scene):
     for options in (("--since", "1s"), ("--until", "2020-01-01"), ("--since", "30d", "--limit", "1")):
         done = run(scene, ("audit", "search", *options), "node")
         assert done.returncode == 0 and "may be missing" not in done.stderr, done
+
+
+@LONG
+def test_period_in_which_the_trail_was_off_is_incomplete(make_node):
+    node = make_node(options=WATCHED).start()
+    node.client().create_secret(Name=SECRET, SecretString="x")
+    time.sleep(1.1)
+    before_switch = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime())
+    for verb, sentence in (("disable", "The audit trail is off."), ("enable", "The audit trail was off from")):
+        admin_json(node, "audit", verb)
+        for words in (("audit", "search", "--since", "1h"), ("audit", "export", "--since", "1h"), ("secret", "usage")):
+            done = conclave(*words, "--data-dir", node.data)
+            assert done.returncode == 2 and sentence in done.stderr, done
+        for words in (
+            ("audit", "search"),
+            ("audit", "search", "--since", "1h", "--until", before_switch),
+            ("secret", "usage", "--unused"),
+        ):
+            done = conclave(*words, "--data-dir", node.data)
+            assert done.returncode == 0, done
 
 
 @LONG

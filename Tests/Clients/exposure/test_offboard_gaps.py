@@ -98,6 +98,14 @@ def test_unknown_teams_mean_all_teams(scene):
     assert possible(incomplete_report(scene.node, email)) == {*OF_DEV, "ops/db", "rotating/read", "rotating/unread"}
 
 
+def test_counts_a_team_that_only_a_recorded_sign_in_names(scene, provider):
+    person = Person(scene.node, provider, "ops")
+    person.login.sign_out()
+    provider.add_person(person.subject, email=person.email, email_verified=True, groups=["dev"])
+    person.sign_in()
+    assert possible(incomplete_report(scene.node, person.email, "--dry-run")) == {*OF_DEV, "ops/db"}
+
+
 def test_patterns_reveal_no_name_that_is_hidden_from_the_caller(scene):
     node = scene.node
     members = {"session_names": ["anybody"], "account": node.arn("x").split(":")[4], "patterns": ["*"]}

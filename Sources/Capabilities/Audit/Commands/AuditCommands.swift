@@ -7,7 +7,7 @@ struct AuditCommands: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "audit", abstract: "Find out who did what, and check that nobody has changed the record of it.",
         discussion:
-            "Each command asks all nodes. If a node does not answer, or records of the period are deleted, the "
+            "Each command asks all nodes. If a node does not answer, or records of the period are missing, the "
             + "command says so and exits with status 2. "
             + "With an s3:// address, search, export and verify read the archive there instead, and need no node.",
         subcommands: [

@@ -9,7 +9,7 @@ package struct SecretUsage: AsyncParsableCommand {
     private struct Report: Encodable {
         var since = ""
         var until: String?
-        /// Nil unless ``SecretUsage/isReview``, since only then all kinds of gaps are checked.
+        /// Nil unless ``SecretUsage/isReview``.
         var isComplete: Bool?
         var secrets: [SecretUsageSummary] = []
     }
@@ -59,8 +59,7 @@ package struct SecretUsage: AsyncParsableCommand {
         if days != nil, period.isGiven { throw ValidationError("give either --days, or --since and --until") }
     }
 
-    /// Whether the question is about a period, and not about today's secrets. Deleted secrets then count, and so do
-    /// times without records.
+    /// Whether the question is about a period, and not about today's secrets. Deleted secrets then count.
     private var isReview: Bool { readers || period.isGiven || format == .csv }
 
     package func run() async throws {
@@ -73,10 +72,12 @@ package struct SecretUsage: AsyncParsableCommand {
         var hasPattern = false
         for text in secret.isEmpty ? [nil] : secret.map(Optional.some) {
             let pattern = text.map { NameSelection($0).patternText }
+            // The state knows the last read of a secret even while the trail is off, but not that of a parameter.
+            let needsRecords = isReview || !unused || ValueSelection(pattern ?? "*").isForParameters
             let query = GetSecretUsage(
                 secret: pattern, days: days, principal: principal.first, principals: principal.furtherValues,
                 since: bounds?.since, until: bounds?.until, includeDeleted: isReview ? true : nil,
-                includeInterruptions: isReview ? true : nil)
+                includeInterruptions: needsRecords)
             var found = try await summaries(of: query, &reader, &report)
             // A secret's name can end in a slash too, and takes precedence over the folder.
             if let text, text != pattern, found.contains(where: { $0.name == text }) {

@@ -58,7 +58,7 @@ struct GetSecretUsage: TrailAdminQuery {
     var until: String?
     /// If true, it is no error that nothing matches now, since the reads may be of deleted secrets.
     var includeDeleted: Bool?
-    /// If true, a time in which calls were not recorded counts as a gap.
+    /// Whether a time in which calls were not recorded counts as a gap. Default: true.
     var includeInterruptions: Bool?
     var nextToken: String?
 
@@ -76,7 +76,7 @@ struct GetSecretUsage: TrailAdminQuery {
         var page = Answer(since: UTCTime(millisecondsSince1970: cursor.since).text)
         page.until = cursor.until.map { UTCTime(millisecondsSince1970: $0 + 1).text }
         if nextToken == nil { page.gaps.notes = client.notices }
-        if nextToken == nil, includeInterruptions == true {
+        if nextToken == nil, includeInterruptions ?? true {
             try await page.gaps.addInterruptions(
                 since: cursor.since, until: cursor.until ?? .max, of: client, for: viewer)
         }

@@ -75,7 +75,7 @@ package struct SearchAuditRecords: TrailAdminQuery {
     /// The maximum number of records or intervals per page. Default: 100.
     var limit: Int?
     var hideConsoleLookups: Bool?
-    /// If true, a time in which calls were not recorded counts as a gap.
+    /// Whether a time in which calls were not recorded counts as a gap. Default: true if the search has a start.
     var includeInterruptions: Bool?
     /// If set, the search only counts matches, in intervals of this length that start at ``since``.
     var intervalSeconds: Int?
@@ -105,7 +105,7 @@ package struct SearchAuditRecords: TrailAdminQuery {
         var client = client
         var page = Answer()
         if nextToken == nil { page.gaps.notes = client.notices }
-        if nextToken == nil, includeInterruptions == true {
+        if nextToken == nil, includeInterruptions ?? (since != nil && order != .follow) {
             try await page.gaps.addInterruptions(since: query.since, until: query.until, of: client, for: viewer)
         }
         if order == .follow {

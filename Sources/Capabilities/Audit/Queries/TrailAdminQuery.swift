@@ -80,7 +80,7 @@ package struct TrailGaps: Codable, Sendable {
     private(set) var missing: [Missing] = []
     /// Notes for the user, as complete sentences.
     var notes: [String] = []
-    /// Sentences about the times in which calls were not recorded; nil unless the query asks for them.
+    /// Sentences about the times in which calls were not recorded; nil if they were not checked.
     private(set) var interruptions: [String]?
 
     package var hasMissingRecords: Bool { !missing.isEmpty || interruptions?.isEmpty == false }

@@ -81,8 +81,7 @@ extension TrailReach {
 
     private static func gap(
         of member: AuditOverview.Member, before oldest: AuditEntry?,
-        among members: [AuditOverview
-            .Member]
+        among members: [AuditOverview.Member]
     ) -> Gap? {
         func gap(until end: Int64, _ cause: Gap.Cause) -> Gap {
             Gap(node: member.id, start: min(member.addedAt ?? .min, end), end: end, cause: cause)

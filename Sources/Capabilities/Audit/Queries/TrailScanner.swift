@@ -76,7 +76,7 @@ package struct TrailScanner {
 
     /// Describes each time since `start` in which calls were not recorded, or their records were lost, in a sentence.
     ///
-    /// - Parameter until: Leaves out a pause that began after this time, in milliseconds since 1970, and has ended.
+    /// - Parameter until: Leaves out a pause that began after this time, in milliseconds since 1970.
     package mutating func interruptions(since start: Timestamp?, until: Int64 = .max) async throws -> [String] {
         let since = start?.millisecondsSince1970 ?? .min
         func minute(_ time: Int64) -> String { UTCTime(millisecondsSince1970: time).text.prefix(16) + "Z" }
@@ -85,7 +85,7 @@ package struct TrailScanner {
             AuditCapabilityAction.stopLogging.rawValue, AuditCapabilityAction.startLogging.rawValue,
             AuditCapabilityAction.auditRecordsLost.rawValue, TrailAuditAction.auditGap.rawValue, in: .action)
         query.require(AuditKind.act.rawValue, in: .kind)
-        var sentences: Set<String> = isOff ? ["The audit trail is off."] : []
+        var sentences: Set<String> = []
         var switchedOffAt: [UInt64: Int64] = [:]
         try await scanRemainingRecords(query) { entry in
             let time = entry.record.time
@@ -109,6 +109,7 @@ package struct TrailScanner {
                 sentences.insert("Node \(entry.node) lacks records from before \(minute(time)).")
             }
         }
+        if isOff, (switchedOffAt.values.min() ?? .min) <= until { sentences.insert("The audit trail is off.") }
         return sentences.sorted()
     }
 }

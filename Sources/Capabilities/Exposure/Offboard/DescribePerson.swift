@@ -89,11 +89,21 @@ struct DescribePerson: AdminQuery {
             cursor.sharedAddresses.formUnion(storedIdentities.compactMap(found.addressShared))
         }
         let isTrailComplete = !scanner.isOff && !scanner.gaps.hasMissingRecords
-        let (access, snapshots) = try await runBlocking { [cursor] in
+        var recordedTeams: Set<String> = []
+        if gapEnd != nil, let found = cursor.found, !found.sessionNames.isEmpty {
+            try await scanner.scanRemainingRecords(Self.signIns(by: found.sessionNames.sorted(), in: account)) {
+                let fields = $0.record.fields
+                guard SignInIdentity(signIn: fields, settings)?.subject == found.subject else { return }
+                recordedTeams.formUnion(Self.teams(atSignIn: fields))
+            }
+        }
+        let (access, snapshots) = try await runBlocking { [cursor, recordedTeams] in
             var access = try self.access(cursor, sessions: sessions, requests: requests, in: account, services)
             let earlier = past.snapshots.filter { [access] in $0.content.describes(access) }
             let earlierTeams = earlier.compactMap(\.content.teams)
             if !earlierTeams.isEmpty { access.teams = Set(earlierTeams.joined() + (access.teams ?? [])).sorted() }
+            // Recorded sign-ins only add teams: they do not show that the person had no other team during the gap.
+            if let teams = access.teams { access.teams = recordedTeams.union(teams).sorted() }
             let earlierGrants = Set(earlier.flatMap(\.content.grants))
             if cursor.found == nil, earlier.isEmpty, !access.hasPersonalGrants {
                 let text = unknownPersonText(
@@ -136,6 +146,14 @@ struct DescribePerson: AdminQuery {
                 teams: person.teams, grants: grantsByAccount[account] ?? []
             ).auditFields(in: account)
         }
+    }
+
+    /// Returns the teams in the record of a sign-in. Records from before release 0.12.0 have none.
+    private static func teams(atSignIn fields: AuditFields) -> [String] {
+        let prefix = "teams="
+        guard let detail = fields.values(.detail).first(where: { $0.hasPrefix(prefix) }) else { return [] }
+        let json = String(detail.dropFirst(prefix.count))
+        return (try? JSONText.value([String].self, from: SecretBytes(utf8: json))) ?? []
     }
 
     /// Selects the successful sign-ins under any of the names.

@@ -37,7 +37,7 @@ export function searchBy(filters) {
       ...page,
       records: page.records.map((found) => recordOf(found.cloud_trail_event, found)),
       hidden: page.hidden ?? 0,
-      gaps: [...page.gaps.notes, ...page.gaps.missing.map(({ node, reason }) => `Records of node ${node} may be missing: ${reason}.`)],
+      gaps: [...page.gaps.notes, ...(page.gaps.interruptions ?? []), ...page.gaps.missing.map(({ node, reason }) => `Records of node ${node} may be missing: ${reason}.`)],
       next: page.next_token,
     };
   };
