@@ -19,7 +19,7 @@ package struct GrantWarnings {
     private let now: Int64
     /// Bounds the work on patterns. Comparing two costs about the product of their lengths.
     private var stepsLeft = 50_000_000
-    private var grantsByGrantee: [AccessGrant.Grantee: GrantPrefixIndex] = [:]
+    private var grantsByGrantee: [AccessGrant.Grantee: PrefixIndex<AccessGrant>] = [:]
     private var reachByGrantee: [AccessGrant.Grantee: [AccessGrant.Grantee]] = [:]
     private var allowsByRole: [String: [(policy: String, statement: AllowStatement)]] = [:]
     /// The roles to which `conclave sign-in grant` has admitted each grantee.
@@ -69,7 +69,7 @@ package struct GrantWarnings {
         }
         var bypasses: [String] = []
         for grantee in reach(of: grant.grantee) where stepsLeft >= 0 {
-            let candidates = grants(to: grantee).candidates(for: grant)
+            let candidates = grants(to: grantee).values(overlapping: grant.literalPrefix)
             stepsLeft -= candidates.count * Self.stepsPerPair
             for other in candidates where bypasses.count < Self.bypassCountMax {
                 if let bypass = bypass(of: grant, by: other) { bypasses.append(bypass) }
@@ -120,10 +120,10 @@ package struct GrantWarnings {
         return roles.union([AccessGrant.roleName]).sorted()
     }
 
-    private mutating func grants(to grantee: AccessGrant.Grantee) -> GrantPrefixIndex {
+    private mutating func grants(to grantee: AccessGrant.Grantee) -> PrefixIndex<AccessGrant> {
         let grants =
             grantsByGrantee[grantee]
-            ?? GrantPrefixIndex(identities.grants(to: grantee, at: issuer).filter { !$0.hasExpired(at: now) })
+            ?? PrefixIndex(grants: identities.grants(to: grantee, at: issuer).filter { !$0.hasExpired(at: now) })
         grantsByGrantee[grantee] = grants
         return grants
     }

@@ -48,15 +48,15 @@ struct FolderAnalyzer {
             (selection.isForParameters
             ? ParameterAccessAnalyzer.allActions() : SecretAccessAnalyzer.allActions(services)).filter(\.returnsValues)
         trustAnalyzer = RoleTrustAnalyzer(principals, expandsAccount: false)
-        for grant in principals.currentGrants {
-            grants.add(grant, under: Array(grant.pattern.prefix { !"*?$".contains($0) }.utf8))
-        }
+        grants = PrefixIndex(grants: Array(principals.currentGrants))
+        var namesByPrefix: [(prefix: [UInt8], value: AnalyzedPrincipal.Name)] = []
         for name in principals.usersAndRoles {
             guard let policies = try resolve(name)?.permissions.policies else { continue }
             for prefix in Set(actions.flatMap { policies.allowedResourcePrefixes(of: $0.action) }) {
-                usersAndRoles.add(name, under: prefix)
+                namesByPrefix.append((prefix: prefix, value: name))
             }
         }
+        usersAndRoles = PrefixIndex(entries: namesByPrefix)
         deadline = .now + Self.timeLimit
     }
 
@@ -138,21 +138,5 @@ struct FolderAnalyzer {
         }
         reader.teams = Set(teams).sorted()
         return reader
-    }
-}
-
-/// Finds the values that were added under any prefix of a text.
-private struct PrefixIndex<Value> {
-    private var valuesByPrefix: [[UInt8]: [Value]] = [:]
-    private var lengths: Set<Int> = []
-
-    mutating func add(_ value: Value, under prefix: [UInt8]) {
-        valuesByPrefix[prefix, default: []].append(value)
-        lengths.insert(prefix.count)
-    }
-
-    func values(for text: String) -> [Value] {
-        let bytes = Array(text.utf8)
-        return lengths.filter { $0 <= bytes.count }.sorted().flatMap { valuesByPrefix[Array(bytes[..<$0])] ?? [] }
     }
 }
