@@ -66,6 +66,7 @@ extension ComparisonQueries {
         var summary = RowSummary(type: identity.type, name: identity.arn, uniqueID: identity.uniqueID)
         for (name, texts) in identity.attributes { summary.set(name, to: texts) }
         if identity.type == "access-grant" { summary.attributes["terms"] = content }
+        if identity.type == "grant-revocation" { summary.attributes["files"] = content }
         summary.accessKeys = identity.accessKeys
         return summary
     }

@@ -26,10 +26,11 @@ package struct ReceivedData {
             return (difference.change == .deleted || replicaARNs.contains(difference.name))
                 && (difference.change == .created || earlier.replicaARNs.contains(difference.name))
         case "region": return difference.attributes == ["removed nodes"]
-        // These two summaries have no ARN; see `ComparisonRule.builtIn`.
+        // These summaries have no ARN; see `ComparisonRule.builtIn`.
         case "function":
             return try store.replicas.regions().contains { difference.name.hasSuffix(" \($0.region.name)") }
-        case "access-grant": return followedAccounts.contains { difference.name.hasSuffix(" \($0)") }
+        case "access-grant", "grant-revocation":
+            return followedAccounts.contains { difference.name.hasSuffix(" \($0)") }
         default: return try Self.receiptTypes.contains(difference.type) || isFollowedIdentity(difference)
         }
     }
