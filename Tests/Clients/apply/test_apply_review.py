@@ -58,6 +58,11 @@ def test_each_kind_of_other_right_is_named_and_fails_a_strict_run(own_node, prov
         "policy own of the role conclave-people": lambda: iam.put_role_policy(
             RoleName="conclave-people", PolicyName="own", PolicyDocument=READ
         ),
+        "policy runner of the role conclave-people": lambda: iam.put_role_policy(
+            RoleName="conclave-people",
+            PolicyName="runner",
+            PolicyDocument=document("conclave:ReceiveInvocations", Resource="*"),
+        ),
         "policy own of the group staff": lambda: iam.put_group_policy(
             GroupName="staff", PolicyName="own", PolicyDocument=but_iam
         ),

@@ -46,10 +46,11 @@ package struct OtherRights {
         for (source, document) in identities.otherPolicies {
             let statements = Self.statementsGivingAccess(in: document)
             guard !statements.isEmpty else { continue }
-            if let purpose = Self.servicePurpose(of: source, statements, in: identities) {
+            let isShared = source.holderKind == "role" && source.holderName.lowercased() == AccessGrant.roleName
+            // A runner gets the sessions of functions, so its rights must not pass for everybody who signs in.
+            if !isShared, let purpose = Self.servicePurpose(of: source, statements, in: identities) {
                 serviceRoles.append("the \(source.holderKind) \(source.holderName) \(purpose)")
             } else {
-                let isShared = source.holderKind == "role" && source.holderName.lowercased() == AccessGrant.roleName
                 policies.append((source, source.policyLabel + (isShared ? ", which all people share" : "")))
             }
         }
