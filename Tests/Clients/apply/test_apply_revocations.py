@@ -10,6 +10,7 @@ import json
 import pytest
 
 from support.apply import apply, on_node, write  # noqa: F401
+from support.audit import records
 from support.failover_calls import promote
 from support.grants import DENIED, Person, access, call, new_folder, node_with_sign_in
 from support.keys import user
@@ -117,6 +118,26 @@ def test_timed_grant_does_not_end_a_revocation(node, write):
         by_hand(node, "revoke", grantee)
         apply(node, file, "--yes", status=2)
     assert patterns(node, grantee) == []
+
+
+def test_changes_by_hand_are_audited_as_calls_to_iam(node):
+    grantee = new_grantee(node, "user")
+    name = grantee["user"]
+    by_hand(node, "grant", grantee)
+    by_hand(node, "revoke", grantee)
+    admin = "arn:aws:iam::aws:policy/AdministratorAccess"
+    node.client(service="iam").attach_user_policy(UserName=name, PolicyArn=admin)
+    assert call(node, None, "EditPolicyGrant", UserName=name, RemovePolicyName="AdministratorAccess")["Changed"]
+
+    def parameters(action):
+        (record,) = [one for one in records(node, "--action", action) if name in str(one)]
+        assert record["eventSource"].startswith("iam.") and record["requestParameters"]["userName"] == name
+        return record["requestParameters"]
+
+    put = parameters("PutUserPolicy")
+    assert "secretsmanager:GetSecretValue" in put["policyDocument"]
+    assert parameters("DeleteUserPolicy")["policyName"] == put["policyName"]
+    assert parameters("DetachUserPolicy")["policyArn"] == admin
 
 
 def test_older_plan_and_lesser_caller_cannot_undo_a_revocation(node):

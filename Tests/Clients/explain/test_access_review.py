@@ -220,11 +220,11 @@ def test_changes_of_a_period_are_those_that_may_concern_the_folder(node, tmp_pat
     ) == [
         ("ApplyAccessGrant", f"team {team}", "write", pattern),
         ("DeleteAccessGrant", f"team {team}", "read", pattern),
-        ("EditPolicyGrant", f"user {app.name}", "write", pattern),
-        ("EditPolicyGrant", f"user {app.name}", "write", pattern),
+        ("DeleteUserPolicy", f"user {app.name}", "write", pattern),
         ("PutAccessGrant", f"team {team}", "admin", ""),
         ("PutResourcePolicy", "", "", f"{folder}/db"),
         ("PutUserPolicy", f"user {app.name}", "", ""),
+        ("PutUserPolicy", f"user {app.name}", "write", pattern),
     ]
     assert [row["type"] for row in sheet(on_node(node), *question) if row["row"] == "change"] == [
         change["action"] for change in changes

@@ -1,5 +1,6 @@
 internal import API
 internal import Access
+internal import AuditRecords
 internal import Explain
 internal import IAM
 internal import Identities
@@ -9,7 +10,8 @@ internal import State
 
 /// Gives, removes or replaces a grant to a role, user or group in one write, for `conclave access` and the console.
 ///
-/// It has no action of its own: the caller needs the permissions of the equivalent calls to IAM.
+/// It has no action of its own: the caller needs the permissions of the equivalent calls to IAM, and the audit
+/// record names such a call, so that alerts on IAM's changes see it.
 enum EditPolicyGrant: Operation {
     static let name = "EditPolicyGrant"
     static let cost = CostClass.light
@@ -66,6 +68,7 @@ enum EditPolicyGrant: Operation {
         let holder = try input.holder()
         // This permission comes first, since even a refusal reveals which grants exist.
         let action = GrantPermission.action(input.right == nil ? "Delete" : "Put", on: holder)
+        record(input, on: holder, as: action, call)
         return try call.services.authorizer.write(action, call) { call throws(APIError) in
             try call.changeIdentities { identities -> Result<Output, APIError> in
                 do { return .success(try edit(&identities, holder, input, call)) } catch {
@@ -99,6 +102,10 @@ enum EditPolicyGrant: Operation {
         } else if let added {
             changed = try editor.give(added, to: holder, overwritesEdited: input.overwritesEdited)
         }
+        let managedAction = GrantPermission.action(added == nil ? "Detach" : "Attach", on: holder)
+        if let permission = editor.permissions.first(where: { $0.action == managedAction }) {
+            record(input, on: holder, as: managedAction, policyARN: permission.policyARN, call)
+        }
         try call.require(editor.permissions)
 
         var output = Output(changed: changed)
@@ -116,6 +123,42 @@ enum EditPolicyGrant: Operation {
         }
         identities = editor.identities
         return output
+    }
+
+    /// Makes the call's record that of IAM's `action`, with IAM's parameters and the input's. Call it before the change
+    /// is proposed, so that the pending record is the same.
+    private static func record(
+        _ input: Input, on holder: PolicyHolder, as action: String, policyARN: String? = nil, _ call: Call
+    ) {
+        var added: SecretGrant?
+        if let right = input.right, let text = input.pattern, let pattern = try? SecretPattern(text) {
+            added = SecretGrant(
+                access: right, pattern: pattern, partition: call.services.scope.partition, account: "\(call.account)")
+        }
+        let parameters = JSONWriter.text { json in
+            switch holder {
+            case .role(let name): json.member("roleName", name)
+            case .user(let name): json.member("userName", name)
+            case .group(let name): json.member("groupName", name)
+            }
+            if let policyARN {
+                json.member("policyArn", policyARN)
+            } else {
+                json.member("policyName", ifPresent: input.right == nil ? input.removedPolicyName : added?.policyName)
+                json.member("policyDocument", ifPresent: added?.storedDocument)
+            }
+            json.member("right", ifPresent: input.right?.rawValue)
+            json.member("pattern", ifPresent: input.pattern)
+            json.member("removePolicyName", ifPresent: input.removedPolicyName)
+        }
+        let detail = "operation=\(name)"
+        call.state.audit?.add { fields in
+            let rest = fields.without(.service).without(.action).without(.kind).without(.parameters)
+            fields = AuditFields(.write, operation: String(action.dropFirst("iam:".count)), of: "iam")
+            fields.add(rest)
+            fields.add(.parameters, parameters)
+            if !fields.values(.detail).contains(detail) { fields.add(.detail, detail) }
+        }
     }
 
     private static func identity(_ resource: String, _ call: Call) -> Resource {

@@ -45,14 +45,6 @@ struct GivenGrants: Sendable {
             else { return nil }
             return .grant(grantee, right: right, pattern: pattern.text)
         case "ApplyAccessGrant": return parameters["new"]?["item"].flatMap(appliedChange)
-        case "EditPolicyGrant":
-            guard let kind = ["role", "user", "group"].first(where: { parameters["\($0)Name"] != nil }),
-                let holder = parameters["\(kind)Name"]?.text,
-                let right = parameters["right"]?.text.flatMap(SecretGrant.Access.init),
-                let pattern = try? SecretPattern(parameters["pattern"]?.text ?? "")
-            else { return nil }
-            let name = SecretGrant(access: right, pattern: pattern, partition: "", account: "").policyName
-            return .policy(holderKind: kind, holderName: holder.lowercased(), policyName: name.lowercased())
         case "PutRolePolicy", "AttachRolePolicy": return policy(of: "role")
         case "PutUserPolicy", "AttachUserPolicy": return policy(of: "user")
         case "PutGroupPolicy", "AttachGroupPolicy": return policy(of: "group")

@@ -63,8 +63,8 @@ function aboutAppliedGrant({ eventName, additionalEventData: details }) {
   return action && [`applied a file that ${FILE_ACTIONS[action]} the grant to `, strong(details[action])];
 }
 
-function aboutPolicyGrant({ eventName, requestParameters: members }) {
-  const kind = eventName === "EditPolicyGrant" && ["role", "user", "group"].find((each) => members?.[`${each}Name`]);
+function aboutPolicyGrant({ requestParameters: members, additionalEventData: details }) {
+  const kind = details.operation === "EditPolicyGrant" && ["role", "user", "group"].find((each) => members?.[`${each}Name`]);
   if (!kind) return undefined;
   const holder = [kind, " ", strong(members[`${kind}Name`])];
   if (!members.right) return ["removed the policy ", members.removePolicyName, " from ", holder];

@@ -28,7 +28,7 @@ struct AccessChange: Encodable {
 struct AccessChanges {
     private static let holderKinds = ["Role", "User", "Group"]
     static let actions =
-        ["PutAccessGrant", "DeleteAccessGrant", "ApplyAccessGrant", "EditPolicyGrant", "RemovePersonalGrants"]
+        ["PutAccessGrant", "DeleteAccessGrant", "ApplyAccessGrant", "RemovePersonalGrants"]
         + holderKinds.flatMap { kind in ["Put", "Delete", "Attach", "Detach"].map { "\($0)\(kind)Policy" } }
         + ["CreatePolicy", "CreatePolicyVersion", "SetDefaultPolicyVersion", "AddUserToGroup", "RemoveUserFromGroup"]
         + ["UpdateAssumeRolePolicy", "PutResourcePolicy", "DeleteResourcePolicy", "UndoChange", "ReplaceAccount"]
@@ -73,7 +73,7 @@ struct AccessChanges {
         case "PutAccessGrant", "DeleteAccessGrant":
             isRelevant = describeGrant(parameters, replacing: details["replaces"]?.text, in: &change)
         case "ApplyAccessGrant": isRelevant = describeAppliedGrant(parameters, in: &change)
-        case "EditPolicyGrant":
+        case _ where details["operation"]?.text == "EditPolicyGrant":
             if record.outcome != AuditOutcome.ok.rawValue { change.details.append("the call may have failed") }
             return addPolicyGrantEdit(parameters, as: change)
         case "RemovePersonalGrants":
