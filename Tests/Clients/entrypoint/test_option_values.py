@@ -39,6 +39,7 @@ REQUIRED = {
     "operator provider allow": "https://127.0.0.1:1",
     "operator snapshot restore": "{missing}",
     "operator snapshot restore-secret": "a",
+    "setup": "--restore --dry-run",
     "sign-in enable": "--issuer https://127.0.0.1:1 --client-id c --public-client --public-url https://127.0.0.1:1",
 }
 

@@ -33,7 +33,12 @@ struct SetupRestoreOptions: ParsableArguments {
     }
 
     var givenNames: [String] { given.map(\.name) }
-    var isLatest: Bool { (moment ?? "latest") == "latest" }
+    var isLatest: Bool { (moment?.trimmed.lowercased() ?? "latest") == "latest" }
+
+    /// Refuses a wrong time before the first step changes the machine.
+    func checkMoment() throws {
+        if let moment, !isLatest { _ = try Moment(moment, option: "--at") }
+    }
 
     var arguments: [String] {
         given.map { name, value in "--\(name)" + (value.map { "=\($0)" } ?? "") }

@@ -98,6 +98,7 @@ struct SetupCommand: AsyncParsableCommand {
         if isJoinStep { return try await NodeSetup.joinAsServiceUser() }
         if isUpgradeStep { return try await BackupDropIn.repairAfterUpgrade() }
         try refuseUnusedOptions(for: role)
+        try restore.checkMoment()
         guard geteuid() == 0 else {
             throw CommandFailure("setup writes to /etc and starts a service; run it with sudo")
         }
