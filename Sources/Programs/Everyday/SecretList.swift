@@ -143,7 +143,8 @@ struct SecretList: AsyncParsableCommand {
         show(listing, rows)
         guard isComplete else { throw ExitCode(2) }
         if let cutoff, rows.isEmpty, case let count = entries(secrets + parameters).count, count > 0 {
-            FileHandles.printToStandardError("No value is from before \(cutoff). Names checked: \(count).")
+            FileHandles.printToStandardError(
+                "No value that you may describe is from before \(cutoff). Names checked: \(count).")
         }
         guard !requestable.isEmpty, format == .text else { return }
         // Scripts take standard output for the secrets that they can use.

@@ -90,6 +90,8 @@ def test_usage_names_every_reader_of_a_period_also_of_deleted_secrets(node, prov
     for name in (f"{folder}x/", f"ssm:/{folder}x/"):
         assert "there is no" in refusal(run(*USAGE, name, "--since", since))
     assert "must be earlier" in refusal(run(*USAGE, "--since", until, "--until", since))
+    for command in (USAGE, WHO_CAN):
+        assert "give --since too" in refusal(run(*command, f"{folder}/", "--until", "40d"))
 
 
 def test_usage_counts_every_way_to_read_a_parameter(node):
@@ -232,6 +234,45 @@ def test_changes_of_a_period_are_those_that_may_concern_the_folder(node, tmp_pat
 
 
 @LONG
+def test_the_removal_of_an_applied_grant_names_its_pattern(node, tmp_path):
+    folder, name = new_folder(node, "db"), user(node).arn.split("/")[-1]
+    patterns, since = [f"{folder}/*", "elsewhere/*"], moment()
+    (tmp_path / "file").write_text(json.dumps({"name": folder, "grants": [{"user": name, "read": patterns}]}))
+    assert as_root(node)("apply", tmp_path / "file", "--yes").returncode == 0
+    for pattern in patterns:
+        access(node, "revoke", "--user", name, "--read", pattern)
+    changes = report(as_root(node), *WHO_CAN, f"{folder}/", "--since", since)["changes"]
+    assert sorted((one["pattern"], *one["details"]) for one in changes) == [
+        (patterns[0], "added"),
+        (patterns[0], "removed"),
+    ]
+
+
+@LONG
+def test_a_policy_with_the_name_of_another_folders_grant_is_a_change(node):
+    folder, iam, name = new_folder(node, "db"), node.client(service="iam"), new_name("user")
+    pattern, everything = f"{new_name('other')}/*", document(READ, Resource="*")
+    iam.create_user(UserName=name)
+    access(node, "grant", "--user", name, "--read", pattern)
+    [policy] = iam.list_user_policies(UserName=name)["PolicyNames"]
+    arn = iam.create_policy(PolicyName=policy, PolicyDocument=everything)["Policy"]["Arn"]
+
+    def actions():
+        changes = report(as_root(node), *WHO_CAN, f"{folder}/", "--since", since)["changes"]
+        return {change["action"] for change in changes}
+
+    since = moment()
+    for verb in ("revoke", "grant"):
+        access(node, verb, "--user", name, "--read", pattern)
+    iam.attach_user_policy(UserName=name, PolicyArn=arn)
+    iam.detach_user_policy(UserName=name, PolicyArn=arn)
+    assert actions() == {"AttachUserPolicy", "DetachUserPolicy"}
+    iam.put_user_policy(UserName=name, PolicyName=policy, PolicyDocument=everything)
+    iam.delete_user_policy(UserName=name, PolicyName=policy)
+    assert {"PutUserPolicy", "DeleteUserPolicy"} <= actions()
+
+
+@LONG
 def test_a_caller_who_may_not_see_everything_is_told(node):
     folder = new_folder(node, "db", "hidden")
     trail = ("conclave:SearchAuditRecords", "conclave:ListSignInSessions")
@@ -248,6 +289,7 @@ def test_a_caller_who_may_not_see_everything_is_told(node):
     node.client().put_resource_policy(SecretId=f"{folder}/hidden", ResourcePolicy=policy)
     found = report(run, *WHO_CAN, f"{folder}/", status=2)
     assert not found["is_complete"] and len(found["resources"]) == 1
+    assert "may be incomplete" in run(*WHO_CAN, f"{folder}/", "--format", "csv").stdout.splitlines()[-1]
     done = run("secret", "list", "--prefix", f"{folder}/", "--older-than", "1d")
     assert done.returncode == 2 and "on 1 of them" in done.stderr
     assert "there is no secret" in refusal(run(*WHO_CAN, f"{folder}x/"))
@@ -332,6 +374,7 @@ def test_the_age_of_a_value_ignores_tags_and_follows_a_rollback(make_node):
     assert all(one["value_created"] < one["last_changed"] for one in found["secrets"]) and len(found["parameters"]) == 1
     done = run(*question, "1h")
     assert done.returncode == 0 and not done.stdout and "Names checked: 6" in done.stderr
+    assert "that you may describe" in done.stderr
 
 
 @LONG

@@ -1,5 +1,6 @@
 internal import ArgumentParser
 internal import CommandLine
+internal import Telemetry
 
 /// The period of a report from the audit trail.
 package struct PeriodOptions: ParsableArguments {
@@ -18,9 +19,12 @@ package struct PeriodOptions: ParsableArguments {
 
     /// Returns the bounds as queries take them.
     package func bounds() throws -> (since: String, until: String?) {
-        (
-            try Moment(since ?? "30d", option: "--since").canonicalText,
-            try until.map { try Moment($0, option: "--until").canonicalText }
-        )
+        let start = try Moment(since ?? "30d", option: "--since")
+        let end = try until.map { try Moment($0, option: "--until") }
+        let now = WallClock.milliseconds
+        if since == nil, let end, end.millisecondsSince1970(now: now) <= start.millisecondsSince1970(now: now) {
+            throw CommandFailure("--until is before the default start, 30 days ago; give --since too")
+        }
+        return (start.canonicalText, end?.canonicalText)
     }
 }

@@ -38,6 +38,10 @@ struct AccessChanges {
     private var changes: [AccessChange] = []
     /// The grants to roles, users and groups, by the name of their policy. The record of a removal has only that name.
     private var policyGrants: [String: SecretGrant] = [:]
+    /// The names under which somebody wrote a policy that is not exactly a grant. Such a name proves nothing.
+    private var handWrittenPolicies: Set<String> = []
+    /// The managed policies that were created as a grant. An older one may have a grant's name and any content.
+    private var createdPolicies: Set<String> = []
 
     init(to selections: [ValueSelection], in accounts: Set<String>) {
         self.selections = selections
@@ -47,7 +51,9 @@ struct AccessChanges {
     /// Oldest first.
     var all: [AccessChange] {
         changes.compactMap { change in
-            guard let grant = change.policyName.flatMap({ policyGrants[$0] }),
+            let isAttachment = ["Attach", "Detach"].contains(where: change.action.hasPrefix)
+            guard let name = change.policyName, let grant = policyGrants[name], !handWrittenPolicies.contains(name),
+                !isAttachment || createdPolicies.contains(name),
                 change.details.isEmpty || change.details == ["removed"]
             else {
                 return change
@@ -122,7 +128,7 @@ struct AccessChanges {
     }
 
     /// - Returns: Whether the grant concerns the selected names, and more than its file has changed.
-    private func describeAppliedGrant(_ parameters: JSONValue, in change: inout AccessChange) -> Bool {
+    private mutating func describeAppliedGrant(_ parameters: JSONValue, in change: inout AccessChange) -> Bool {
         let old = parameters["old"]?["item"]
         let new = parameters["new"]?["item"]
         guard let grant = new ?? old else { return parameters["revocation_id"] == nil }
@@ -137,6 +143,7 @@ struct AccessChanges {
         change.principal = "\(grant["kind"]?.text ?? "") \(grant["name"]?.text ?? "")"
         change.right = grant["right"]?.text
         change.pattern = change.right == SecretGrant.Access.admin.rawValue ? nil : grant["pattern"]?.text
+        _ = rememberPolicyGrant(grant)
         change.details = [new == nil ? "removed" : old == nil ? "added" : "changed"]
         if new?["approval"] != nil { change.details.append("on request") }
         return text(old) != text(new) && concerns(right: change.right, pattern: change.pattern)
@@ -152,16 +159,22 @@ struct AccessChanges {
             removal.details.insert("removed", at: 0)
             changes.append(removal)
         }
-        guard let right = parameters["right"]?.text.flatMap(SecretGrant.Access.init),
-            let pattern = try? SecretPattern(parameters["pattern"]?.text ?? "")
-        else { return }
-        let grant = SecretGrant(access: right, pattern: pattern, partition: "", account: "")
-        policyGrants[grant.policyName] = grant
-        change.right = right.rawValue
-        change.pattern = pattern.text
+        guard let grant = rememberPolicyGrant(parameters) else { return }
+        change.right = grant.access.rawValue
+        change.pattern = grant.pattern.text
         change.policyName = grant.policyName
         change.details.insert("added", at: 0)
         if concerns(right: change.right, pattern: change.pattern) { changes.append(change) }
+    }
+
+    /// Adds the grant that has the `right` and `pattern` of `members` to ``policyGrants``, and returns it.
+    private mutating func rememberPolicyGrant(_ members: JSONValue) -> SecretGrant? {
+        guard let right = members["right"]?.text.flatMap(SecretGrant.Access.init),
+            let pattern = try? SecretPattern(members["pattern"]?.text ?? "")
+        else { return nil }
+        let grant = SecretGrant(access: right, pattern: pattern, partition: "", account: "")
+        policyGrants[grant.policyName] = grant
+        return grant
     }
 
     private mutating func describePolicyChange(_ parameters: JSONValue, in change: inout AccessChange) {
@@ -176,7 +189,9 @@ struct AccessChanges {
         else { return }
         if let grant = parameters["policyDocument"]?.text.flatMap({ SecretGrant(policyName: name, document: $0) }) {
             policyGrants[name] = grant
+            if change.action == "CreatePolicy" { createdPolicies.insert(name) }
         } else {
+            handWrittenPolicies.insert(name)
             change.details.append("a hand-written policy")
         }
     }

@@ -71,6 +71,8 @@ extension FolderReport {
                 ]))
         }
         rows += notes.map { row(["row": "note", "details": $0]) }
+        // The file is passed on without the exit status and the standard error.
+        if !isComplete { rows.append(row(["row": "note", "details": "This report may be incomplete."])) }
         return CSVTable.text(headers, rows)
     }
 
