@@ -114,6 +114,7 @@ def test_package_is_the_default_only_if_nothing_names_a_cluster(node: Machine) -
     )
     for command in ("status", "cluster members", "operator seal list"):
         assert "with sudo" in as_ann(node, f"conclave {command}", check=False)
+    assert "calls the API" in as_ann(node, "sudo conclave access list", check=False)
     for variable in ("AWS_ENDPOINT_URL=https://127.0.0.1:1", "CONCLAVE_PROFILE=staging", "AWS_PROFILE=staging"):
         assert "give --data-dir" in shell(node, f"{variable} conclave operator close", check=False)
         assert "nodes answer" not in shell(node, f"{variable} conclave status", check=False)

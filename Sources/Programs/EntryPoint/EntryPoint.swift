@@ -11,11 +11,13 @@ package enum EntryPoint {
     /// - Parameter rewrite: Changes the command line before it is parsed.
     /// - Parameter check: Throws if the parsed command cannot run on this system.
     /// - Parameter prepare: Runs just before the parsed command.
+    /// - Parameter advise: Given the message of a failed command, returns a line to print after it.
     /// - Parameter explainParseError: Given the parser's message, returns a better one, or nil to keep it.
     package static func run<Root: AsyncParsableCommand & Sendable>(
         _ root: Root.Type, rewriting rewrite: ([String]) -> [String] = { $0 },
         checking check: @Sendable (any ParsableCommand.Type) throws -> Void = { _ in },
         preparing prepare: (any ParsableCommand) throws -> Void = { _ in },
+        advising advise: (String) -> String? = { _ in nil },
         explainParseError: @Sendable (String) -> String? = { _ in nil }
     ) async {
         let isRunCommand = RunCommand.saveInitialProcessState()
@@ -43,6 +45,7 @@ package enum EntryPoint {
                 if !text.isEmpty { _ = FileHandles.write(text + "\n") }
             } else if !message.isEmpty {
                 FileHandles.printToStandardError(AccessDenial.rewording(message))
+                if let advice = advise(message) { FileHandles.printToStandardError(advice) }
             }
             if status.isSuccess, let suggestion = CommandSuggestion.message(forHelp: arguments, of: root) {
                 FileHandles.printToStandardError("\n" + suggestion)

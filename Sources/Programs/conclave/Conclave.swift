@@ -6,6 +6,7 @@ internal import CommandLine
 internal import Dev
 internal import EntryPoint
 internal import Everyday
+internal import Glibc
 internal import Import
 internal import Kubernetes
 internal import Launcher
@@ -39,6 +40,13 @@ struct Conclave: AsyncParsableCommand, Sendable {
         await EntryPoint.run(
             Self.self, rewriting: OlderSpellings.replaced, checking: SystemLibraries.check,
             preparing: { try ($0 as? any NodeFilesCommand)?.switchToServiceUser() },
+            advising: { message in
+                guard message.contains("no cluster to ask"), (try? DataDirectory(flag: nil))?.isPackaged == true,
+                    geteuid() == 0
+                else { return nil }
+                return "On a node too, this command calls the API. Run it without sudo, after 'conclave login URL' or "
+                    + "with the variables of an access key, as setup printed them."
+            },
             explainParseError: { message in
                 message.hasPrefix("Unknown option '--endpoint-url")
                     ? "--endpoint-url does not apply: \(DataDirectory.nodeOnlyHint), with --data-dir" : nil

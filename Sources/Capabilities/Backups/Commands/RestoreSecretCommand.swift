@@ -25,7 +25,7 @@ extension SnapshotCommands {
                     The secret keeps its versions, labels and description, and under its own name its old ARN. It gets the original's present, or last, \
                     policy and tags. Its rotation keeps its settings, and is paused. If the command is interrupted, run it again. \
                     A secret or parameter that exists is never changed: give --as to have both. The backup must be of \
-                    this cluster; one from before a rotation of the keys takes a seal of its time. Run this as the user who runs the node.
+                    this cluster; one from before a rotation of the keys takes a seal of its time. Run this as the user who runs the node, or with sudo.
 
                     Example:
                       conclave operator snapshot restore-secret prod/shop/db --at 10m --data-dir /var/lib/conclave

@@ -17,7 +17,7 @@ struct UndoCommand<Main: Program>: AsyncParsableCommand, NodeFilesCommand {
             commandName: "undo", abstract: "Put secrets and parameters back as they were at an earlier time.",
             discussion: """
                 The command shows its plan, and asks. It reads the continuous backup through the node; without one, it uses the version \
-                history. It writes new versions, so an undo can be undone. If it is interrupted, run it again. Run this as the user who runs the node.
+                history. It writes new versions, so an undo can be undone. If it is interrupted, run it again. Run this as the user who runs the node, or with sudo.
 
                 Example:
                   conclave operator undo --since 10m --prefix prod/ --data-dir /var/lib/conclave

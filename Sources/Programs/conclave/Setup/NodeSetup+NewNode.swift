@@ -179,8 +179,9 @@ extension NodeSetup {
             where [.refused(.tokenUnknown), .refused(.tokenExpired)].contains(failure.cause)
         {
             throw CommandFailure(
-                "the token is used up or has expired; \(SetupToken.advice(for: .node))\n"
-                    + "If you have not used it, look for an unknown node in 'sudo conclave cluster members'.")
+                "the token is used up, revoked or expired; \(SetupToken.advice(for: .node))\n"
+                    + "If you have neither used nor revoked it, look for an unknown node in 'sudo conclave cluster members'."
+            )
         }
     }
 }

@@ -2,6 +2,7 @@ internal import ArgumentParser
 internal import Backups
 internal import CommandLine
 internal import Crypto
+internal import Encodings
 internal import Glibc
 internal import Keyring
 internal import Operator
@@ -17,9 +18,14 @@ extension SetupCommand {
         var options = self
         options.role = try role ?? askForRole()
         guard options.role != .runner else { return options }
+        // The answers of an earlier run are the defaults.
+        let earlier = file.settings
         let asksForHost = host == nil && file.operatorSettings["peer-advertise"] == nil
         if asksForHost {
-            options.host = try ask("DNS name or IP address by which others reach this machine", orGive: "--host") {
+            options.host = try ask(
+                "DNS name or IP address by which others reach this machine",
+                default: earlier["peer-advertise"].flatMap { NodeAddress($0)?.host }, orGive: "--host"
+            ) {
                 _ = try RawSetting(text: $0, origin: "--host").parse(SettingParser.certificateName)
             }
         }
@@ -33,21 +39,24 @@ extension SetupCommand {
         let asksEverything = role == nil || asksForHost
         let known = file.operatorSettings.merging(settings.settingValues) { $1 }
         if known["snapshot-directory"] ?? known["snapshot-url"] == nil, asksEverything || options.role == .restore {
-            try options.askForBackupPlace(known)
+            try options.askForBackupPlace(known, earlier: earlier)
         }
         guard asksEverything else { return options }
-        try options.askForBalancer(known)
+        try options.askForBalancer(known, earlier: earlier)
         if options.role == .restore, restore.givenNames.allSatisfy({ $0 == "at" }) {
-            let answer = try ask("File with the seal key of an old node", default: "enter shares", orGive: "--shares")
-            if answer != "enter shares" { options.restore.sealKeyFile = answer }
+            let answer = try ask(
+                "File with the seal key of an old node, or none to enter shares later", default: "none",
+                orGive: "--shares")
+            if answer != "none" { options.restore.sealKeyFile = answer }
         }
         return options
     }
 
-    private mutating func askForBackupPlace(_ known: [String: String]) throws {
+    private mutating func askForBackupPlace(_ known: [String: String], earlier: [String: String]) throws {
         let place = try ask(
             "Place \(role == .restore ? "of the" : "for") backups: a directory that all nodes share, or s3://BUCKET/PREFIX",
-            default: role == .restore ? nil : "none", orGive: "--snapshot-directory or --snapshot-url")
+            default: earlier["snapshot-directory"] ?? earlier["snapshot-url"] ?? (role == .restore ? nil : "none"),
+            orGive: "--snapshot-directory or --snapshot-url")
         guard place != "none" else { return }
         let isBucket = place.hasPrefix("s3://")
         settings.backups = try BackupFlags.parse(["\(isBucket ? "--snapshot-url" : "--snapshot-directory")=\(place)"])
@@ -55,10 +64,10 @@ extension SetupCommand {
     }
 
     /// - Parameter known: The settings that need no question.
-    private mutating func askForBalancer(_ known: [String: String]) throws {
+    private mutating func askForBalancer(_ known: [String: String], earlier: [String: String]) throws {
         func answer(_ question: String, _ setting: String, default defaultAnswer: String) throws -> String? {
             guard known[setting] == nil else { return nil }
-            let text = try ask(question, default: defaultAnswer, orGive: "--\(setting)") {
+            let text = try ask(question, default: earlier[setting] ?? defaultAnswer, orGive: "--\(setting)") {
                 guard $0 != "none" else { return }
                 _ = try ServeSettings(SettingsSource(flags: ["data-dir": "/", setting: $0]))
             }
@@ -133,7 +142,10 @@ extension SetupCommand {
                 FileHandles.printToStandardError("That is the token, which a later question asks for.")
                 continue
             }
-            guard let answer = line.isEmpty ? defaultAnswer : line else { continue }
+            guard let answer = line.isEmpty ? defaultAnswer : line else {
+                FileHandles.printToStandardError("This question needs an answer.")
+                continue
+            }
             do {
                 try validate(answer)
                 return answer

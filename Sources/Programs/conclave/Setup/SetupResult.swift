@@ -22,10 +22,15 @@ struct SetupResult {
     }
 
     static let applyAdvice = """
-        describe backups, sign-in and access in a file (docs/run/production.md), and run:
+        describe sign-in, access and the schedule of backups in a file, and apply it:
 
             sudo conclave apply cluster.yaml
             sudo conclave status
+
+        Nothing is backed up without a schedule. The smallest such file is:
+
+            name: production
+            snapshot-schedule: {every: 6h, keep: 28}
 
         """
 
@@ -90,6 +95,10 @@ struct SetupResult {
             add("    sudo conclave setup \(isForRunner ? "--runner" : "--join")")
             add("\nIt asks for this token, which gives one machine access to secrets. It is valid for an hour:\n")
             pieces.append(SecretBytes("    ", token.text, "\n"))
+            add(
+                token.details.runner.map { "\nIf it leaks, delete the access keys of the IAM user \($0.user)." }
+                    ?? "\nIf it leaks, revoke the newest entry of 'sudo conclave cluster token list' with 'token revoke'."
+            )
         }
         if let newNode { add("\n" + newNode.nextStep(isFirst: keys != nil, isMachineToFollow: token != nil)) }
         add(
@@ -154,7 +163,7 @@ extension SetupResult.NewNode {
 
                 """
         }
-        guard isFirst || isMachineToFollow else { return "Next, check the cluster:\n\n    sudo conclave status\n" }
-        return (isMachineToFollow ? "After the last machine, " : "Next, ") + SetupResult.applyAdvice
+        return (isMachineToFollow ? "After the last machine, " : "Next, ")
+            + (isFirst ? SetupResult.applyAdvice : "see what the cluster still needs:\n\n    sudo conclave status\n")
     }
 }
