@@ -66,7 +66,7 @@ def test_follower_with_another_uid_is_reported_until_the_advice_is_followed(publ
     begin_backup(leader)
     finding = wait_for_finding(leader, "backup-missing", subject, seen_by=[follower])
     assert f"belongs to uid {uids[leader]}, and this node runs as uid {uids[follower]}" in finding["text"]
-    assert "usermod --uid UID" in finding["advice"] and f"chown -R UID {share.path}" in finding["advice"]
+    assert "usermod --uid UID" in finding["advice"] and f"chown -R UID '{share.path}'" in finding["advice"]
 
     # A readable snapshot proves nothing about the folder of changes.
     for snapshot in share.path.glob("*.snapshot"):

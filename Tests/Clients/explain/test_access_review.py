@@ -203,8 +203,8 @@ def test_changes_of_a_period_are_those_that_may_concern_the_folder(node, tmp_pat
     put_grant(node, Team=team, Right="audit")
     put_grant(node, Team=team, Right="admin", DurationSeconds=3600)
     assert "Grant" not in call(node, None, "PutAccessGrant", Team="*", Right="read", Pattern=pattern)
-    for verb in ("grant", "revoke"):
-        for names in (pattern, "elsewhere/*"):
+    for names in (pattern, "elsewhere/*"):
+        for verb in ("grant", "revoke"):
             access(node, verb, "--user", app.name, "--write", names)
     (tmp_path / "file").write_text(json.dumps({"name": folder, "grants": [{"team": team, "write": [pattern, "x/*"]}]}))
     assert as_root(node)("apply", tmp_path / "file", "--yes").returncode in (0, 1)

@@ -10,6 +10,8 @@ from support.cluster import Cluster
 from support.marks import LONG
 from support.operator import conclave, refusal
 
+pytestmark = pytest.mark.about("kernel")
+
 
 @pytest.fixture
 def single(tmp_path):

@@ -41,7 +41,8 @@ struct FileReaderTests {
         let text = file(format, value)
         for secret in [nil, "s"] {
             let error = ReadFile(format, text, secret: secret).error
-            #expect(error.contains("A'") && error.contains("--skip-placeholders") && !error.contains(value))
+            let remedy = value.hasPrefix("op://") ? "1Password" : "--skip-placeholders"
+            #expect(error.contains("A'") && error.contains(remedy) && !error.contains(value))
         }
         let skipped = ReadFile(format, text, secret: "s", skipsPlaceholders: true)
         #expect(skipped.values == ["s": #"{"B":"b"}"#] && skipped.warnings.contains("A: left out"))
