@@ -34,7 +34,13 @@ package struct FileAccess: Equatable, Sendable {
         package static var current: Identity {
             var groups = [gid_t](repeating: 0, count: Int(max(0, getgroups(0, nil))))
             let count = getgroups(CInt(groups.count), &groups)
-            var identity = Identity(user: geteuid(), groups: Set(groups.prefix(Int(max(0, count)))).union([getegid()]))
+            return Identity(user: geteuid(), groups: Set(groups.prefix(Int(max(0, count)))).union([getegid()]))
+        }
+
+        /// Like ``current``, but accepts the files of the user who ran sudo. Not for directories, in which the process
+        /// would leave files that their owner cannot use.
+        static var currentReader: Identity {
+            var identity = current
             identity.sudoUser = getenv("SUDO_UID").flatMap { uid_t(String(cString: $0)) }
             return identity
         }

@@ -21,7 +21,7 @@ package enum PrivateFile {
         var status = stat()
         guard fstat(descriptor, &status) == 0 else { throw failure("cannot inspect", path) }
         guard status.st_mode & S_IFMT == S_IFREG else { throw .file("'\(path)' is not a regular file") }
-        switch FileAccess(status).violation(for: .current) {
+        switch FileAccess(status).violation(for: .currentReader) {
         case .ownedByOtherUser:
             throw .file("'\(path)' belongs to another user; make the user who runs conclave its owner")
         case .worldAccessible: throw .file("'\(path)' is open to every user of this machine; run: chmod 600 '\(path)'")
