@@ -393,7 +393,7 @@ def test_restore_with_a_seal_key_continues_after_a_failure_and_restarts_without_
     )
     assert "does not open" in refusal(second, f"{flags} --seal-key-file /root/other.key")
     # A power cut during the restore leaves this.
-    progress = {"phase": "preparing", "restore": {"is_latest": True}, "unshown_root_keys": []}
+    progress = {"phase": "preparing", "restore": {}, "unshown_root_keys": []}
     (second.root / "etc/conclave/setup.json").write_text(json.dumps(progress))
     shell(second, "cd /var/lib/conclave; sudo -u conclave sh -c 'mkdir -p state; touch lock state/data.mdb'")
     shutil.copyfile(first.root / "etc/conclave/seal.key", second.root / "home/ann/old.key")

@@ -36,9 +36,9 @@ def credentials(key_id: str, secret: str) -> str:
     return f"[default]\naws_access_key_id = {key_id}\naws_secret_access_key = {secret}\n"
 
 
-def initialize(machine: Machine) -> dict:
+def initialize(machine: Machine, init: str | None = None) -> dict:
     """Creates a cluster, and gives the runner its root key. Returns the output of `init`."""
-    init = blocks("Debian")[0].splitlines()[1]
+    init = init or blocks("Debian")[0].splitlines()[1]
     cluster = json.loads(machine.run("sh", "-ec", f"{init} --format json 2>/dev/null").stdout)
     machine.append(
         "/etc/conclave-runner/credentials", credentials(cluster["access_key_id"], cluster["secret_access_key"])
@@ -84,7 +84,8 @@ def test_outage_and_seal_block_no_start_but_a_port_conflict_fails_it(machine: Ma
 def test_units_start_an_executable_that_was_rolled_back(machine: Machine) -> None:
     """Release 0.10.0 is the last that cannot report its readiness to systemd."""
     shutil.copy(previous_executable("--0.10"), machine.root / "usr/bin/conclave")
-    initialize(machine)
+    files = "--data-dir /var/lib/conclave --seal-key-file /etc/conclave/seal.key"
+    initialize(machine, f"sudo -u conclave conclave operator init --region us-east-1 {files}")
     for unit in ("conclave", "conclave-runner"):
         machine.run("timeout", START_SECONDS, "systemctl", "start", unit)
     for unit, line in (("conclave", "serving the Secrets Manager API"), ("conclave-runner", "running functions")):

@@ -1,6 +1,6 @@
 internal import ClusterIdentity
 internal import CommandLine
-internal import Crypto
+package import Crypto
 internal import Encodings
 internal import Node
 internal import State
@@ -9,7 +9,7 @@ internal import Telemetry
 internal import struct Raft.NodeID
 
 /// The response body of ``ClusterRequest/listTokens``.
-struct JoinTokenList: Codable, Sendable {
+package struct JoinTokenList: Codable, Sendable {
     struct Token: Codable, Sendable {
         let id: String
         let createdAt: String
@@ -22,7 +22,7 @@ struct JoinTokenList: Codable, Sendable {
 
     let tokens: [Token]
 
-    static func id(of hash: Digest) -> String { String(hash.hex.prefix(idLength)) }
+    package static func id(of hash: Digest) -> String { String(hash.hex.prefix(idLength)) }
 }
 
 extension ClusterHandler {

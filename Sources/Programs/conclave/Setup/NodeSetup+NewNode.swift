@@ -52,7 +52,7 @@ extension NodeSetup {
             planJoin(with: token, &plan)
         } else if let founding, let region = options.region {
             plan.add("Create a cluster for the region \(region) in \(directory.path)") {
-                try SetupProgress.update { $0 = SetupProgress(phase: .preparing, founding: founding) }
+                try SetupProgress.update { $0 = SetupProgress(phase: .preparing, founding: founding, region: region) }
                 try service.conclave([
                     "operator", "init", "--no-root-key", "--region=\(region)", "--account=\(founding.account)",
                     "--data-dir=\(directory.path)", "--seal-key-file=\(sealKeyFile)", "--listen=\(apiAddress)",

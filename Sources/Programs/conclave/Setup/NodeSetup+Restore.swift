@@ -34,6 +34,7 @@ struct SetupRestoreOptions: ParsableArguments {
 
     var givenNames: [String] { given.map(\.name) }
     var isLatest: Bool { (moment?.trimmed.lowercased() ?? "latest") == "latest" }
+    var earlierMoment: String? { isLatest ? nil : moment?.trimmed }
 
     /// Refuses a wrong time before the first step changes the machine.
     func checkMoment() throws {
@@ -68,7 +69,7 @@ extension NodeSetup {
             + S3Options.settingNames.compactMap { name in settings[name].map { "--\(name)=\($0)" } }
         plan.add("Restore the backup in \(source) to \(directory.path), and seal it with \(sealKeyFile)") {
             try SetupProgress.update {
-                $0 = SetupProgress(phase: phaseOfNewNode, restore: .init(isLatest: options.restore.isLatest))
+                $0 = SetupProgress(phase: phaseOfNewNode, restore: .init(moment: options.restore.earlierMoment))
             }
             // The command may prompt for shares. Its report is not part of setup's result.
             let process = try ChildProcess.start(

@@ -102,6 +102,12 @@ struct NodeSetup {
         if options.role == .restore, progress?.restore == nil {
             throw CommandFailure("this machine is a node already, so nothing is restored; \(startOverAdvice)")
         }
+        if let restore = progress?.restore, options.restore.moment != nil,
+            options.restore.earlierMoment != restore.moment
+        {
+            throw CommandFailure(
+                "an earlier run has restored the state of '\(restore.moment ?? "latest")'; \(startOverAdvice)")
+        }
         try planOwnCA(try options.readCABundle(), settings: file.settings, &plan)
         try BackupDropIn.planRepair(file, &plan)
         return file.settings

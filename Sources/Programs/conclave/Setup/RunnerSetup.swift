@@ -30,7 +30,8 @@ struct RunnerSetup {
         guard !options.isDryRun else { return plan.show(options.format) }
         try await plan.perform()
         guard service.isActive else { throw service.failure("has stopped") }
-        for warning in service.warnings() { MachineChecks.warn("the runner reports: \(warning)") }
+        // The log of a runner that was there before also has faults that are over.
+        for warning in isNew ? service.warnings() : [] { MachineChecks.warn("the runner reports: \(warning)") }
         let advice = "\nThe runner is running. On a node, \(SetupResult.applyAdvice)\n"
         FileHandles.print(options.format == .json ? JSONText.line(["done": true]) : advice)
     }

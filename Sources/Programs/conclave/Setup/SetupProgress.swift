@@ -20,12 +20,14 @@ struct SetupProgress: Codable {
     }
 
     struct Restore: Codable {
-        /// False after a restore to an earlier time.
-        let isLatest: Bool
+        /// The argument of `--at`; nil for the latest state.
+        let moment: String?
     }
 
     var phase = Phase.done
     var founding: Founding?
+    /// The region that an unfinished run has chosen.
+    var region: String?
     var restore: Restore?
     /// The IDs of the root keys that setup has created, and has neither shown nor deactivated.
     var unshownRootKeys: [String] = []

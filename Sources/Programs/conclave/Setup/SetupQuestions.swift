@@ -31,9 +31,12 @@ extension SetupCommand {
         }
         guard options.role != .join else { return options }
         if options.role == .create {
+            let defaultRegion = try SetupProgress.read()?.region ?? "us-east-1"
             options.region =
                 try region
-                ?? ask("Region name", default: "us-east-1", orGive: "--region") { try SettingParser.checkNewRegion($0) }
+                ?? ask("Region name", default: defaultRegion, orGive: "--region") {
+                    try SettingParser.checkNewRegion($0)
+                }
         }
         // A command line that has what is required gets no optional question, since it may be a script's.
         let asksEverything = role == nil || asksForHost
@@ -60,7 +63,7 @@ extension SetupCommand {
         guard place != "none" else { return }
         let isBucket = place.hasPrefix("s3://")
         settings.backups = try BackupFlags.parse(["\(isBucket ? "--snapshot-url" : "--snapshot-directory")=\(place)"])
-        if isBucket, !known.keys.contains(where: { $0.hasPrefix("s3-") }) { settings.s3 = try askForS3() }
+        if isBucket, !known.keys.contains(where: { $0.hasPrefix("s3-") }) { settings.s3 = try askForS3(earlier) }
     }
 
     /// - Parameter known: The settings that need no question.
@@ -118,9 +121,10 @@ extension SetupCommand {
         }
     }
 
-    private func askForS3() throws -> S3Options {
-        let url = try ask("URL of the S3 store", default: "AWS", orGive: "--s3-endpoint-url")
-        let region = try ask("The bucket's region", default: "us-east-1", orGive: "--s3-region")
+    private func askForS3(_ earlier: [String: String]) throws -> S3Options {
+        let url = try ask(
+            "URL of the S3 store", default: earlier["s3-endpoint-url"] ?? "AWS", orGive: "--s3-endpoint-url")
+        let region = try ask("The bucket's region", default: earlier["s3-region"] ?? "us-east-1", orGive: "--s3-region")
         let file = try ask("File with its access key, in AWS's format", orGive: "--s3-credentials-file")
         return try S3Options.parse(
             ["--s3-region=\(region)", "--s3-credentials-file=\(file)"]

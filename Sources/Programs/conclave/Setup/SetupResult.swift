@@ -1,8 +1,10 @@
 internal import AWSClient
+internal import ClusterIdentity
 internal import CommandLine
 internal import Crypto
 internal import Glibc
 internal import Import
+internal import Operator
 internal import SecretReader
 
 /// What the setup of a node prints at its end. Its secrets are stored nowhere.
@@ -95,10 +97,13 @@ struct SetupResult {
             add("    sudo conclave setup \(isForRunner ? "--runner" : "--join")")
             add("\nIt asks for this token, which gives one machine access to secrets. It is valid for an hour:\n")
             pieces.append(SecretBytes("    ", token.text, "\n"))
-            add(
-                token.details.runner.map { "\nIf it leaks, delete the access keys of the IAM user \($0.user)." }
-                    ?? "\nIf it leaks, revoke the newest entry of 'sudo conclave cluster token list' with 'token revoke'."
-            )
+            if let runner = token.details.runner {
+                add("\nIf it leaks, delete the access keys of the IAM user \(runner.user).")
+            } else if let joinToken = JoinToken(textFormat: token.secret) {
+                add(
+                    "\nIf it leaks, run: sudo conclave cluster token revoke \(JoinTokenList.id(of: joinToken.secretHash))"
+                )
+            }
         }
         if let newNode { add("\n" + newNode.nextStep(isFirst: keys != nil, isMachineToFollow: token != nil)) }
         add(
@@ -159,7 +164,7 @@ extension SetupResult.NewNode {
                 This cluster is a copy: it serves, but does not rotate, save backups, replicate or notify.
                 If the original is gone for good, run this now, before clients write. Never run it in a rehearsal:
 
-                    sudo conclave operator resume\(restore.isLatest ? "" : " --keep-restored")
+                    sudo conclave operator resume\(restore.moment == nil ? "" : " --keep-restored")
 
                 """
         }
