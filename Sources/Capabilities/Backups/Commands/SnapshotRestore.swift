@@ -132,6 +132,11 @@ extension SnapshotCommands {
                     ? "restore a snapshot instead" : "use another snapshot, or restore this one with --salvage"
                 throw CommandFailure("'\(arguments.file)' holds a damaged state: \(damage.cause); \(remedy)")
             }
+            if let serviceKeyPath, seal.isKeyFileOverridden, !isSetupStep {
+                FileHandles.printToStandardError(
+                    "The key file \(serviceKeyPath) opens this node. To replace it with another seal, see docs/run/seals.md."
+                )
+            }
             let isText = arguments.format == .text
             if isText { FileHandles.print(source.report.map { restored.text(from: $0) } ?? restored.salvageText) }
             // The node's directory is complete by now, so nothing that happens here can lose the restore.
