@@ -12,6 +12,9 @@ enum SignInAuditAction: String, DocumentedAuditAction {
     case renewSignIn = "RenewSignIn"
     case signOut = "SignOut"
 
+    // System events
+    case accessGrantExpired = "AccessGrantExpired"
+
     static let topic = "Sign-in"
 
     var summary: String {
@@ -21,6 +24,7 @@ enum SignInAuditAction: String, DocumentedAuditAction {
         case .signIn: "A person signed in, or was refused. `teams` lists the teams of a person who signed in."
         case .renewSignIn: "A person's session was renewed, or the renewal was refused."
         case .signOut: "A person signed out."
+        case .accessGrantExpired: "A timed grant to a team or a person ended, and the cluster removed it."
         }
     }
 }

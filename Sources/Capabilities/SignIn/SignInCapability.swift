@@ -42,7 +42,8 @@ package struct SignInCapability: SimpleCapability {
     package func serve(_ services: Services) -> [any LeaderTask] {
         [
             SignInSweeper(logger: node.logger),
-            GrantSweeper(identities: services.identities, clock: node.member.node.clock, logger: node.logger),
+            GrantSweeper(
+                identities: services.identities, clock: node.member.node.clock, trail: node.trail, logger: node.logger),
         ]
     }
     package func addMetrics(to page: inout MetricsPage) { site.addMetrics(to: &page) }

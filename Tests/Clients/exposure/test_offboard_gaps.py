@@ -9,7 +9,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from support.audit import AUDITED
+from support.audit import AUDITED, wait_for_records
 from support.exposure import administrator, enable_rotation, offboard, provider, version_count  # noqa: F401
 from support.grants import Person, access, call, put_grant
 from support.keys import SHORT, user
@@ -23,8 +23,8 @@ from support.trail_gaps import prune_trail
 pytestmark = [pytest.mark.about("exposure", "audit"), LONG]
 
 SECRETS = ["dev/db", "dev/changed", "ops/db", "own/node", "own/laptop", "revoked/db", "role/db", "nobody/db"]
-SECRETS += ["rotating/read", "rotating/unread"]
-OF_DEV = {"dev/db", "ssm:/dev/url", "revoked/db"}
+SECRETS += ["rotating/read", "rotating/unread", "replaced/db", "expired/db"]
+OF_DEV = {"dev/db", "ssm:/dev/url", "revoked/db", "replaced/db", "expired/db"}
 
 
 @pytest.fixture(scope="module")
@@ -53,7 +53,16 @@ def scene(tmp_path_factory, provider):
         people["signed out"] = Person(node, provider, "dev")
         people["signed out"].login.sign_out()
         key = user(node).credentials["AccessKeyId"]
+        put_grant(node, Team="dev", Pattern="replaced/*")
+        [replaced] = [
+            one["GrantId"]
+            for one in call(node, None, "ListAccessGrants")["Grants"]
+            if one.get("Pattern") == "replaced/*"
+        ]
         prune_trail(node)
+        put_grant(node, Team="dev", Pattern="replaced/less/*", ReplacesGrantId=replaced)
+        put_grant(node, Team="dev", Pattern="expired/*", DurationSeconds=1)
+        wait_for_records(node, "AccessGrantExpired")
         node.client().put_secret_value(SecretId="dev/changed", SecretString="another")
         node.client().create_secret(Name="dev/later", SecretString="first")
         ssm.put_parameter(Name="/dev/later", Type="String", Value="first")

@@ -108,6 +108,7 @@ enum EditPolicyGrant: Operation {
         }
         try call.require(editor.permissions)
 
+        if !changed { call.state.audit?.add { $0.add(.detail, "changed=false") } }
         var output = Output(changed: changed)
         if added != nil, case .role(let name) = holder, name.lowercased() == AccessGrant.roleName {
             output.warnings.append("Grant to a team or a person instead: \(AccessGrant.sharedRoleWarning)")

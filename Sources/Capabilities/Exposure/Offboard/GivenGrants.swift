@@ -20,7 +20,7 @@ struct GivenGrants: Sendable {
     var count: Int { changes.values.reduce(0) { $0 + $1.count } }
 
     mutating func add(_ fields: AuditFields) {
-        guard ["conclave", "iam"].contains(fields[.service]),
+        guard ["conclave", "iam"].contains(fields[.service]), !fields.values(.detail).contains("changed=false"),
             [AuditOutcome.ok.rawValue, AuditOutcome.unknown.rawValue].contains(fields[.outcome]),
             let account = fields[.account].flatMap({ AccountID($0) }), let text = fields[.parameters],
             let parameters = try? JSONReader.read(text.utf8.span.bytes),

@@ -71,7 +71,7 @@ struct OffboardReport: Encodable {
         guard let values = exposure?.possibleValues else { return "" }
         let basis =
             (access.teams == nil ? "Their teams are unknown, so the grants of all teams count. " : "")
-            + "Grants that were revoked in that time, and resource policies, are not checked."
+            + "Grants that ended in that time, former rights of sign-in roles, and resource policies are not checked."
             + (coversAllAccounts ? "\n" : " Only names that you may read or describe are listed.\n")
         guard !values.isEmpty else { return "Their grants add no value for the time without records. " + basis }
         let rows = values.map {

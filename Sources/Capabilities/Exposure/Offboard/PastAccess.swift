@@ -7,7 +7,7 @@ internal import Identities
 internal import JSON
 internal import State
 
-/// What the audit trail knows about access that has ended: revoked grants, and what earlier offboardings have found.
+/// What the audit trail knows about access that has ended: revoked, replaced and expired grants, and what earlier offboardings have found.
 struct PastAccess: Sendable {
     /// The content of a ``ExposureAuditAction/personAccessFound`` record. Offboarding ends the sessions and grants that
     /// are its only other source, so a later run needs it to list the same values.
@@ -52,7 +52,8 @@ struct PastAccess: Sendable {
     init(in account: AccountID?, from scanner: inout TrailScanner) async throws {
         var query = AuditQuery()
         query.require(
-            ExposureAuditAction.personAccessFound.rawValue, "DeleteAccessGrant", "ApplyAccessGrant", in: .action)
+            ExposureAuditAction.personAccessFound.rawValue, "PutAccessGrant", "DeleteAccessGrant", "ApplyAccessGrant",
+            "AccessGrantExpired", in: .action)
         query.require(AuditOutcome.ok.rawValue, AuditOutcome.unknown.rawValue, in: .outcome)
         if let account { query.require(account.description, in: .account) }
         try await scanner.scanRemainingRecords(query) { add($0.record.fields) }
@@ -66,11 +67,22 @@ struct PastAccess: Sendable {
             }
             return
         }
+        if fields[.action] == "PutAccessGrant" {
+            guard let label = fields.values(.detail).first(where: { $0.hasPrefix("replaces=") }),
+                let old = LabelledGrant(String(label.trimmingPrefix("replaces=")))
+            else { return }
+            return addRevoked(old.right, on: old.pattern, from: old.grantee, in: account)
+        }
         guard let parameters = try? JSONReader.read(text.utf8.span.bytes) else { return }
         let grant = parameters["old"]?["item"] ?? parameters
-        guard let grantee = Self.grantee(of: grant), let right = grant["right"]?.text,
-            let pattern = try? SecretPattern(grant["pattern"]?.text ?? "*")
-        else { return }
+        guard let grantee = Self.grantee(of: grant), let right = grant["right"]?.text else { return }
+        addRevoked(right, on: grant["pattern"]?.text, from: grantee, in: account)
+    }
+
+    private mutating func addRevoked(
+        _ right: String, on pattern: String?, from grantee: AccessGrant.Grantee, in account: String
+    ) {
+        guard let pattern = try? SecretPattern(pattern ?? "*") else { return }
         revokedGrants.insert(
             PersonAccess.Grant(
                 account: account, kind: grantee.kind.rawValue, name: grantee.name, right: right,

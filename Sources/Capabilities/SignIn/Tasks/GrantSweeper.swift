@@ -1,8 +1,12 @@
 internal import API
+internal import AuditRecords
+internal import AuditTrail
 internal import Identities
+internal import JSON
 internal import LMDB
 internal import Logging
 internal import Node
+internal import Operator
 internal import State
 
 /// Removes expired grants. Each call tests a grant's end itself, by its node's clock. The removal goes by the median of
@@ -13,6 +17,7 @@ struct GrantSweeper: LeaderTask {
 
     let identities: IdentityCache
     let clock: ClusterClock
+    let trail: Trail?
     let logger: Logger
 
     func run(with state: StateHandle) async {
@@ -31,10 +36,26 @@ struct GrantSweeper: LeaderTask {
                 guard !removed.isEmpty else { return }
                 switch try await state.proposeAndWait(.changeIdentities(account.changeCommand(to: changed)), in: id) {
                 case .failed(.refusal): retryTimes[id] = now.adding(milliseconds: Self.retryMilliseconds)
-                case let outcome: try outcome.throwIfRefused()
+                case let outcome:
+                    try outcome.throwIfRefused()
+                    for grant in removed { recordExpiry(of: grant, in: id) }
                 }
             }
         }
+    }
+
+    /// Reviews and offboarding need the record, since the state forgets the grant.
+    private func recordExpiry(of grant: AccessGrant, in account: AccountID) {
+        guard let trail, trail.recording.isRecordingCalls else { return }
+        var fields = AuditFields(.act, SignInAuditAction.accessGrantExpired)
+        fields.add(.account, account.description)
+        let parameters = JSONWriter.text { json in
+            json.member(grant.grantee.kind == .team ? "team" : "person", grant.grantee.name)
+            json.member("right", grant.right.rawValue)
+            if grant.right.takesPattern { json.member("pattern", grant.pattern) }
+        }
+        fields.add(.parameters, parameters)
+        trail.recordEvent(fields.with(.ok))
     }
 }
 

@@ -67,6 +67,7 @@ function aboutPolicyGrant({ requestParameters: members, additionalEventData: det
   const kind = details.operation === "EditPolicyGrant" && ["role", "user", "group"].find((each) => members?.[`${each}Name`]);
   if (!kind) return undefined;
   const holder = [kind, " ", strong(members[`${kind}Name`])];
+  if (details.changed === "false") return ["left the grants of ", holder, " unchanged"];
   if (!members.right) return ["removed the policy ", members.removePolicyName, " from ", holder];
   return members.removePolicyName ? ["changed a grant of ", holder, " to ", scope(members)] : ["gave ", holder, " ", scope(members)];
 }

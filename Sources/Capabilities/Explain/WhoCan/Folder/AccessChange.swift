@@ -2,6 +2,7 @@ internal import Audit
 internal import AuditRecords
 internal import CommandLine
 internal import Encodings
+internal import Exposure
 internal import Identities
 internal import JSON
 
@@ -28,7 +29,7 @@ struct AccessChange: Encodable {
 struct AccessChanges {
     private static let holderKinds = ["Role", "User", "Group"]
     static let actions =
-        ["PutAccessGrant", "DeleteAccessGrant", "ApplyAccessGrant", "RemovePersonalGrants"]
+        ["PutAccessGrant", "DeleteAccessGrant", "ApplyAccessGrant", "AccessGrantExpired", "RemovePersonalGrants"]
         + holderKinds.flatMap { kind in ["Put", "Delete", "Attach", "Detach"].map { "\($0)\(kind)Policy" } }
         + ["CreatePolicy", "CreatePolicyVersion", "SetDefaultPolicyVersion", "AddUserToGroup", "RemoveUserFromGroup"]
         + ["UpdateAssumeRolePolicy", "PutResourcePolicy", "DeleteResourcePolicy", "UndoChange", "ReplaceAccount"]
@@ -38,6 +39,9 @@ struct AccessChanges {
     private var changes: [AccessChange] = []
     /// The grants to roles, users and groups, by the name of their policy. The record of a removal has only that name.
     private var policyGrants: [String: SecretGrant] = [:]
+    /// When each holder first got an inline policy as a grant, by holder and name. Until then, a policy of that name
+    /// may have had any content.
+    private var grantTimes: [[String?]: String] = [:]
     /// The names under which somebody wrote a policy that is not exactly a grant. Such a name proves nothing.
     private var handWrittenPolicies: Set<String> = []
     /// The managed policies that were created as a grant. An older one may have a grant's name and any content.
@@ -53,7 +57,7 @@ struct AccessChanges {
         changes.compactMap { change in
             let isAttachment = ["Attach", "Detach"].contains(where: change.action.hasPrefix)
             guard let name = change.policyName, let grant = policyGrants[name], !handWrittenPolicies.contains(name),
-                !isAttachment || createdPolicies.contains(name),
+                isAttachment ? createdPolicies.contains(name) : isGrantedBefore(change),
                 change.details.isEmpty || change.details == ["removed"]
             else {
                 return change
@@ -73,10 +77,10 @@ struct AccessChanges {
         var change = AccessChange(time: record.time, account: account, by: record.who, action: record.action)
         // A secret's policy can be changed from another account.
         let isOwn = record.service == "secretsmanager" || account.map(accounts.contains) ?? true
-        guard isOwn else { return }
+        guard isOwn, details["changed"]?.text != "false" else { return }
         let isRelevant: Bool
         switch record.action {
-        case "PutAccessGrant", "DeleteAccessGrant":
+        case "PutAccessGrant", "DeleteAccessGrant", "AccessGrantExpired":
             isRelevant = describeGrant(parameters, replacing: details["replaces"]?.text, in: &change)
         case "ApplyAccessGrant": isRelevant = describeAppliedGrant(parameters, in: &change)
         case _ where details["operation"]?.text == "EditPolicyGrant":
@@ -97,6 +101,16 @@ struct AccessChanges {
         }
         if record.outcome != AuditOutcome.ok.rawValue { change.details.append("the call may have failed") }
         if isRelevant { changes.append(change) }
+    }
+
+    private func isGrantedBefore(_ change: AccessChange) -> Bool {
+        grantTimes[[change.account, change.principal, change.policyName]].map { $0 <= change.time } ?? false
+    }
+
+    private mutating func remember(_ grant: SecretGrant, givenBy change: AccessChange) {
+        policyGrants[grant.policyName] = grant
+        let key = [change.account, change.principal, grant.policyName]
+        grantTimes[key] = min(grantTimes[key] ?? change.time, change.time)
     }
 
     private func concerns(right: String?, pattern: String?) -> Bool {
@@ -121,10 +135,9 @@ struct AccessChanges {
         }
         guard let old else { return concerns(right: change.right, pattern: change.pattern) }
         change.details.append("replaces \(old)")
-        // The label starts with "the grant of RIGHT on PATTERN", and no pattern has a space.
-        let words = old.split(separator: " ").dropFirst(3).map(String.init)
+        let replaced = LabelledGrant(old)
         return concerns(right: change.right, pattern: change.pattern)
-            || concerns(right: words.first, pattern: words.dropFirst(2).first)
+            || concerns(right: replaced?.right, pattern: replaced?.pattern)
     }
 
     /// - Returns: Whether the grant concerns the selected names, and more than its file has changed.
@@ -143,7 +156,7 @@ struct AccessChanges {
         change.principal = "\(grant["kind"]?.text ?? "") \(grant["name"]?.text ?? "")"
         change.right = grant["right"]?.text
         change.pattern = change.right == SecretGrant.Access.admin.rawValue ? nil : grant["pattern"]?.text
-        _ = rememberPolicyGrant(grant)
+        if let given = Self.policyGrant(in: grant) { remember(given, givenBy: change) }
         change.details = [new == nil ? "removed" : old == nil ? "added" : "changed"]
         if new?["approval"] != nil { change.details.append("on request") }
         return text(old) != text(new) && concerns(right: change.right, pattern: change.pattern)
@@ -159,7 +172,8 @@ struct AccessChanges {
             removal.details.insert("removed", at: 0)
             changes.append(removal)
         }
-        guard let grant = rememberPolicyGrant(parameters) else { return }
+        guard let grant = Self.policyGrant(in: parameters) else { return }
+        remember(grant, givenBy: change)
         change.right = grant.access.rawValue
         change.pattern = grant.pattern.text
         change.policyName = grant.policyName
@@ -167,14 +181,12 @@ struct AccessChanges {
         if concerns(right: change.right, pattern: change.pattern) { changes.append(change) }
     }
 
-    /// Adds the grant that has the `right` and `pattern` of `members` to ``policyGrants``, and returns it.
-    private mutating func rememberPolicyGrant(_ members: JSONValue) -> SecretGrant? {
+    /// Returns the grant that has the `right` and `pattern` of `members`.
+    private static func policyGrant(in members: JSONValue) -> SecretGrant? {
         guard let right = members["right"]?.text.flatMap(SecretGrant.Access.init),
             let pattern = try? SecretPattern(members["pattern"]?.text ?? "")
         else { return nil }
-        let grant = SecretGrant(access: right, pattern: pattern, partition: "", account: "")
-        policyGrants[grant.policyName] = grant
-        return grant
+        return SecretGrant(access: right, pattern: pattern, partition: "", account: "")
     }
 
     private mutating func describePolicyChange(_ parameters: JSONValue, in change: inout AccessChange) {
@@ -188,7 +200,7 @@ struct AccessChanges {
         guard let name = change.policyName, !["Attach", "Detach", "Delete"].contains(where: change.action.hasPrefix)
         else { return }
         if let grant = parameters["policyDocument"]?.text.flatMap({ SecretGrant(policyName: name, document: $0) }) {
-            policyGrants[name] = grant
+            remember(grant, givenBy: change)
             if change.action == "CreatePolicy" { createdPolicies.insert(name) }
         } else {
             handWrittenPolicies.insert(name)
