@@ -63,6 +63,9 @@ def test_each_kind_of_other_right_is_named_and_fails_a_strict_run(own_node, prov
             PolicyName="runner",
             PolicyDocument=document("conclave:ReceiveInvocations", Resource="*"),
         ),
+        "policy runner of the group staff": lambda: iam.put_group_policy(
+            GroupName="staff", PolicyName="runner", PolicyDocument=document("conclave:ReceiveInvocations", Resource="*")
+        ),
         "policy own of the group staff": lambda: iam.put_group_policy(
             GroupName="staff", PolicyName="own", PolicyDocument=but_iam
         ),

@@ -47,8 +47,7 @@ package struct OtherRights {
             let statements = Self.statementsGivingAccess(in: document)
             guard !statements.isEmpty else { continue }
             let isShared = source.holderKind == "role" && source.holderName.lowercased() == AccessGrant.roleName
-            // A runner gets the sessions of functions, so its rights must not pass for everybody who signs in.
-            if !isShared, let purpose = Self.servicePurpose(of: source, statements, in: identities) {
+            if let purpose = Self.servicePurpose(of: source, statements, in: identities) {
                 serviceRoles.append("the \(source.holderKind) \(source.holderName) \(purpose)")
             } else {
                 policies.append((source, source.policyLabel + (isShared ? ", which all people share" : "")))
@@ -87,7 +86,8 @@ package struct OtherRights {
             statements.allSatisfy { $0.allowsOnly { actions.contains($0) || isHarmless($0) } }
         }
         guard let holder = source.holder, let arn = try? identities.identity(of: holder).arn else { return nil }
-        if allowOnly(runnerActions) { return "runs functions" }
+        // A runner gets the sessions of functions, so its rights must not pass for all who can assume a role.
+        if source.holderKind == "user", allowOnly(runnerActions) { return "runs functions" }
         if source.policyName == "enrollment", allowOnly(enrollmentActions),
             statements.allSatisfy({ $0.isLimited(toResource: arn) })
         {
