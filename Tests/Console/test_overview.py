@@ -155,7 +155,9 @@ def test_expiry_and_recent_changes_load_without_scanning_secrets(window):
 @LONG
 def test_folder_reader_sees_findings_and_changes_for_that_folder(console, reader):
     console.load("overview").sign_in(reader("prod/shop/")).assert_text("your 5 secrets")
-    expect(card(console, "Needs attention").locator("strong")).to_have_text(["prod/shop/database", "prod/shop/webhook"])
+    expect(card(console, "Needs attention").locator("strong")).to_have_text(
+        ["Nodes, backups and regions: not checked.", "prod/shop/database", "prod/shop/webhook"]
+    )
     expect(card(console, "Expires soon").locator("a")).to_have_text(["prod/shop/tls", "prod/shop/stripe-api-key"])
     expect(card(console, "Recent changes").locator("a").first).to_have_text("prod/shop/signing-key")
     expect(console.page.locator("main .good")).to_have_count(0)

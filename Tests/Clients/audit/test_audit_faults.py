@@ -29,6 +29,7 @@ from support.metrics import metrics
 from support.node import Node, new_name, new_token
 from support.operator import conclave
 from support.release import state_hashes_match
+from support.review import moment
 from support.waiting import wait_for
 from support.wire import Closed
 
@@ -263,7 +264,10 @@ def test_leader_that_cannot_audit_steps_down_and_its_loss_is_reported(tmp_path):
 
 
 def test_on_failure_continue_counts_missed_records(audited_node):
-    obstacle = block_audit_writes(audited_node.start(options=["--audit-on-failure", "continue"]))
+    audited_node.start(options=["--audit-on-failure", "continue"])
+    before_failure = moment()
+    assert list_secrets_status(audited_node) == 200
+    obstacle = block_audit_writes(audited_node)
     wait_for(
         lambda: list_secrets_status(audited_node) == 200 and metrics(audited_node)["conclave_audit_failing"],
         60,
@@ -279,6 +283,9 @@ def test_on_failure_continue_counts_missed_records(audited_node):
         return recorded_count == metrics(audited_node)["conclave_audit_missed_records_total"] >= 6
 
     wait_for(is_gap_fully_recorded, 60, "the count")
+    search = ("audit", "search", "--since", "1h")
+    assert run_admin(audited_node, *search).returncode == 2
+    assert run_admin(audited_node, *search, "--until", before_failure).returncode == 0
     assert first_bad_record(audited_node) == []
 
 

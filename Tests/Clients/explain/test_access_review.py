@@ -262,7 +262,13 @@ def test_a_policy_with_the_name_of_another_folders_grant_is_a_change(node):
         return {change["action"] for change in changes}
 
     since = moment()
-    for verb in ("revoke", "grant"):
+    access(node, "revoke", "--user", name, "--read", pattern)
+    access(node, "grant", "--user", name, "--read", pattern)
+    # No earlier record of the period shows what the removed policy contained.
+    assert actions() == {"DeleteUserPolicy"}
+    access(node, "revoke", "--user", name, "--read", pattern)
+    since = moment()
+    for verb in ("grant", "revoke"):
         access(node, verb, "--user", name, "--read", pattern)
     iam.attach_user_policy(UserName=name, PolicyArn=arn)
     iam.detach_user_policy(UserName=name, PolicyArn=arn)
@@ -270,6 +276,25 @@ def test_a_policy_with_the_name_of_another_folders_grant_is_a_change(node):
     iam.put_user_policy(UserName=name, PolicyName=policy, PolicyDocument=everything)
     iam.delete_user_policy(UserName=name, PolicyName=policy)
     assert {"PutUserPolicy", "DeleteUserPolicy"} <= actions()
+
+
+@LONG
+def test_an_expiry_is_a_change_and_a_call_without_effect_is_none(node):
+    folder, team = new_folder(node, "db"), new_name("team")
+    app = GrantedUser(node, f"{folder}/db")
+    access(node, "grant", "--user", app.name, "--read", f"{folder}/*")
+    since = moment()
+    access(node, "grant", "--user", app.name, "--read", f"{folder}/*")
+    assert as_root(node)("access", "revoke", "--user", app.name, "--read", f"{folder}/typo").returncode == 1
+    put_grant(node, Team=team, Pattern=f"{folder}/*", DurationSeconds=1)
+
+    def changes():
+        found = report(as_root(node), *WHO_CAN, f"{folder}/", "--since", since)["changes"]
+        return [(one["action"], one["principal"], one["account"]) for one in found] if len(found) > 1 else None
+
+    assert wait_for(changes, 30, "the expiry", every=0.3) == [
+        (action, f"team {team}", ACCOUNT) for action in ("PutAccessGrant", "AccessGrantExpired")
+    ]
 
 
 @LONG
@@ -387,10 +412,14 @@ def test_sign_ins_of_the_previous_release_leave_the_teams_incomplete(make_node, 
     assert on_node(node)("sign-in", "end", gone.email).returncode == 0
     done = as_root(node)("secret", "list", "--older-than", "1d")
     assert done.returncode == 2 and "Upgrade" in done.stderr
+    for options in ((), ("--unused",)):
+        assert report(as_root(node), *USAGE, f"{folder}/*", *options)["secrets"]
     assert on_node(node)("cluster", "upgrade", "--hold").returncode == 0
     node.kill()
     node.binary = executable()
     node.start(same_port=True)
+    done = as_root(node)(*USAGE, "ssm:/prod/", "--readers")
+    assert done.returncode == 2 and "cluster upgrade" in done.stderr, done
     found = report(as_root(node), *WHO_CAN, f"{folder}/", status=2)
     assert [one["person"] for one in found["teams"][0]["people"]] == [present.email]
     assert [one["person"] for one in found["people_with_unknown_teams"]] == [gone.email]

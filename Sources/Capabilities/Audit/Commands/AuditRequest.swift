@@ -52,6 +52,8 @@ struct AuditOverview: Codable, Sendable {
     let copies: [StoredChain]?
     /// The stored form of `trails`.
     let searched: [UInt64]?
+    /// True if all nodes count a parameter's decryption by KMS as a read. Nil from a node before release 0.12.0.
+    var countsKmsReads: Bool?
 
     /// The trails that a cluster-wide search reads, by ``ChainID/key``.
     var trails: [UInt64] { searched ?? members.filter { !$0.isRemoved }.map(\.id) }

@@ -72,12 +72,10 @@ package struct SecretUsage: AsyncParsableCommand {
         var hasPattern = false
         for text in secret.isEmpty ? [nil] : secret.map(Optional.some) {
             let pattern = text.map { NameSelection($0).patternText }
-            // The state knows the last read of a secret even while the trail is off, but not that of a parameter.
-            let needsRecords = isReview || !unused || ValueSelection(pattern ?? "*").isForParameters
+            // A node of release 0.11.0 refuses the members that only a review needs.
             let query = GetSecretUsage(
                 secret: pattern, days: days, principal: principal.first, principals: principal.furtherValues,
-                since: bounds?.since, until: bounds?.until, includeDeleted: isReview ? true : nil,
-                includeInterruptions: needsRecords)
+                since: bounds?.since, until: bounds?.until, includeDeleted: isReview ? true : nil)
             var found = try await summaries(of: query, &reader, &report)
             // A secret's name can end in a slash too, and takes precedence over the folder.
             if let text, text != pattern, found.contains(where: { $0.name == text }) {
@@ -106,12 +104,15 @@ package struct SecretUsage: AsyncParsableCommand {
     private func summaries(of query: GetSecretUsage, _ reader: inout TrailReader, _ report: inout Report) async throws
         -> [SecretUsageSummary]
     {
+        // The state knows the last read of a secret even while the trail is off, but not that of a parameter.
+        let needsRecords = isReview || !unused || ValueSelection(query.secret ?? "*").isForParameters
         var query = query
         var secrets = [GetSecretUsage.Secret]()
         // Read totals, keyed by secret ARN and then by [version, reader].
         var readTotals: [String: [[String]: GetSecretUsage.Reads]] = [:]
         repeat {
-            let page = try await reader.run(query)
+            var page = try await reader.run(query)
+            if !needsRecords { page.gaps.interruptions = nil }
             reader.reportGaps(page.gaps)
             secrets += page.secrets
             for var reads in page.reads {

@@ -58,8 +58,6 @@ struct GetSecretUsage: TrailAdminQuery {
     var until: String?
     /// If true, it is no error that nothing matches now, since the reads may be of deleted secrets.
     var includeDeleted: Bool?
-    /// Whether a time in which calls were not recorded counts as a gap. Default: true.
-    var includeInterruptions: Bool?
     var nextToken: String?
 
     func answer(for viewer: Viewer, from client: AuditClient) async throws -> Answer {
@@ -75,10 +73,14 @@ struct GetSecretUsage: TrailAdminQuery {
         var cursor = try nextToken.map(TallyCursor.init) ?? firstCursor(client)
         var page = Answer(since: UTCTime(millisecondsSince1970: cursor.since).text)
         page.until = cursor.until.map { UTCTime(millisecondsSince1970: $0 + 1).text }
-        if nextToken == nil { page.gaps.notes = client.notices }
-        if nextToken == nil, includeInterruptions ?? true {
+        if nextToken == nil {
+            page.gaps.notes = client.notices
             try await page.gaps.addInterruptions(
                 since: cursor.since, until: cursor.until ?? .max, of: client, for: viewer)
+            if selection.isForParameters, client.overview.countsKmsReads != true {
+                page.gaps.interruptions?.append(
+                    "Until 'conclave cluster upgrade' has run, some nodes may not count the reads through KMS.")
+            }
         }
         if cursor.secrets != nil {
             page.secrets = try await cursor.nextSecretsPage(

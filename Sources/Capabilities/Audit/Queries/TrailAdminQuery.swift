@@ -81,7 +81,7 @@ package struct TrailGaps: Codable, Sendable {
     /// Notes for the user, as complete sentences.
     var notes: [String] = []
     /// Sentences about the times in which calls were not recorded; nil if they were not checked.
-    private(set) var interruptions: [String]?
+    var interruptions: [String]?
 
     package var hasMissingRecords: Bool { !missing.isEmpty || interruptions?.isEmpty == false }
     /// Whether a later search may find all the missing records.

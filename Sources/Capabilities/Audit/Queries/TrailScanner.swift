@@ -87,6 +87,7 @@ package struct TrailScanner {
         query.require(AuditKind.act.rawValue, in: .kind)
         var sentences: Set<String> = []
         var switchedOffAt: [UInt64: Int64] = [:]
+        var losses: [AuditEntry] = []
         try await scanRemainingRecords(query) { entry in
             let time = entry.record.time
             switch entry.record.fields[.action].flatMap(AuditCapabilityAction.init) {
@@ -106,10 +107,24 @@ package struct TrailScanner {
                 guard time >= since, !details.contains("onFailure=\(Trail.FailureMode.refuse.rawValue)"),
                     !details.contains("count=0")
                 else { return }
-                sentences.insert("Node \(entry.node) lacks records from before \(minute(time)).")
+                losses.append(entry)
             }
+        }
+        for loss in losses where await !isGap(loss, after: until) {
+            sentences.insert("Node \(loss.node) lacks records from before \(minute(loss.record.time)).")
         }
         if isOff, (switchedOffAt.values.min() ?? .min) <= until { sentences.insert("The audit trail is off.") }
         return sentences.sorted()
+    }
+
+    /// Whether the entry is an `AuditGap` that began after `time`. A failing trail accepts no record, so the gap begins
+    /// after the record before it.
+    private func isGap(_ entry: AuditEntry, after time: Int64) async -> Bool {
+        guard entry.record.time > time, entry.head.count > 1,
+            entry.record.fields[.action] == TrailAuditAction.auditGap.rawValue,
+            let page = try? await client.search(AuditQuery(), on: entry.node, from: entry.head.count - 1, limit: 2),
+            let pair = try? page.entries(of: entry.node), pair.count == 2, pair[1].head == entry.head
+        else { return false }
+        return pair[0].record.time > time
     }
 }

@@ -20,8 +20,8 @@ function isEditStep({ eventName, requestParameters }, draftVersions) {
 
 const item = (record) => h("li", sentence(record), h("small", ago(record.eventTime)));
 
-/** Renders up to `limit` changes. Returns undefined if the newest records contain none. */
-export async function recentChanges(limit) {
+/** Renders up to `limit` changes. If the newest records contain none, renders `fallback()` instead. */
+export async function recentChanges(limit, fallback) {
   const [changes, gaps, draftVersions] = [[], [], new Set()];
   const isShown = (record) => record.outcome === "ok" && !ROUTINE.test(`${record.eventSource}:${record.eventName}`) && !isEditStep(record, draftVersions);
   let NextToken;
@@ -32,6 +32,5 @@ export async function recentChanges(limit) {
     NextToken = page.next;
     if (!NextToken) break;
   }
-  if (!changes.length) return undefined;
-  return [gapsNotice(gaps), h("ul.entries", changes.slice(0, limit).map(item))];
+  return [gapsNotice(gaps), changes.length ? h("ul.entries", changes.slice(0, limit).map(item)) : fallback()];
 }

@@ -37,9 +37,9 @@ export function changesCard(listed, own) {
   async function content() {
     if (await missingRight(["cloudtrail:LookupEvents", "*"])) return byDates();
     try {
-      const changes = await recentChanges(SHOWN);
+      const changes = await recentChanges(SHOWN, byDates);
       fill(actions, (await isOffered("audit")) && link("Audit trail", "audit"));
-      return changes ?? byDates();
+      return changes;
     } catch ({ code }) {
       if (code === "UnsupportedOperation") return byDates("This node keeps no audit trail, so it cannot tell who made a change.");
       return byDates(code !== "AccessDenied" && "The audit trail has not answered, so the console cannot tell who made a change.");
