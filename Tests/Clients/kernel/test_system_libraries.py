@@ -87,7 +87,8 @@ def test_every_command_that_takes_a_seal_key_is_a_node_command() -> None:
             yield from paths(child, *path, child["commandName"])
 
     found = set(paths(json.loads(succeed("--experimental-dump-help"))["command"]))
-    assert found == set(NODE_COMMANDS) - {"dev", "kubernetes prepare"}
+    # setup only passes the file on to `operator snapshot restore`.
+    assert found - {"setup"} == set(NODE_COMMANDS) - {"dev", "kubernetes prepare"}
 
 
 def test_node_commands_refuse_fips_mode(fips, assert_node_commands_refuse) -> None:

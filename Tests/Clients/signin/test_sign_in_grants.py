@@ -52,7 +52,7 @@ def test_manual_quick_start_grants_access_to_one_folder(first_node, provider, tm
     """`conclave login` replaces AWS CLI 2 here; test_aws_login.py runs the real CLI. The client secret is read from
     stdin.
     """
-    screen = (REPOSITORY / "docs/run/sign-in.md").read_text().split("\n- [")[0]
+    screen = (REPOSITORY / "docs/run/sign-in.md").read_text().split("\n- [")[0].replace("sudo ", "")
     on_node, as_administrator, as_person = map(textwrap.dedent, re.findall(r"(?:^    .*\n)+", screen, flags=re.M))
     on_node = on_node.replace("https://login.example.org", provider.url).replace(
         "https://conclave.example.org:8443", first_node.endpoint
