@@ -7,9 +7,9 @@ internal import Operator
 /// `conclave secret usage`
 package struct SecretUsage: AsyncParsableCommand {
     private struct Report: Encodable {
-        var since = ""
+        /// The period and `isComplete` are shown only for a review, so that other output stays the same between runs.
+        var since: String?
         var until: String?
-        /// Nil unless ``SecretUsage/isReview``.
         var isComplete: Bool?
         var secrets: [SecretUsageSummary] = []
     }
@@ -95,7 +95,7 @@ package struct SecretUsage: AsyncParsableCommand {
             seenARNs.insert($0.arn).inserted
                 && (principal.isEmpty && !readers ? !unused || $0.unused : !$0.readings.isEmpty)
         }.sorted { $0.arn < $1.arn }
-        if isReview { report.isComplete = !reader.isIncomplete }
+        if isReview { report.isComplete = !reader.isIncomplete } else { report.since = nil }
         FileHandles.print(output(report, asOneTable: hasPattern))
         try reader.throwIfIncomplete()
     }
@@ -127,7 +127,7 @@ package struct SecretUsage: AsyncParsableCommand {
             report.until = page.until
             query.nextToken = page.nextToken
         } while query.nextToken != nil
-        let since = report.since
+        let since = report.since ?? ""
         var summaries = secrets.map {
             SecretUsageSummary($0, Array((readTotals.removeValue(forKey: $0.arn) ?? [:]).values), since: since)
         }

@@ -13,11 +13,11 @@ extension AccessCommands {
                 "only if". All such lines must hold. They are not compared with each other or with the clock, so \
                 an expired statement is listed too. Session policies are not evaluated.
 
-                For a folder, a period or CSV, it lists who can read now, the people last seen in their teams, and the \
+                For a folder like prod/, a period or CSV, it lists who can read now, the people last seen in their teams, and the \
                 period's changes of grants. It exits with status 2 if some of that may be missing.
 
                 Example:
-                  conclave access who-can prod/ ssm:/prod/ --since 90d --format csv
+                  conclave access who-can prod/payments/db
                 """)
         @OptionGroup var options: QueryTargetOptions
         @Option(help: "Output: text, json or csv.")
