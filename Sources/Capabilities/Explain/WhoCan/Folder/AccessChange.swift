@@ -28,6 +28,7 @@ struct AccessChange: Encodable {
 /// records show that it concerns other names.
 struct AccessChanges {
     private static let holderKinds = ["Role", "User", "Group"]
+    /// The calls that write and delete inline policies are among the first 16, so that one search returns them in order.
     static let actions =
         ["PutAccessGrant", "DeleteAccessGrant", "ApplyAccessGrant", "AccessGrantExpired", "RemovePersonalGrants"]
         + holderKinds.flatMap { kind in ["Put", "Delete", "Attach", "Detach"].map { "\($0)\(kind)Policy" } }
@@ -36,12 +37,13 @@ struct AccessChanges {
 
     private let selections: [ValueSelection]
     private let accounts: Set<String>
-    private var changes: [AccessChange] = []
+    /// `isOfGrant` is true if this or an earlier record gave the holder the change's inline policy as a grant.
+    private var changes: [(change: AccessChange, isOfGrant: Bool)] = []
     /// The grants to roles, users and groups, by the name of their policy. The record of a removal has only that name.
     private var policyGrants: [String: SecretGrant] = [:]
-    /// When each holder first got an inline policy as a grant, by holder and name. Until then, a policy of that name
-    /// may have had any content.
-    private var grantTimes: [[String?]: String] = [:]
+    /// The account, holder and name of each inline policy that was given as a grant so far. Any other policy with a
+    /// grant's name may have had any content.
+    private var givenPolicies: Set<[String?]> = []
     /// The names under which somebody wrote a policy that is not exactly a grant. Such a name proves nothing.
     private var handWrittenPolicies: Set<String> = []
     /// The managed policies that were created as a grant. An older one may have a grant's name and any content.
@@ -54,10 +56,10 @@ struct AccessChanges {
 
     /// Oldest first.
     var all: [AccessChange] {
-        changes.compactMap { change in
+        changes.compactMap { change, isOfGrant in
             let isAttachment = ["Attach", "Detach"].contains(where: change.action.hasPrefix)
             guard let name = change.policyName, let grant = policyGrants[name], !handWrittenPolicies.contains(name),
-                isAttachment ? createdPolicies.contains(name) : isGrantedBefore(change),
+                isAttachment ? createdPolicies.contains(name) : isOfGrant,
                 change.details.isEmpty || change.details == ["removed"]
             else {
                 return change
@@ -100,17 +102,16 @@ struct AccessChanges {
             isRelevant = record.action != "CreatePolicy"
         }
         if record.outcome != AuditOutcome.ok.rawValue { change.details.append("the call may have failed") }
-        if isRelevant { changes.append(change) }
+        if isRelevant { append(change) }
     }
 
-    private func isGrantedBefore(_ change: AccessChange) -> Bool {
-        grantTimes[[change.account, change.principal, change.policyName]].map { $0 <= change.time } ?? false
+    private mutating func append(_ change: AccessChange) {
+        changes.append((change, givenPolicies.contains([change.account, change.principal, change.policyName])))
     }
 
     private mutating func remember(_ grant: SecretGrant, givenBy change: AccessChange) {
         policyGrants[grant.policyName] = grant
-        let key = [change.account, change.principal, grant.policyName]
-        grantTimes[key] = min(grantTimes[key] ?? change.time, change.time)
+        givenPolicies.insert([change.account, change.principal, grant.policyName])
     }
 
     private func concerns(right: String?, pattern: String?) -> Bool {
@@ -170,7 +171,7 @@ struct AccessChanges {
             var removal = change
             removal.policyName = name
             removal.details.insert("removed", at: 0)
-            changes.append(removal)
+            append(removal)
         }
         guard let grant = Self.policyGrant(in: parameters) else { return }
         remember(grant, givenBy: change)
@@ -178,7 +179,7 @@ struct AccessChanges {
         change.pattern = grant.pattern.text
         change.policyName = grant.policyName
         change.details.insert("added", at: 0)
-        if concerns(right: change.right, pattern: change.pattern) { changes.append(change) }
+        if concerns(right: change.right, pattern: change.pattern) { append(change) }
     }
 
     /// Returns the grant that has the `right` and `pattern` of `members`.
