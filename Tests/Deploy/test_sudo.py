@@ -35,7 +35,9 @@ ARGUMENTS = {
 }
 # These never end, or end the node.
 EXCLUDED = {"serve", "audit tail", "operator close"}
-WRONG_USER = r"no data directory|another user|ermission denied|does not run in|with sudo|seal\.key'"
+WRONG_USER = (
+    r"no data directory|another user|ermission denied|does not run in|with sudo|seal\.key'(?!, is on the same disk)"
+)
 
 
 @pytest.fixture

@@ -62,7 +62,7 @@ def test_image_trusts_the_cas_in_its_bundle(files: Path, image: str, tmp_path: P
 
     company = Authority(tmp_path)
     with https_server(
-        company, lambda: (400, b'{"__type": "AccessDeniedException", "Message": "the server was reached"}')
+        company, lambda: (400, b'{"__type": "AccessDeniedException", "Message": "The server was reached"}')
     ) as url:
         variables = {
             "AWS_ENDPOINT_URL": url,
@@ -77,7 +77,7 @@ def test_image_trusts_the_cas_in_its_bundle(files: Path, image: str, tmp_path: P
         assert "certificate" in call()
         with (root / BUNDLE).open("a") as bundle:
             bundle.write(company.file.read_text())
-        assert "the server was reached" in call()
+        assert "The server was reached" in call()
 
 
 def test_package_recommends_ca_certificates(package: Path) -> None:

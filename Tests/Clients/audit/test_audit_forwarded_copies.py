@@ -61,6 +61,13 @@ def write_while_the_sink_fails(cluster, sink, node):
     return write_secrets(cluster, node)
 
 
+def saved_position(node, number):
+    """The first record of node `number` that the sink lacks, as `node` has saved it. Nodes save that every 5 s."""
+    file = node.data / "audit/forwarded-copies"
+    pairs = json.loads(file.read_text().splitlines()[1])["sink"] if file.exists() else []
+    return dict(zip(pairs[::2], pairs[1::2])).get(number, 0)
+
+
 def backlog(node, number):
     return findings_with_code(node, "audit-not-forwarded", f"sink of node {number}")
 
@@ -76,6 +83,7 @@ def wait_for_all_records(sink, node, writes):
 @pytest.mark.parametrize("is_killed", [False, True])
 def test_records_of_a_removed_node_are_a_finding_until_the_sink_has_them(cluster, sink, is_killed):
     *survivors, node = cluster.nodes
+    wait_for(lambda: saved_position(survivors[0], 3) > 1, 30, "the saved position")
     writes = write_while_the_sink_fails(cluster, sink, node)
     if is_killed:
         node.kill()
