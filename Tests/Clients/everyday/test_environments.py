@@ -19,7 +19,7 @@ from support.audit import records, wait_for_records
 from support.functions import policy, register
 from support.importer import stored_values
 from support.keys import allow_statement, make_key, user
-from support.manual import Terminal, page_blocks, transcript
+from support.manual import Terminal
 from support.marks import IS_LONG, LONG
 from support.node import ACCOUNT, MARKER, executable, new_name
 from support.operator import conclave
@@ -32,6 +32,7 @@ from support.secret_cli import (
     labels,
     make_folder,
 )
+from support.transcripts import check, checks_transcripts, steps
 from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("everyday")
@@ -58,18 +59,15 @@ def results(outcome):
     return outcome[0], {name: entry["result"] for name, entry in outcome[1].items()}
 
 
+@checks_transcripts("docs/use/environments.md")
 def test_the_guide_works_as_printed(own_node, tmp_path):
     settings = {name: text for name, text in own_node.client_environment().items() if name.startswith("AWS_")}
     terminal = Terminal(tmp_path, **settings)
-    steps = [step for block in page_blocks("docs/use/environments.md") for step in transcript(block)]
-    for name, text in re.findall(r"==> (.+) <==\n([^=].*\n(?:[^=].*\n)*)", steps[0][1]):
+    guide = steps("docs/use/environments.md")
+    for name, text in re.findall(r"==> (.+) <==\n([^=].*\n(?:[^=].*\n)*)", guide[0].printed):
         (tmp_path / name).write_text(text)
-    for command, printed in steps:
-        done = terminal.attempt(f"exec 2>&1\n{command}")
-        pattern = re.sub(r"version\\ [\\0-9-]+\\\.", "version [0-9a-f-]+.", re.escape(printed.strip()))
-        output = done.stdout.replace("\n\n", "\n").strip()
-        assert re.fullmatch(pattern.replace(r"\.\.\.", ".*"), output, flags=re.S), f"$ {command}\n{done.stdout}"
-        assert done.returncode == ("different" in printed), command
+    for step in guide:
+        check(terminal, step, status=int("different" in step.printed))
 
 
 @LONG

@@ -11,26 +11,15 @@ from pathlib import Path
 
 import pytest
 
-from harness.system import NotInTime
 from support.databases import Database, PostgreSQL, running_database
-from support.manual import Terminal, page_blocks, transcript
+from support.manual import Terminal, page_blocks
 from support.node import REPOSITORY, executable
+from support.transcripts import Step, check, checks_transcripts, steps, unchecked_steps
 from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("dev", "kernel")
 
 SECONDS = 90
-# The parts of the tutorial's output that differ between runs.
-VARIABLE_OUTPUT = [
-    r"\d{4}-\d\d-\d\dT[\d:]+Z( \d+/\d+)?",  # A time, and the node and number of an audit record.
-    r"\b[0-9a-f]{8}[0-9a-f-]{4,}\b",  # The ID of an account, cluster, policy or version.
-    r"(?<=127\.0\.0\.1:)\d+",
-    r"(?<=process )\d+",
-    r"(?<=after )[\d.]+(?= s)",
-    r"\b(leader|follower) \d.*",  # Any node may lead.
-    r"(?<=Leader: node )\d",
-    r"(?<![\d.])\d+\.\d+\.\d+(?!\.?\d)",  # The release.
-]
 # These commands report a state that may lag, and an election or a retried call can add lines to their output.
 REPORTS = ("conclave cluster status", "conclave audit search")
 
@@ -103,45 +92,43 @@ def test_the_readme_works_from_top_to_bottom(checkout: Terminal, database: Datab
     assert not (checkout.directory / ".conclave").exists()
 
 
-def stable_lines(output: str) -> list[str]:
-    """Returns the non-empty lines, with single spaces and without the parts that differ between runs."""
-    lines = [" ".join(line.split()) for line in output.splitlines() if line.strip()]
-    return [re.sub("|".join(VARIABLE_OUTPUT), "_", line) for line in lines]
-
-
-def matches(printed: str, output: str, allow_extra_lines: bool) -> bool:
-    """Compares a command's output with the tutorial's, in which `...` stands for any lines, or any part of a line."""
-    any_lines = r"(?:.*\n)*"
-    patterns = [
-        any_lines if line == "..." else ".*".join(map(re.escape, line.split("..."))) + r"\n"
-        for line in stable_lines(printed)
-    ]
-    pattern = (any_lines if allow_extra_lines else "").join(["", *patterns, ""])
-    return re.fullmatch(pattern, "".join(f"{line}\n" for line in stable_lines(output))) is not None
-
-
-def check_tutorial_step(checkout: Terminal, command: str, printed: str) -> None:
-    """Repeats a report until it shows what the tutorial does. Any other command runs once."""
-    is_report = command.startswith(REPORTS)
-    attempts = []
-
-    def is_as_printed() -> bool:
-        attempts.append(checkout.attempt(f"exec 2>&1\n{command}", seconds=170))
-        return matches(printed, attempts[-1].stdout, allow_extra_lines=is_report)
-
-    try:
-        wait_for(is_as_printed, SECONDS if is_report else 0, "the printed output", every=0.5)
-    except NotInTime:
-        pytest.fail(f"$ {command}\n{attempts[-1].stdout}\nThe tutorial shows:\n{printed}")
-    should_fail = printed.startswith("Error: ") or ": degraded." in printed
-    assert (attempts[-1].returncode != 0) == should_fail, f"exit status {attempts[-1].returncode} of {command}"
-
-
 @pytest.mark.timeout(600)
+@checks_transcripts("docs/tutorial.md")
 def test_the_tutorial_works_as_printed(checkout: Terminal) -> None:
-    for command, printed in [step for block in page_blocks("docs/tutorial.md") for step in transcript(block)]:
-        check_tutorial_step(checkout, command, printed)
+    for step in steps("docs/tutorial.md"):
+        status = 1 if ": degraded." in step.printed else None
+        if step.command.startswith(REPORTS):
+            check(checkout, step.with_extra_lines(), status, retry_seconds=SECONDS)
+        else:
+            check(checkout, step, status)
     assert not (checkout.directory / ".conclave").exists()
+
+
+def test_every_transcript_is_checked_by_a_test() -> None:
+    assert [f"{step.section}: {step.command}" for step in unchecked_steps()] == []
+
+
+def test_an_undeclared_transcript_is_found(tmp_path: Path) -> None:
+    files = {
+        "README.md": "# A\n\n    $ one\n\n## B\n\n1. Run:\n\n       $ two\n\n```console\n$ three\n# x\n$ four\n```\n",
+        "Tests/test_a.py": '@checks_transcripts("README.md#a")\ndef test_a(): ...\n',
+    }
+    for name, text in files.items():
+        (tmp_path / name).parent.mkdir(exist_ok=True)
+        (tmp_path / name).write_text(text)
+    assert [step.command for step in unchecked_steps(tmp_path)] == ["two", "three", "four"]
+
+
+def test_a_test_that_skips_a_declared_step_fails() -> None:
+    with pytest.raises(AssertionError, match="has not compared"):
+        checks_transcripts("docs/tutorial.md")(lambda: None)()
+
+
+def test_only_marked_and_variable_output_may_differ() -> None:
+    step = Step("page.md#a", 0, "command", "Saved ... at 2026-01-31T12:00:00Z.\n...\n2 secrets\n")
+    assert step.matches("Saved  a file at 2027-02-01T09:30:00.123Z.\none\ntwo\n2 secrets\n")
+    assert not step.matches("Saved a file at 2027-02-01T09:30:00Z.\n3 secrets\n")
+    assert not step.matches("Saved a file at 2027-02-01T09:30:00Z.\n2 secrets\nWarning\n")
 
 
 def test_docs_and_help_mention_only_existing_commands_and_flags() -> None:

@@ -49,6 +49,11 @@ def transcript(block: str) -> list[tuple[str, str]]:
     return re.findall(r"^\$ ((?:.*\\\n)*.*)\n((?:(?!\$ ).*\n)*)", block, flags=re.M)
 
 
+def commands_of(block: str) -> str:
+    """Returns a transcript's commands without prompts and output, and any other block as it is."""
+    return "".join(f"{command}\n" for command, _ in transcript(block)) if block.startswith("$ ") else block
+
+
 class Terminal:
     """A bash session in a directory, with `conclave` and `aws` on the PATH and none of the user's AWS settings."""
 
