@@ -1,6 +1,7 @@
 """Generates the reference pages in docs/reference from the executable. With --check, fails if one is stale.
 
 The executable is $CONCLAVE_BINARY, or else a build in .build. To add a page, write a function and list it in PAGES.
+Each top-level command gets a page in docs/reference/commands.
 """
 
 from __future__ import annotations
@@ -12,7 +13,7 @@ import re
 import subprocess
 import sys
 from collections.abc import Callable, Iterable, Iterator
-from functools import cache
+from functools import cache, partial
 from pathlib import Path
 from typing import Any
 
@@ -108,24 +109,30 @@ def settings() -> list[Entry]:
 def shared_options() -> dict[str, list[list[str]]]:
     """Returns the rows of the option groups that several commands take, by the link to where they are listed."""
     return {
-        "[the connection options](#conclave-connection)": [
+        "[the connection options](connection.md)": [
             argument_row(one) for one in arguments(top_level_commands()["connection"])
         ],
-        "[the settings of a node](settings.md)": [argument_row(one) for one in settings()],
-        "[the settings for S3](settings.md#s3)": [
+        "[the settings of a node](../settings.md)": [argument_row(one) for one in settings()],
+        "[the settings for S3](../settings.md#s3)": [
             argument_row(one) for one in settings() if one["valueName"].startswith("s3-")
         ],
     }
 
 
+def command_link(path: str) -> str:
+    """Returns the link to a command, such as `conclave secret get`, from a page in docs/reference/commands."""
+    _, group, *rest = path.split()
+    return f"{group}.md#{path.replace(' ', '-')}" if rest else f"{group}.md"
+
+
 def command_index(path: str, commands: dict[str, Entry]) -> str:
     return "\n".join(
-        f"- [`{name}`](#{path.replace(' ', '-')}-{name}): {escape(one['abstract'])}" for name, one in commands.items()
+        f"- [`{name}`]({command_link(f'{path} {name}')}): {escape(one['abstract'])}" for name, one in commands.items()
     )
 
 
 def command_section(path: str, command: Entry) -> Iterator[str]:
-    yield f"{'##' if path.count(' ') == 1 else '###'} {path}"
+    yield f"{'#' * path.count(' ')} {path}"
     yield escape(command["abstract"])
     children = subcommands(command)
     if not children and path != "conclave connection":
@@ -154,7 +161,10 @@ def command_section(path: str, command: Entry) -> Iterator[str]:
 
 def commands_page() -> Iterator[str]:
     yield "# Commands and options"
-    yield "This page has the text of every command's `--help`. All commands follow [the same conventions](conventions.md)."
+    yield (
+        "These pages have the text of every command's `--help`."
+        " All commands follow [the same conventions](../conventions.md)."
+    )
     yield command_index("conclave", top_level_commands())
     yield "## Commands by task"
     yield table(
@@ -162,15 +172,13 @@ def commands_page() -> Iterator[str]:
         (
             [
                 "" if place else intent["task"],
-                f"[`{choice['command']}`](#conclave-{choice['command'].replace(' ', '-')})",
+                f"[`{choice['command']}`]({command_link('conclave ' + choice['command'])})",
                 escape(choice["purpose"]),
             ]
             for intent in dump("dump-reference")["intents"]
             for place, choice in enumerate(intent["choices"])
         ),
     )
-    for name, command in top_level_commands().items():
-        yield from command_section(f"conclave {name}", command)
 
 
 def settings_page() -> Iterator[str]:
@@ -270,7 +278,7 @@ def limits_page() -> Iterator[str]:
 
 # Each page's file name, and the function that yields its paragraphs.
 PAGES: dict[str, Callable[[], Iterator[str]]] = {
-    "commands.md": commands_page,
+    "commands/README.md": commands_page,
     "settings.md": settings_page,
     "metrics.md": metrics_page,
     "audit-actions.md": audit_actions_page,
@@ -284,8 +292,18 @@ def main() -> str | None:
     parser.add_argument("--check", action="store_true", help="write nothing, and fail if a page is stale")
     is_check = parser.parse_args().check
     differences: list[str] = []
-    for name, paragraphs in PAGES.items():
-        page = ROOT / "docs/reference" / name
+    folder = ROOT / "docs/reference"
+    pages = PAGES | {
+        f"commands/{name}.md": partial(command_section, f"conclave {name}", command)
+        for name, command in top_level_commands().items()
+    }
+    for page in sorted(set(folder.glob("commands/*.md")) - {folder / name for name in pages}):
+        if is_check:
+            differences.append(f"commands/{page.name} describes no command\n")
+        else:
+            page.unlink()
+    for name, paragraphs in pages.items():
+        page = folder / name
         text = "\n\n".join([HEADER, *paragraphs()]) + "\n"
         if is_check:
             current = page.read_text() if page.exists() else ""
