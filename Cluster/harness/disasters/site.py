@@ -81,7 +81,9 @@ class Result:
 
     @property
     def summary(self) -> str:
-        return "interrupted" if self.was_killed else self.stderr.strip() if self.status else ""
+        if self.was_killed:
+            return "interrupted"
+        return (self.stderr.strip() or f"exit status {self.status}") if self.status else ""
 
 
 @dataclass(frozen=True)

@@ -36,6 +36,12 @@ def database(request: pytest.FixtureRequest) -> Iterator[Database]:
         yield started
 
 
+def test_test_server_sets_a_password_with_percent_signs_verbatim(database: Database) -> None:
+    login = database.new_user().with_changes(password="a%%b")
+    database.set_password(login)
+    assert database.accepts(login)
+
+
 @BOTH_STRATEGIES
 def test_steps_are_idempotent_and_log_no_password(database: Database, users: str) -> None:
     current = database.new_user()

@@ -117,7 +117,8 @@ class Database(ABC):
         with closing(self.connect(login)) as connection:
             cursor = connection.cursor()
             for statement in statements:
-                cursor.execute(statement)
+                # Without the empty parameters, PyGreSQL alone would turn a generated password's "%%" into "%".
+                cursor.execute(statement.replace("%", "%%"), ())
             return [tuple(row) for row in cursor.fetchall()] if cursor.description else []
 
     def accepts(self, login: dict) -> bool:
