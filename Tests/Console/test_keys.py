@@ -1,5 +1,7 @@
 """The console's pages for KMS keys."""
 
+import base64
+
 import pytest
 from looks import check_accessibility
 from playwright.sync_api import expect
@@ -7,6 +9,7 @@ from playwright.sync_api import expect
 from support.identities import document
 from support.marks import LONG
 from support.node import ACCOUNT, new_value
+from support.signing_keys import signing_key
 
 pytestmark = pytest.mark.about("kms")
 
@@ -35,6 +38,20 @@ def test_key_is_created_rotated_used_and_disabled(console, node, sm, name):
     console.go("secrets", name)
     console.press("Retrieve value")
     console.assert_text("is disabled", "Look at its key under Keys")
+
+
+@LONG
+def test_signing_key_shows_its_type_and_public_key_but_no_rotation(window, node, name):
+    kms = node.client(service="kms")
+    key = signing_key(kms)
+    kms.create_alias(AliasName=f"alias/{name}", TargetKeyId=key)
+    console = window().load("keys").sign_in()
+    expect(console.row(f"alias/{name}")).to_contain_text("SignsECC_NIST_P256")
+    console.follow(f"alias/{name}")
+    console.press("Show public key")
+    console.assert_text("ECDSA_SHA_256", base64.b64encode(kms.get_public_key(KeyId=key)["PublicKey"])[:64].decode())
+    expect(console.control("Rotate now")).to_have_count(0)
+    check_accessibility(console, "signing-key")
 
 
 @LONG

@@ -4,9 +4,6 @@ internal import COpenSSL
 ///
 /// Sendable: an `EVP_PKEY` is never changed after it is made, and OpenSSL counts its references atomically.
 package final class VerifyingKey: @unchecked Sendable {
-    /// The hash function applied to a message before signing.
-    package enum Hash: Sendable { case sha256, sha384, sha512 }
-
     /// Curves of FIPS 186-4.
     package enum Curve: Sendable {
         case p256, p384, p521
@@ -82,7 +79,7 @@ package final class VerifyingKey: @unchecked Sendable {
     ///
     /// - Parameter signature: For ECDSA, the concatenation of `r` and `s`, as in JSON Web Signatures (RFC 7518, section
     ///   3.4).
-    package func isValidSignature(_ signature: [UInt8], of message: RawSpan, hash: Hash) -> Bool {
+    package func isValidSignature(_ signature: [UInt8], of message: RawSpan, hash: HashAlgorithm) -> Bool {
         var signature = signature
         if case .ecdsa(let curve) = kind {
             guard signature.count == 2 * curve.coordinateByteCount else { return false }
@@ -95,17 +92,7 @@ package final class VerifyingKey: @unchecked Sendable {
             EVP_MD_CTX_free(context)
             ErrorQueue.clear()
         }
-        return EVP_DigestVerifyInit(context, nil, hash.algorithm, nil, pointer) == 1
+        return EVP_DigestVerifyInit(context, nil, hash.pointer, nil, pointer) == 1
             && message.withPointer { EVP_DigestVerify(context, signature, signature.count, $0, $1) == 1 }
-    }
-}
-
-extension VerifyingKey.Hash {
-    fileprivate var algorithm: OpaquePointer? {
-        switch self {
-        case .sha256: EVP_sha256()
-        case .sha384: EVP_sha384()
-        case .sha512: EVP_sha512()
-        }
     }
 }

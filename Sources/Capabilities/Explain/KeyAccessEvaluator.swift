@@ -202,8 +202,13 @@ struct KeyAccessEvaluator {
             return answer.refused(
                 "Only the key's own account can do this.", "Call as somebody of the account \(key.id.account).")
         }
-        guard let failure = key.failure, Self.cryptoActionPrefixes.contains(where: action.name.hasPrefix) else {
-            return answer
+        let operation = String(action.name.dropFirst("kms:".count))
+        guard let usage = KeyUsage(requiredBy: operation),
+            let failure = key.record.failure(for: usage, operation: operation, in: services.scope)
+        else { return answer }
+        guard key.record.spec.usage == usage else {
+            let step = "Use a key whose usage is \(usage.rawValue)."
+            return answer.allowed ? answer.refused("The key \(failure)", step) : answer.addingSteps([Advice(step)])
         }
         let remedy = key.record.state == .disabled ? "Enable it" : "Cancel its deletion, then enable it"
         let step = "\(remedy): " + AWSCommand.text("kms", "enable-key", "--key-id", key.arn)

@@ -15,6 +15,7 @@ enum KMSLimits {
                 .count(KMS.RotateKeyOnDemand.onDemandRotationsMax, "On-demand rotations of a key"),
                 .characters(KeyPolicy.characterCountMax, "A key policy, without white space"),
                 .bytes(KMSShapes.plaintext.length.upperBound, "Plaintext of a call"),
+                .bytes(KMSShapes.plaintext.length.upperBound, "Message of a signature or MAC"),
                 .bytes(EncryptionContext.byteCountMax, "Encryption context of a call"),
             ])
     ]

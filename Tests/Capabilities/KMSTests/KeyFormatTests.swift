@@ -63,6 +63,22 @@ struct KeyFormatTests {
         #expect(hex(KeyAlias.key("a", of: .nobody).bytes) == "02\(accountHex)61")
     }
 
+    @Test func `a signing key has a stable encoding, and needs level 11`() throws {
+        let key = KeyRecord(id: id, spec: .p256, createdAt: time, policy: "p")
+        let command = ChangeKeys(
+            basis: AuthorizationRevision(account: .nobody, revision: 5),
+            changes: [.key(key), .signingMaterial(id, wrapped: [0xEE])])
+        try check(.changeKeys(command), "02 01 02 04 \(idHex) \(timeHex) 0170 01 00 00 00 00 08 \(idHex) 01ee")
+        #expect(command.level == .v0_12)
+        #expect(id.signingReference == "kms-signing/000000000000/00000000-0000-0000-0000-0000000000ab")
+        #expect(KeyID(signingReference: id.signingReference) == id)
+        #expect(
+            KeySpec.allCases.map { "\($0.rawValue)=\($0.name)" }.joined(separator: " ") == """
+                0=SYMMETRIC_DEFAULT 1=RSA_2048 2=RSA_3072 3=RSA_4096 4=ECC_NIST_P256 5=ECC_NIST_P384 6=ECC_NIST_P521 \
+                7=ECC_NIST_EDWARDS25519 8=HMAC_224 9=HMAC_256 10=HMAC_384 11=HMAC_512
+                """)
+    }
+
     @Test func `changing a secret's key has a stable encoding`() throws {
         let secret = SecretReference(name: try #require(SecretName("s")), suffix: try #require(ARNSuffix("AAAAAA")))
         let move = ChangeSecretKey.RewrappedKey(version: VersionID("v"), keyReference: "r", wrappedDataKey: [0xEE])

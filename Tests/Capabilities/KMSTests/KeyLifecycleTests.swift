@@ -104,6 +104,36 @@ struct KeyLifecycleTests {
         }
     }
 
+    @Test(arguments: [KeySpec.p256, .hmac256])
+    func `a signing key's material is sealed, out of reach of encryption, and deleted with it`(spec: KeySpec)
+        async throws
+    {
+        let store = service.store
+        #expect(
+            try await service.kms("CreateKey", ["KeySpec": spec.name, "KeyUsage": spec.usage.rawValue]).status == 200)
+        let keys = try store.kms.keys { $0.spec == spec }
+        let signingKey = try #require(keys.first)
+        let material = try #require(try store.kms.signingMaterial(of: signingKey.id)).withUnsafeBytes { Data($0) }
+        let file = try Data(contentsOf: URL(fileURLWithPath: store.environment.path + "/data.mdb"))
+        #expect(
+            [Data(signingKey.id.signingReference.utf8), material].map { file.range(of: $0) != nil } == [true, false])
+
+        #expect(KeyGeneration(reference: signingKey.id.signingReference) == nil)
+        #expect(try store.kms.material(signingKey.newestGeneration) == nil)
+        #expect(throws: KeyFailure.self) { try store.kms.material(of: signingKey.id) }
+        #expect(try store.kms.signingMaterial(of: key.id) == nil)
+
+        #expect(try await service.kms("ScheduleKeyDeletion", ["KeyId": signingKey.id.uuid]).status == 200)
+        #expect(try await sweep(afterDays: 31) == 1)
+        #expect(try store.kms.signingMaterial(of: signingKey.id) == nil)
+    }
+
+    @Test func `a signing key is refused until the upgrade is complete`() async throws {
+        let upgrading = try TestService(level: .v0_11)
+        let answer = try await upgrading.kms("CreateKey", ["KeySpec": "HMAC_256", "KeyUsage": "GENERATE_VERIFY_MAC"])
+        #expect(answer.refusal.type == "UnsupportedOperationException")
+    }
+
     @Test func `a disabled key stops decrypting, even a value that was just read`() async throws {
         let body = #"{"SecretId":"s"}"#
         #expect(try await service.call("GetSecretValue", json: body).status == 200)

@@ -53,7 +53,7 @@ READ_ONLY_PREFIXES = (
     "ReEncrypt",
     "Generate",
 )
-READ_ONLY_PREFIXES += ("Check", "Search", "Verify", "Explain", "Watch", "Plan")
+READ_ONLY_PREFIXES += ("Check", "Search", "Sign", "Verify", "Explain", "Watch", "Plan")
 
 
 @pytest.fixture(scope="module")

@@ -24,6 +24,7 @@ from support.marks import sample
 from support.node import new_name, new_token, new_value
 from support.regions import AWAY, Regions
 from support.sign_in import ScriptedProvider
+from support.signing_keys import MAC, SIGN
 from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("iam", "secretsmanager", "parameterstore")
@@ -140,6 +141,27 @@ def encrypt(scene: Scenario) -> None:
     scene.notes["blob"] = base64.b64encode(
         scene.owner.kms.encrypt(KeyId=scene.key, Plaintext=b"text")["CiphertextBlob"]
     ).decode()
+
+
+def on_signing_key(operation: str, spec: str, members: dict, conditions: dict, proof: tuple[str, ...] = ()) -> Row:
+    """`proof` names the client's method that makes the signature or MAC to verify, and its member."""
+
+    def prepare(scene: Scenario) -> None:
+        scene.key = scene.new_key(scene.owner, KeySpec=spec, KeyUsage=conditions["kms:KeyUsage"])
+        scene.notes["members"] = dict(members)
+        if proof:
+            scene.notes["members"][proof[1]] = getattr(scene.owner.kms, proof[0])(KeyId=scene.key, **members)[proof[1]]
+
+    def encoded(scene: Scenario) -> dict:
+        pairs = scene.notes["members"].items()
+        return {name: base64.b64encode(it).decode() if isinstance(it, bytes) else it for name, it in pairs}
+
+    pairs = {"kms:KeySpec": spec, **conditions}.items()
+    return on_key(operation, encoded, STEP, prepare=prepare, conditions=lambda _: [equals(*pair) for pair in pairs])
+
+
+SIGNING = {"kms:KeyUsage": "SIGN_VERIFY", "kms:SigningAlgorithm": "ECDSA_SHA_256", "kms:MessageType": "RAW"}
+AUTHENTICATING = {"kms:KeyUsage": "GENERATE_VERIFY_MAC", "kms:MacAlgorithm": "HMAC_SHA_256"}
 
 
 def claim_step(scene: Scenario) -> None:
@@ -320,7 +342,7 @@ ROWS = [
         closed=STEP + ABROAD,
     ),
     on_secret("DisassociateCrossAccountReplica", lambda s: s.notes["replica"], prepare=associate),
-    # Keys: operations that return plaintext, make a key's values unreadable, or give others access to the key.
+    # Keys: operations that return plaintext, sign, make a key's values unreadable, or give others access to the key.
     on_key("Decrypt", lambda s: {"CiphertextBlob": s.notes["blob"]}, STEP, prepare=encrypt),
     Row(
         "kms:ReEncrypt",
@@ -330,6 +352,11 @@ ROWS = [
         closed=STEP,
     ),
     on_key("GenerateDataKey", lambda s: {"KeySpec": "AES_256"}, STEP),
+    on_signing_key("Sign", "ECC_NIST_P256", SIGN, SIGNING),
+    on_signing_key("Verify", "ECC_NIST_P256", SIGN, SIGNING, ("sign", "Signature")),
+    on_signing_key("GetPublicKey", "ECC_NIST_P256", {}, {"kms:KeyUsage": "SIGN_VERIFY"}),
+    on_signing_key("GenerateMac", "HMAC_256", MAC, AUTHENTICATING),
+    on_signing_key("VerifyMac", "HMAC_256", MAC, AUTHENTICATING, ("generate_mac", "Mac")),
     on_key("CreateGrant", lambda s: {"GranteePrincipal": s.caller_arn, "Operations": ["Decrypt"]}, STEP),
     on_key(
         "PutKeyPolicy", lambda s: {"PolicyName": "default", "Policy": policy(allow_statement(s.owner.number, "kms:*"))}

@@ -28,6 +28,7 @@ from support.keys import Identity, new_account_root, user
 from support.marks import IS_LONG, LONG
 from support.metrics import metrics
 from support.node import Node, new_name
+from support.signing_keys import signing_key
 from support.sockets import require_open_files
 from support.waiting import wait_for
 from support.wire import Answer, Closed, Connection
@@ -35,7 +36,12 @@ from support.wire import Answer, Closed, Connection
 pytestmark = pytest.mark.about("kernel", "watch")
 
 THROTTLED = "ThrottlingException"
-TARGET_PREFIXES = {"conclave": "Conclave", "secretsmanager": "secretsmanager", "ssm": "AmazonSSM"}
+TARGET_PREFIXES = {
+    "conclave": "Conclave",
+    "secretsmanager": "secretsmanager",
+    "ssm": "AmazonSSM",
+    "kms": "TrentService",
+}
 FLOOD_THREADS_MAX = 12
 PIPELINE_DEPTH = 64
 # The outcome of a connection whose answers are not examined.
@@ -306,6 +312,17 @@ def read_batch(node: Node, caller: Identity, _: str) -> bytes:
     return request(node, caller, "BatchGetSecretValue", "secretsmanager", SecretIdList=names)
 
 
+def sign_with_rsa(node: Node, caller: Identity, _: str) -> bytes:
+    key = signing_key(node.client(service="kms"), "RSA_4096")
+    return request(
+        node, caller, "Sign", "kms", KeyId=key, Message="bWVzc2FnZQ==", SigningAlgorithm="RSASSA_PSS_SHA_512"
+    )
+
+
+def create_rsa_key(node: Node, caller: Identity, _: str) -> bytes:
+    return request(node, caller, "CreateKey", "kms", KeySpec="RSA_4096", KeyUsage="SIGN_VERIFY")
+
+
 def get_page(path: str) -> Callable[[Node, Identity, str], bytes]:
     return lambda node, *_: f"GET {path} HTTP/1.1\r\nHost: {node.host}\r\n\r\n".encode()
 
@@ -320,6 +337,8 @@ LOADS = {
     "query": Load(missing_rights, 90),
     "query-many-connections": Load(missing_rights, 100 * SCALE),
     "query-pattern": Load(backtracking_pattern, 30 * SCALE, ("ssm:PutParameter",), "InvalidAllowedPatternException"),
+    "rsa-signatures": Load(sign_with_rsa, 100 * SCALE, ("kms:Sign",)),
+    "rsa-keys": Load(create_rsa_key, 30, ("kms:CreateKey",)),
     "revocation": Load(
         lambda node, caller, _: request(node, caller, "EndSignInSessions", Person="a" * 255),
         120 * SCALE,

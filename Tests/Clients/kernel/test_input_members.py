@@ -38,7 +38,7 @@ UNCHECKED = {
         "CreateKey: XksKeyId",
         "Decrypt GenerateDataKey GenerateRandom: Recipient",
         # A grant is in effect at once, without its token.
-        "CreateGrant DescribeKey: GrantTokens",
+        "CreateGrant DescribeKey GetPublicKey: GrantTokens",
     ],
     # Applies to OAuth 2.0 access tokens, which are refused.
     "sts": ["AssumeRoleWithWebIdentity: ProviderId"],

@@ -37,7 +37,7 @@ FUNCTION = {"FunctionName": "f"}
         ("lambda", "list_layers", {}, UNKNOWN, "this operation of the service 'lambda'"),
         ("lambda", "publish_version", FUNCTION, UNKNOWN, "this operation of the service 'lambda'"),
         ("ssm", "list_documents", {}, UNKNOWN, "the operation ListDocuments of the service 'ssm'"),
-        ("kms", "get_public_key", {"KeyId": "k"}, UNKNOWN, "the operation GetPublicKey of the service 'kms'"),
+        ("kms", "get_key_last_usage", {"KeyId": "k"}, UNKNOWN, "the operation GetKeyLastUsage of the service 'kms'"),
         ("cloudtrail", "describe_trails", {}, UNKNOWN, "the operation DescribeTrails of the service 'cloudtrail'"),
         ("iam", "list_saml_providers", {}, "InvalidAction", "the operation ListSAMLProviders of the service 'iam'"),
         ("logs", "create_log_group", {"logGroupName": "g"}, UNKNOWN, "the service 'logs'"),

@@ -12,6 +12,7 @@ from support.functions import policy
 from support.keys import allow_statement, key_policy, make_key, new_account_root, outcome, user
 from support.node import ACCOUNT, REGION, new_name
 from support.refusals import refusal, too_long, violation
+from support.signing_keys import MAC, SIGN
 
 pytestmark = pytest.mark.about("kms")
 
@@ -102,7 +103,7 @@ def test_invalid_input_is_rejected(kms, key):
         ),
         (kms.generate_random, {}, "ValidationException", "NumberOfBytes is required."),
         (kms.generate_random, {"NumberOfBytes": 1, "Recipient": {}}, "UnsupportedOperationException"),
-        (kms.create_key, {"KeySpec": "RSA_2048", "KeyUsage": "SIGN_VERIFY"}, "UnsupportedOperationException"),
+        (kms.create_key, {"KeySpec": "RSA_2048", "KeyUsage": "ENCRYPT_DECRYPT"}, "UnsupportedOperationException"),
         (kms.create_key, {"MultiRegion": True}, "UnsupportedOperationException"),
         (kms.create_key, {"Policy": "{"}, "MalformedPolicyDocumentException"),
         (
@@ -341,6 +342,10 @@ def test_each_operation_needs_its_own_permission(node, kms, key):
         "GranteePrincipal": admin.arn,
         "RetiringPrincipal": admin.arn,
         "Operations": ["Decrypt"],
+        **SIGN,
+        **MAC,
+        "Signature": b"x",
+        "Mac": b"x",
         "GrantId": kms.create_grant(KeyId=key, GranteePrincipal=admin.arn, Operations=["Decrypt"])["GrantId"],
     }
     tried = 0
@@ -360,7 +365,7 @@ def test_each_operation_needs_its_own_permission(node, kms, key):
             with refusal(DENIED, containing=[f"kms:{action} "]):
                 getattr(admin.kms, method)(**members)
         tried += 1
-    assert tried == 34
+    assert tried == 39
 
 
 def test_key_policy_condition_keys(node, kms, key):

@@ -160,9 +160,11 @@ class Scenario:
         self.primary = self.arn
         self.set_policy()
 
-    def new_key(self, owner: Account) -> str:
+    def new_key(self, owner: Account, **members: str) -> str:
         tags = [{"TagKey": tag["Key"], "TagValue": tag["Value"]} for tag in TAGS]
-        return owner.kms.create_key(Policy=policy(*self.open_to_both("kms:*")), Tags=tags)["KeyMetadata"]["Arn"]
+        return owner.kms.create_key(Policy=policy(*self.open_to_both("kms:*")), Tags=tags, **members)["KeyMetadata"][
+            "Arn"
+        ]
 
     def open_to_both(self, *actions: str) -> list[dict]:
         return [allow_statement(account, *actions) for account in (self.world.home.number, self.world.other.number)]

@@ -21,6 +21,9 @@ from support.identity_provider import IdentityProvider
 from support.keys import allow_statement, make_key
 from support.node import ACCOUNT, Node, new_name
 from support.operator import conclave
+from support.signing_keys import signing_key
+
+LONGEST_MESSAGE = b"m" * 4_096
 
 ALLOW = {"Effect": "Allow", "Action": "*", "Resource": "*"}
 REMINDER = {"Type": "NoChangeNotification", "Version": "1.0", "Attributes": {"After": "999999", "Unit": "Days"}}
@@ -283,6 +286,15 @@ class LargestInput:
             "ssm.Policies": lambda: json.dumps([REMINDER] * 10).ljust(4_096),
             "kms.Policy": lambda: pad_document(policy(*[allow_statement(ACCOUNT, "kms:*")] * 100), 32_768),
             "kms.PolicyName": lambda: "default",
+            "kms.Message": lambda: LONGEST_MESSAGE,
+            "kms.SigningAlgorithm": lambda: "ECDSA_SHA_512",
+            "kms.Signature": lambda: self.kms.sign(
+                KeyId=self.key, Message=LONGEST_MESSAGE, SigningAlgorithm="ECDSA_SHA_512"
+            )["Signature"],
+            "kms.MacAlgorithm": lambda: "HMAC_SHA_512",
+            "kms.Mac": lambda: self.kms.generate_mac(
+                KeyId=self.key, Message=LONGEST_MESSAGE, MacAlgorithm="HMAC_SHA_512"
+            )["Mac"],
             "sts.Policy": lambda: pad_document(policy(ALLOW), 2_048),
             "sts.PolicyArns": lambda: [{"arn": self.managed_policy}],
             "sts.DurationSeconds": lambda: 3_600,
@@ -448,7 +460,9 @@ class LargestInput:
 
     @cached_property
     def key(self) -> str:
-        return make_key(self.node)
+        if self.operation in ("Sign", "Verify", "GetPublicKey"):
+            return signing_key(self.kms, "ECC_NIST_P521")
+        return signing_key(self.kms, "HMAC_512") if self.operation.endswith("Mac") else make_key(self.node)
 
     @cached_property
     def alias(self) -> str:

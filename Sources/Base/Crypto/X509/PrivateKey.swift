@@ -6,7 +6,7 @@ internal import COpenSSL
 package final class PrivateKey: @unchecked Sendable {
     package let pointer: OpaquePointer
 
-    private init(owning pointer: OpaquePointer) { self.pointer = pointer }
+    init(owning pointer: OpaquePointer) { self.pointer = pointer }
     deinit { EVP_PKEY_free(pointer) }
 
     /// A new key on P-256 (FIPS 186-4).

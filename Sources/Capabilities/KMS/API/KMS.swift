@@ -2,7 +2,7 @@ package import API
 package import HTTPServer
 internal import State
 
-/// The operations of AWS Key Management Service, for symmetric keys (kms-api.md).
+/// The operations of AWS Key Management Service, for symmetric, signing and HMAC keys (kms-api.md).
 package enum KMS {
     /// The suffix that AWS appends to a KMS error when another service quotes it.
     package static func messageSuffix(forError code: String, in requestID: RequestID) -> String {
@@ -18,6 +18,7 @@ extension Service {
             KMS.EnableKey.self, KMS.DisableKey.self, KMS.ScheduleKeyDeletion.self, KMS.CancelKeyDeletion.self,
             KMS.Encrypt.self, KMS.Decrypt.self, KMS.ReEncrypt.self,
             KMS.GenerateDataKey.self, KMS.GenerateDataKeyWithoutPlaintext.self, KMS.GenerateRandom.self,
+            KMS.Sign.self, KMS.Verify.self, KMS.GetPublicKey.self, KMS.GenerateMac.self, KMS.VerifyMac.self,
             KMS.CreateAlias.self, KMS.UpdateAlias.self, KMS.DeleteAlias.self, KMS.ListAliases.self,
             KMS.EnableKeyRotation.self, KMS.DisableKeyRotation.self, KMS.RotateKeyOnDemand.self,
             KMS.GetKeyRotationStatus.self, KMS.ListKeyRotations.self,
@@ -32,13 +33,15 @@ extension Service {
             EncryptionContext EncryptionContextEquals EncryptionContextSubset GrantId GranteePrincipal KeyId KeySpec KeyUsage Limit Name NumberOfBytes
             Operations PendingWindowInDays Policy PolicyName RetiringPrincipal RotationPeriodInDays SourceArn SourceEncryptionContext SourceKeyId
             TagKey TagKeys Tags TagValue TargetKeyId DryRunModifiers GranteeServicePrincipal ResourceOwners
+            CustomerMasterKeySpec MacAlgorithm MessageType SigningAlgorithm
             """, policies: ["Policy"],
             // As in AWS, encryption contexts are not secret, so they are audited.
             maps: [
                 "DestinationEncryptionContext", "EncryptionContext", "EncryptionContextEquals",
                 "EncryptionContextSubset", "SourceEncryptionContext",
             ]),
-        secretMembers: ["Plaintext", "CiphertextBlob"], requiredComponents: [KMSKeyCache.self], quotesWholeValues: true)
+        secretMembers: ["Plaintext", "CiphertextBlob", "Message", "Signature", "Mac"],
+        requiredComponents: [KMSKeyCache.self], quotesWholeValues: true)
 }
 
 /// Error codes specific to KMS.
@@ -52,7 +55,9 @@ package enum KMSCode: String, Sendable {
     case invalidCiphertext = "InvalidCiphertextException"
     case invalidGrantToken = "InvalidGrantTokenException"
     case invalidKeyUsage = "InvalidKeyUsageException"
+    case invalidMAC = "KMSInvalidMacException"
     case invalidMarker = "InvalidMarkerException"
+    case invalidSignature = "KMSInvalidSignatureException"
     case invalidState = "KMSInvalidStateException"
     case notAuthorized = "NotAuthorizedException"
     case notFound = "NotFoundException"
@@ -75,6 +80,7 @@ extension APIError {
         case .notFound: self.init(.kms(.notFound), failure.description)
         case .disabled: self.init(.kms(.disabled), failure.description)
         case .pendingDeletion: self.init(.kms(.invalidState), failure.description)
+        case .wrongUsage: self.init(.kms(.invalidKeyUsage), failure.description)
         }
     }
 

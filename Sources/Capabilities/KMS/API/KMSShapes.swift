@@ -23,7 +23,7 @@ enum KMSShapes {
     static let ciphertext = SecretBlobShape(length: 1...6144)
     static let byteCount = IntegerShape(range: 1...1024)
 
-    static let symmetricDefault = "SYMMETRIC_DEFAULT"
+    static let symmetricDefault = KeySpec.symmetric.name
     static let algorithm = oneOf("SYMMETRIC_DEFAULT RSAES_OAEP_SHA_1 RSAES_OAEP_SHA_256 SM2PKE")
     static let keyUsage = oneOf("SIGN_VERIFY ENCRYPT_DECRYPT GENERATE_VERIFY_MAC KEY_AGREEMENT ENCAPSULATE_DECAPSULATE")
     static let keySpec = oneOf(
@@ -31,11 +31,19 @@ enum KMSShapes {
         RSA_2048 RSA_3072 RSA_4096 ECC_NIST_P256 ECC_NIST_P384 ECC_NIST_P521 ECC_SECG_P256K1 SYMMETRIC_DEFAULT HMAC_224 HMAC_256 HMAC_384 HMAC_512
         SM2 ML_DSA_44 ML_DSA_65 ML_DSA_87 ECC_NIST_EDWARDS25519 ML_KEM_512 ML_KEM_768 ML_KEM_1024
         """)
-    /// The grant operations that are valid for a symmetric key.
+    static let signingAlgorithm = oneOf(
+        """
+        RSASSA_PSS_SHA_256 RSASSA_PSS_SHA_384 RSASSA_PSS_SHA_512 RSASSA_PKCS1_V1_5_SHA_256 RSASSA_PKCS1_V1_5_SHA_384
+        RSASSA_PKCS1_V1_5_SHA_512 ECDSA_SHA_256 ECDSA_SHA_384 ECDSA_SHA_512 SM2DSA ML_DSA_SHAKE_256 ED25519_SHA_512
+        ED25519_PH_SHA_512
+        """)
+    static let messageType = oneOf("RAW DIGEST EXTERNAL_MU")
+    static let macAlgorithm = oneOf("HMAC_SHA_224 HMAC_SHA_256 HMAC_SHA_384 HMAC_SHA_512")
+    /// The grant operations that are valid for some type of key here.
     static let grantOperation = oneOf(
         """
         Decrypt Encrypt GenerateDataKey GenerateDataKeyWithoutPlaintext ReEncryptFrom ReEncryptTo CreateGrant RetireGrant DescribeKey
-        GenerateDataKeyPair GenerateDataKeyPairWithoutPlaintext
+        GenerateDataKeyPair GenerateDataKeyPairWithoutPlaintext Sign Verify GetPublicKey GenerateMac VerifyMac
         """)
 
     static func oneOf(_ words: String) -> StringShape {

@@ -21,7 +21,10 @@ extension ChangeKeys: StateCommand {
         bytes.write(list: changes)
     }
 
-    package var level: FeatureLevel { .v0_6 }
+    package var level: FeatureLevel {
+        let hasSigningKey = changes.contains { if case .key(let key) = $0 { key.spec != .symmetric } else { false } }
+        return hasSigningKey ? .v0_12 : .v0_6
+    }
 
     /// Committed before the response, because key lookups do not wait for a commit.
     package func effects(in schema: Schema) -> CommandEffects {
@@ -33,7 +36,8 @@ extension ChangeKeys: StateCommand {
     package func wrappedKeys(of account: AccountID) -> [WrappedKey] {
         changes.compactMap { change in
             switch change {
-            case .material(_, let wrapped): WrappedKey(wrapped.span.bytes, in: .keyMaterial)
+            case .material(_, let wrapped), .signingMaterial(_, let wrapped):
+                WrappedKey(wrapped.span.bytes, in: .keyMaterial)
             case .key, .alias, .removeAlias, .grant, .removeGrant, .destroy: nil
             }
         }

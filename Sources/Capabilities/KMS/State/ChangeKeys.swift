@@ -1,4 +1,4 @@
-import Crypto
+package import Crypto
 package import Keyring
 package import State
 
@@ -24,6 +24,8 @@ package struct ChangeKeys: Equatable, Sendable {
 package enum KeyChange: Equatable, Sendable {
     case key(KeyRecord)
     case material(KeyGeneration, wrapped: [UInt8])
+    /// A private key in PEM, or an HMAC key. Since ``FeatureLevel/v0_12``.
+    case signingMaterial(KeyID, wrapped: [UInt8])
     case alias(KeyAlias)
     case removeAlias(String)
     case grant(KeyGrant)
@@ -47,14 +49,20 @@ extension KeyRecord {
         case .removeGrant: .credential
         // Policies can grant access based on `kms:ResourceAliases`.
         case .removeAlias: .policy
-        case .material, .alias, .grant, .destroy: nil
+        case .material, .signingMaterial, .alias, .grant, .destroy: nil
         }
     }
 
-    /// Returns the changes that store the key, with random material for its newest generation.
-    package func withNewMaterial(_ keyring: Keyring) throws -> [KeyChange] {
-        let wrapped = try keyring.wrapKeyMaterial(
-            .random(count: AESGCM.keyByteCount), reference: newestGeneration.reference)
+    /// Returns the changes that store the key, with new material.
+    ///
+    /// - Parameter material: The result of ``KeySpec/generateMaterial()``. Nil generates it now.
+    package func withNewMaterial(_ keyring: Keyring, _ material: SecretBytes? = nil) throws -> [KeyChange] {
+        let material = try material ?? spec.generateMaterial()
+        guard spec == .symmetric else {
+            let wrapped = try keyring.wrapKeyMaterial(material, reference: id.signingReference)
+            return [.key(self), .signingMaterial(id, wrapped: wrapped)]
+        }
+        let wrapped = try keyring.wrapKeyMaterial(material, reference: newestGeneration.reference)
         return [.key(self), .material(newestGeneration, wrapped: wrapped)]
     }
 

@@ -23,7 +23,7 @@ extension StateTables {
 extension TableDescription {
     /// Holds each ``KeyRecord``, ``KeyAlias`` and ``KeyGrant``.
     package static let keys = TableDescription("keys", snapshotOrder: 23, sweep: .sealed(.keys), verify: nil)
-    /// ``KeyGeneration/reference`` -> sealed ``StoredKeyMaterial``.
+    /// ``KeyGeneration/reference`` or ``KeyID/signingReference`` -> sealed ``StoredKeyMaterial``.
     static let keyMaterial = TableDescription(
         "keyMaterial", snapshotOrder: 24,
         sweep: .sealed(.keyMaterial) { row, key, transition in try transition.rewrap(material: row, at: key) },
@@ -43,12 +43,14 @@ extension Transition {
 }
 
 extension KeyQueries {
-    /// Unwraps every generation of every key.
+    /// Unwraps all material of every key.
     fileprivate func verifyAllMaterial() throws -> TableCheck {
-        let generations = try keys(where: { _ in true }).flatMap(\.generations)
-        for generation in generations where try material(generation) == nil {
-            throw StoreError.corrupted(table: store.tables.keyMaterial.name)
+        let references = try keys(where: { _ in true }).flatMap(\.materialReferences)
+        for reference in references {
+            guard try store.environment.read({ txn in try hasMaterial(reference, in: txn) }) else {
+                throw StoreError.corrupted(table: store.tables.keyMaterial.name)
+            }
         }
-        return TableCheck(rowCount: generations.count, valueCount: generations.count, destroyedValueCount: 0)
+        return TableCheck(rowCount: references.count, valueCount: references.count, destroyedValueCount: 0)
     }
 }

@@ -3,6 +3,8 @@ package import State
 
 /// The first byte of each row of ``TableDescription/keys``.
 private let rowFormat: UInt8 = 1
+/// The format of a signing or HMAC key, whose ``KeySpec`` follows. Since ``FeatureLevel/v0_12``.
+private let keyWithSpecFormat: UInt8 = 2
 
 extension KeyID: ByteCodable {
     package init(from reader: inout ByteReader) throws(DecodingFailure) {
@@ -33,8 +35,17 @@ extension KeyRecord: StateRow {
     static func all(of account: AccountID) -> RowKey<Self> { makeKey(account, "") }
 
     package init(from reader: inout ByteReader) throws(DecodingFailure) {
-        try reader.expect(rowFormat)
-        self.init(id: try reader.read(), createdAt: try reader.read(), policy: try reader.text())
+        let spec: KeySpec
+        switch try reader.number(UInt8.self) {
+        case rowFormat: spec = .symmetric
+        case keyWithSpecFormat:
+            guard let storedSpec = KeySpec(rawValue: try reader.number()), storedSpec != .symmetric else {
+                throw .unknownValue
+            }
+            spec = storedSpec
+        default: throw .unknownValue
+        }
+        self.init(id: try reader.read(), spec: spec, createdAt: try reader.read(), policy: try reader.text())
         switch try reader.number(UInt8.self) {
         case 1: state = .enabled
         case 2: state = .disabled
@@ -50,7 +61,7 @@ extension KeyRecord: StateRow {
     }
 
     package func write(to bytes: inout [UInt8]) {
-        bytes.write(rowFormat)
+        bytes += spec == .symmetric ? [rowFormat] : [keyWithSpecFormat, spec.rawValue]
         bytes.write(id)
         bytes.write(createdAt)
         bytes.write(policy)
@@ -134,8 +145,11 @@ extension KeyGrant: StateRow {
     }
 }
 
-/// The material of one generation of a key. The keyring wraps it with ``KeyGeneration/reference`` as context.
+/// The material of one generation of a key, or of a signing or HMAC key. The keyring wraps it with the row's key as
+/// context.
 struct StoredKeyMaterial: StateRow {
+    /// More than twice a wrapped RSA-4096 key.
+    static let signingByteCountMax = 8_192
     static let table = TableDescription.keyMaterial
     static func key(reference: String) -> RowKey<Self> { makeKey { $0 += reference.utf8 } }
 
@@ -159,6 +173,9 @@ extension KeyChange: ByteCodable {
         case 5: self = .grant(try reader.read())
         case 6: self = .removeGrant(try reader.read(), id: try reader.text(max: KeyGrant.idBytesMax))
         case 7: self = .destroy(try reader.read())
+        case 8:
+            self = .signingMaterial(
+                try reader.read(), wrapped: try reader.field(max: StoredKeyMaterial.signingByteCountMax))
         default: throw .unknownValue
         }
     }
@@ -189,6 +206,10 @@ extension KeyChange: ByteCodable {
         case .destroy(let key):
             bytes.write(UInt8(7))
             bytes.write(key)
+        case .signingMaterial(let key, let wrapped):
+            bytes.write(UInt8(8))
+            bytes.write(key)
+            bytes.write(field: wrapped)
         }
     }
 }

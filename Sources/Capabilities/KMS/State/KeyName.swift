@@ -29,6 +29,18 @@ package struct KeyID: Hashable, Sendable {
     var isAWSManaged: Bool { isDefault || isParameterDefault }
 
     package func arn(in scope: ARNScope) -> String { scope.kmsARN(account: account, "key/" + uuid) }
+
+    /// Names the material of a signing or HMAC key. No ``KeyGeneration`` has this reference, so nothing that encrypts
+    /// or decrypts can find or unwrap that material.
+    var signingReference: String { "kms-signing/\(account)/\(uuid)" }
+
+    init?(signingReference: String) {
+        let parts = signingReference.split(separator: "/")
+        guard parts.count == 3, parts[0] == "kms-signing",
+            let generation = KeyGeneration(reference: "kms/\(parts[1])/\(parts[2])/1")
+        else { return nil }
+        self = generation.key
+    }
 }
 
 /// Key names are parsed as raw bytes for speed, since every read and write under a KMS key parses one.
@@ -188,12 +200,15 @@ package enum KeyFailure: Error, Hashable, CustomStringConvertible {
     case notFound(String)
     case disabled(arn: String)
     case pendingDeletion(arn: String)
+    case wrongUsage(arn: String, KeyUsage, operation: String)
 
     package var description: String {
         switch self {
         case .notFound(let message): message
         case .disabled(let arn): "\(arn) is disabled."
         case .pendingDeletion(let arn): "\(arn) is pending deletion."
+        case .wrongUsage(let arn, let usage, let operation):
+            "\(arn) key usage is \(usage.rawValue) which is not valid for \(operation)."
         }
     }
 
@@ -202,6 +217,7 @@ package enum KeyFailure: Error, Hashable, CustomStringConvertible {
         case .notFound: "NotFoundException"
         case .disabled: "DisabledException"
         case .pendingDeletion: "KMSInvalidStateException"
+        case .wrongUsage: "InvalidKeyUsageException"
         }
     }
 }

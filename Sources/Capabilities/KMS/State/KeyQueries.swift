@@ -1,4 +1,5 @@
 import ByteCodec
+internal import Crypto
 package import Keyring
 package import LMDB
 package import State
@@ -167,11 +168,17 @@ package struct KeyQueries: Sendable {
     }
 
     private func usableMaterial(of name: KeyName, _ generation: KeyGeneration?) throws -> KeyMaterial {
-        guard let key = try key(name)?.record, let material = try material(generation ?? key.newestGeneration) else {
+        guard let key = try key(name)?.record else { throw name.notFound(in: store.scope) }
+        if let failure = key.failure(in: store.scope) { throw failure }
+        guard let material = try material(generation ?? key.newestGeneration) else {
             throw name.notFound(in: store.scope)
         }
-        if let failure = key.failure(in: store.scope) { throw failure }
         return material
+    }
+
+    /// Returns a private key in PEM or an HMAC key, regardless of the key's state; nil if the key was deleted.
+    func signingMaterial(of key: KeyID) throws -> SecretBytes? {
+        try store.environment.read { txn in try unwrappedMaterial(key.signingReference, in: txn) }
     }
 
     // MARK: Within a transaction
@@ -182,6 +189,20 @@ package struct KeyQueries: Sendable {
         let reference = generation.reference
         guard let row = try store.get(StoredKeyMaterial.key(reference: reference), in: txn) else { return nil }
         return try KeyMaterial(wrapped: row.wrapped, reference: reference, keyring: store.keyring)
+    }
+
+    /// Whether material is stored under one of a key's ``KeyRecord/materialReferences``.
+    ///
+    /// - Throws: If it cannot be unwrapped.
+    func hasMaterial(_ reference: String, in txn: borrowing some Transaction & ~Copyable) throws -> Bool {
+        try unwrappedMaterial(reference, in: txn) != nil
+    }
+
+    private func unwrappedMaterial(_ reference: String, in txn: borrowing some Transaction & ~Copyable) throws
+        -> SecretBytes?
+    {
+        guard let row = try store.get(StoredKeyMaterial.key(reference: reference), in: txn) else { return nil }
+        return try store.keyring.unwrapKeyMaterial(row.wrapped.span.bytes, reference: reference)
     }
 
     /// Resolves a name to a key ID, or returns nil for an unknown alias. It does not check that the key exists.

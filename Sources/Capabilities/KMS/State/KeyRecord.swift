@@ -28,6 +28,7 @@ package struct KeyRecord: Equatable, Sendable {
     }
 
     package let id: KeyID
+    package let spec: KeySpec
     package let createdAt: Timestamp
     /// The key policy, with users and roles replaced by their unique IDs.
     package var policy: String
@@ -38,20 +39,37 @@ package struct KeyRecord: Equatable, Sendable {
     /// One entry for each generation after the first.
     package var rotations: [Rotation] = []
 
-    package init(id: KeyID, createdAt: Timestamp, policy: String) {
+    package init(id: KeyID, spec: KeySpec = .symmetric, createdAt: Timestamp, policy: String) {
         self.id = id
+        self.spec = spec
         self.createdAt = createdAt
         self.policy = policy
     }
 
     /// The generation used for encryption.
     package var newestGeneration: KeyGeneration { KeyGeneration(key: id, number: rotations.count + 1) }
+    /// Empty for a signing or HMAC key, whose material is stored under ``KeyID/signingReference``.
     package var generations: [KeyGeneration] {
-        (1...newestGeneration.number).map { KeyGeneration(key: id, number: $0) }
+        spec == .symmetric ? (1...newestGeneration.number).map { KeyGeneration(key: id, number: $0) } : []
     }
+    /// The references under which the key's material is stored.
+    var materialReferences: [String] { spec == .symmetric ? generations.map(\.reference) : [id.signingReference] }
 
     /// Why the key cannot encrypt or decrypt; nil if it is usable.
     package func failure(in scope: ARNScope) -> KeyFailure? {
+        failure(for: .encryption, operation: "Encrypt", in: scope)
+    }
+
+    /// Why the key cannot serve an operation that needs `usage`; nil if it can.
+    package func failure(for usage: KeyUsage, operation: @autoclosure () -> String, in scope: ARNScope) -> KeyFailure? {
+        guard spec.usage == usage else {
+            return .wrongUsage(arn: id.arn(in: scope), spec.usage, operation: operation())
+        }
+        return stateFailure(in: scope)
+    }
+
+    /// Nil if the key is enabled.
+    func stateFailure(in scope: ARNScope) -> KeyFailure? {
         switch state {
         case .enabled: nil
         case .disabled: .disabled(arn: id.arn(in: scope))

@@ -24,6 +24,10 @@ extension Transition {
             let key = StoredKeyMaterial.key(reference: generation.reference)
             try put(StoredKeyMaterial(wrapped: wrapped), at: key, in: &txn)
             if generation.number > 1 { recordSystemEvent(.rotateKey, onKey: generation.key) }
+        case .signingMaterial(let id, let wrapped):
+            try put(
+                StoredKeyMaterial(wrapped: wrapped), at: StoredKeyMaterial.key(reference: id.signingReference), in: &txn
+            )
         }
     }
 
@@ -35,9 +39,7 @@ extension Transition {
         for grant in try store.rows(KeyGrant.all(on: id), in: txn) {
             try applyKeyChange(.removeGrant(id, id: grant.id), in: &txn)
         }
-        for generation in key.generations {
-            try delete(StoredKeyMaterial.key(reference: generation.reference), in: &txn)
-        }
+        for reference in key.materialReferences { try delete(StoredKeyMaterial.key(reference: reference), in: &txn) }
         try delete(KeyRecord.key(id), in: &txn)
         recordSystemEvent(.deleteKey, onKey: id)
         try requestKeyRotation(in: &txn)
@@ -65,7 +67,7 @@ extension KeyChange {
         case .removeAlias(let name): .alias(name)
         case .grant(let grant): .grant(grant.key, id: grant.id)
         case .removeGrant(let key, let id): .grant(key, id: id)
-        case .material: nil
+        case .material, .signingMaterial: nil
         }
     }
 }

@@ -63,7 +63,7 @@ extension DeliveryResult {
     package init(_ failure: KeyFailure) {
         self =
             switch failure {
-            case .notFound: .keyNotFound
+            case .notFound, .wrongUsage: .keyNotFound
             case .disabled: .keyDisabled
             case .pendingDeletion: .keyPendingDeletion
             }

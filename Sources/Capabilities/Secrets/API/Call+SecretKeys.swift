@@ -43,6 +43,9 @@ extension Call {
         case nil: return loadedKey
         case .disabled?:
             throw APIError(.invalidParameter, "The operation failed because the specified KMS key is disabled.")
+        case let failure? where loadedKey.record.spec != .symmetric:
+            throw wrapKMSError(
+                APIError(key: failure), as: .invalidParameter, "The operation failed because of an invalid KMS key:")
         case let failure?:
             throw wrapKMSError(
                 APIError(key: failure), as: .preconditionNotMet, "The operation failed because of the KMS key's state:")

@@ -17,7 +17,7 @@ struct KeyCopyTracker: Sendable {
 
     private struct SentAccount {
         let revision: UInt64
-        /// Has an entry for every key.
+        /// Has an entry for every encryption key.
         let aliasesByKey: [KeyID: [String]]
     }
 
@@ -55,6 +55,8 @@ struct KeyCopyTracker: Sendable {
             try store.replicas.keyID(named: $0, for: account, in: txn)
         }
         .filter { !$0.isDefault && !$0.isParameterDefault }
+        // Signing and HMAC keys protect no replica. A key's type never changes, so only new keys are read.
+        .filter { try sent?.aliasesByKey[$0] != nil || store.kms.key($0, in: txn)?.spec == .symmetric }
         let aliasesByKey = try store.standbyKeys.aliasesByKey(of: account)
         var current: [KeyID: [String]] = [:]
         var updates: [KeyCopyUpdate] = []
@@ -95,7 +97,7 @@ extension KeyChange {
         case .key(let record): record.id
         case .grant(let grant): grant.key
         case .removeGrant(let key, _), .destroy(let key): key
-        case .alias, .removeAlias, .material: nil
+        case .alias, .removeAlias, .material, .signingMaterial: nil
         }
     }
 }

@@ -134,7 +134,7 @@ extension StandbyKeyQueries {
         guard
             try store.environment.read({ txn in try store.standby.isAccount(remote.account, sharedWith: region, in: txn)
             }),
-            let key = try store.kms.key(.alias(remote.account, remote.alias))?.record
+            let key = try store.kms.key(.alias(remote.account, remote.alias))?.record, key.spec == .symmetric
         else { return KeyMatch(keyID: nil, comparison: .unusable) }
         let comparison = try compare(key, aliases: localAliases[key.id] ?? [], with: remote, of: region)
         return KeyMatch(keyID: key.id.uuid, comparison: comparison)

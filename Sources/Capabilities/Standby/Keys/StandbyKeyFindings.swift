@@ -120,7 +120,9 @@ extension StandbyKeyQueries {
         return try sharedAccounts(with: region).contains { account in
             try store.environment.read { txn in
                 if isSupported, try copies.areComplete(for: account, in: txn) { return false }
-                return try !store.kms.aliases(of: account, in: txn).isEmpty
+                return try store.kms.aliases(of: account, in: txn).contains {
+                    try store.kms.key($0.key, in: txn)?.spec == .symmetric
+                }
             }
         }
     }

@@ -308,13 +308,15 @@ private struct AliasTracker: Sendable {
         guard revision != self.revision else { return }
         var current: [Name: Target] = [:]
         names = []
-        let disabledKeys = Dictionary(grouping: try store.kms.keys { $0.state != .enabled }.map(\.id), by: \.account)
+        let unusableKeys = try store.kms.keys { $0.failure(in: store.scope) != nil }
+        let signingKeys = Set(unusableKeys.filter { $0.spec != .symmetric }.map(\.id))
+        let disabledKeys = Dictionary(grouping: unusableKeys.map(\.id), by: \.account)
         for account in try store.standbyKeys.sharedAccounts(with: region) {
             var accountNames: [Name] = []
             var aliasesByKey = try store.standbyKeys.aliasesByKey(of: account)
             // The standby's ``KeyHistory`` also needs the keys that are disabled after losing their aliases.
             for key in disabledKeys[account] ?? [] where aliasesByKey[key] == nil { aliasesByKey[key] = [] }
-            for (key, aliases) in aliasesByKey {
+            for (key, aliases) in aliasesByKey where !signingKeys.contains(key) {
                 for alias in aliases.isEmpty ? [KeyHistory.stateName(ofKey: key.uuid)] : aliases {
                     let name = Name(account: account, alias: alias)
                     current[name] = Target(key: key, aliases: aliases)
@@ -337,7 +339,9 @@ private struct AliasTracker: Sendable {
         var aliasCount = 0
         while aliasCount < KeyComparisonRequest.keysMax, let name = queue.popFirst() {
             unsent.remove(name)
-            guard let target = targets[name], let key = try store.kms.key(.key(target.key))?.record else { continue }
+            guard let target = targets[name], let key = try store.kms.key(.key(target.key))?.record,
+                key.spec == .symmetric
+            else { continue }
             page.append(
                 (
                     key.id,

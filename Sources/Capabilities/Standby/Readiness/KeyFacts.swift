@@ -17,8 +17,10 @@ package struct KeyFacts: Codable, Equatable, Sendable {
 
     /// The keys of all accounts, which is what collecting these facts reads.
     package var totalCount: Int
-    /// The keys of the accounts under an outgoing rule. The standby cannot decrypt their ciphertexts.
+    /// The encryption keys of the accounts under an outgoing rule. The standby cannot decrypt their ciphertexts.
     var underRule: List
+    /// The signing and HMAC keys of those accounts. Nil from releases that have none.
+    var signingUnderRule: List?
     /// The keys of the accounts under an incoming rule whose policy denies calls that are signed for the primary.
     var denyingPrimary: List
 }
@@ -40,9 +42,11 @@ extension KeyFacts {
             return List(count: selected.count, names: names)
         }
         totalCount = keys.count
-        underRule = try list(.outgoing) { _ in true }
+        underRule = try list(.outgoing) { $0.spec == .symmetric }
+        signingUnderRule = try list(.outgoing) { $0.spec != .symmetric }
         denyingPrimary = try list(.incoming) {
-            (try? Policy(stored: $0.policy, for: .key))?.deniesMore(in: region, than: store.scope.region) ?? true
+            guard $0.spec == .symmetric else { return false }
+            return (try? Policy(stored: $0.policy, for: .key))?.deniesMore(in: region, than: store.scope.region) ?? true
         }
     }
 }

@@ -7,7 +7,7 @@ extension StandbyComparison {
     var clientWarnings: [StandbyReport.Item] {
         [
             releaseWarnings, nameWarnings, uncheckedNodeWarnings, trustWarnings, signInWarnings, receiverWarnings,
-            policyWarnings, keyPolicyWarnings, keyWarnings,
+            policyWarnings, keyPolicyWarnings, keyWarnings, signingKeyWarnings,
         ].flatMap { $0 }
     }
 
@@ -139,6 +139,16 @@ extension StandbyComparison {
                 + "\(keys.text).",
             "Encrypt such data with a key of each region. If \(primary.region) is lost, restore its backup as a copy, "
                 + "do not resume it, and decrypt there.")
+        item.region = localRegion
+        return [item]
+    }
+
+    private var signingKeyWarnings: [StandbyReport.Item] {
+        guard let keys = primary.facts?.keys?.signingUnderRule, keys.count > 0 else { return [] }
+        var item = warning(
+            .kmsSigning, fixIn: primary,
+            "Clients cannot sign, or compute or verify MACs, with these KMS keys in \(standby.region): \(keys.text).",
+            "Create keys for that purpose in \(standby.region), and have verifiers trust those too.")
         item.region = localRegion
         return [item]
     }

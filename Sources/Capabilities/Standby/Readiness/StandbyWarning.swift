@@ -12,6 +12,7 @@ package enum StandbyWarning: String, FindingCode {
     case policyRefuses = "standby-policy-refuses"
     case policyDeniesLess = "standby-policy-denies-less"
     case kmsData = "standby-kms-data"
+    case kmsSigning = "standby-kms-signing"
 
     package static let topic = "Standby regions"
 
@@ -61,6 +62,11 @@ package enum StandbyWarning: String, FindingCode {
                 "The primary has KMS keys of your own, whose ciphertexts the standby cannot decrypt.",
                 fix: "[Encrypt for both regions, or restore a copy](docs/use/kms.md#survive-the-loss-of-a-region). "
                     + "The warning stays, since no region knows what clients have encrypted.")
+        case .kmsSigning:
+            Self.checkEntry(
+                "The primary has signing or HMAC keys, which the standby cannot use.",
+                fix: "[Have a key in each region](docs/use/signing.md#regions-and-backups). "
+                    + "The warning stays, since no region knows what verifiers trust.")
         }
     }
 

@@ -69,10 +69,22 @@ package struct Authorizer: Sendable {
     }
 
     private func attempt(_ task: PreparedCall, _ call: Call) -> AuthorizationAttempt<ByteBuffer> {
-        let requirement = AccessRequirement(
+        AuthorizationAttempt(authorizer: self, requirement: requirement(of: task, call), call: call, body: task.body)
+    }
+
+    private func requirement(of task: PreparedCall, _ call: Call) -> AccessRequirement {
+        AccessRequirement(
             action: call.endpoint.policyAction, additionalPermissions: task.additionalPermissions,
             condition: task.condition, isReadOnly: call.endpoint.operation.isReadOnly)
-        return AuthorizationAttempt(authorizer: self, requirement: requirement, call: call, body: task.body)
+    }
+
+    /// Authorizes a call and runs its ``PreparedCall/preparation``.
+    func prepare(_ task: PreparedCall, _ call: Call, with preparation: @escaping Preparation<PreparedCall>)
+        throws(APIError) -> Reply<PreparedCall>
+    {
+        try AuthorizationAttempt(
+            authorizer: self, requirement: requirement(of: task, call), call: call, body: preparation
+        ).run()
     }
 
     /// Authorizes and reads one of several resources that a call touches, such as one secret in a batch.

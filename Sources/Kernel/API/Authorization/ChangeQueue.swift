@@ -147,6 +147,11 @@ package final class ChangeQueue: Sendable {
 extension Services {
     /// Authorizes and runs a call, through the ``ChangeQueue`` if its service serializes writes.
     func schedule(_ task: PreparedCall, _ call: Call) throws(APIError) -> Reply<ByteBuffer> {
+        if let preparation = task.preparation {
+            return try authorizer.prepare(task, call, with: preparation).flatMap { task throws(APIError) in
+                try self.schedule(task, call)
+            }
+        }
         let endpoint = call.endpoint
         guard !endpoint.operation.isReadOnly, endpoint.service.writeMode == .serialized else {
             return try authorizer.run(task, call)

@@ -1,5 +1,6 @@
 internal import AuditRecords
 internal import BufferPool
+internal import Crypto
 internal import JSON
 internal import NIOCore
 
@@ -96,7 +97,12 @@ package struct RecordedParameters: Sendable {
         return String(decoding: output, as: UTF8.self)
     }
 
-    private func write(map pairs: [JSONMember], to json: inout JSONWriter) {
+    private func write(map members: [JSONMember], to json: inout JSONWriter) {
+        // The parser marks a value as secret if its key happens to match the name of a secret member.
+        let pairs = members.map { member -> (name: String, value: JSONValue) in
+            guard case .secret(let bytes) = member.value else { return (member.name, member.value) }
+            return (member.name, .string(bytes.withUnsafeBytes { String(decoding: $0, as: UTF8.self) }))
+        }
         guard pairs.reduce(0, { $0 + byteCount(.string($1.name)) + byteCount($1.value) }) <= Self.byteCountMax else {
             return json.string("TOO_LONG")
         }

@@ -34,6 +34,11 @@ package protocol Operation: SendableMetatype {
     /// Returns the permissions that this input requires in addition to ``action``.
     static func additionalPermissions(_ input: Input, _ call: Call) -> [RequiredPermission]
 
+    /// Returns the slow work that completes the input, or nil if it needs none. That work runs for an authorized caller
+    /// before the call joins the ``ChangeQueue``, so that it delays no other change. The completed input must need no
+    /// more, and is authorized again.
+    static func preparation(of input: Input) -> Preparation<Input>?
+
     /// Runs the operation for an authorized caller. The input already satisfies its shapes' constraints. The operation
     /// checks the rules that the model does not express, in the order of `secretsmanager-behaviour.md` section 4:
     /// token, existence, state, semantics.
@@ -110,11 +115,15 @@ extension Operation {
     package static func itemID(of input: Input) -> String? { nil }
     package static func condition(_ key: ConditionKey, of input: Input) -> ContextValue? { nil }
     package static func additionalPermissions(_ input: Input, _ call: Call) -> [RequiredPermission] { [] }
+    package static func preparation(of input: Input) -> Preparation<Input>? { nil }
 
     package static func runAndEncode(_ input: Input, _ call: Call) throws(APIError) -> Reply<ByteBuffer> {
         try run(input, call).map { output in encode(output, call) }
     }
 }
+
+/// See ``Operation/preparation(of:)``.
+package typealias Preparation<Value: Sendable> = @Sendable (Call) throws(APIError) -> Reply<Value>
 
 /// A call whose input is parsed, and that is ready to be authorized.
 struct PreparedCall: Sendable {
@@ -123,6 +132,8 @@ struct PreparedCall: Sendable {
     let condition: @Sendable (ConditionKey) -> ContextValue?
     /// The permissions required besides the operation's action. See ``Operation/additionalPermissions(_:_:)``.
     let additionalPermissions: [RequiredPermission]
+    /// If set, its result runs in place of this call. See ``Operation/preparation(of:)``.
+    var preparation: Preparation<PreparedCall>?
     /// Runs the operation. Receives the call once its ``Call/resource`` is set and its caller is authorized.
     let body: @Sendable (Call) throws(APIError) -> Reply<ByteBuffer>
 }
@@ -140,9 +151,19 @@ extension Operation {
         call.state.audit?.add { call.services.recordedParameters.add(members.taken ?? [], to: &$0) }
         // Unlike other resources, an identity is not added to the pending record by the command that changes it.
         if call.endpoint.answersEarly, case .identity(let arn, _) = resource { call.record(resource: arn) }
-        return PreparedCall(
+        var task = preparedCall(input, on: resource, call)
+        if let prepare = preparation(of: input) {
+            task.preparation = { call throws(APIError) in
+                try prepare(call).map { preparedCall($0, on: resource, call) }
+            }
+        }
+        return task
+    }
+
+    private static func preparedCall(_ input: Input, on resource: Resource, _ call: Call) -> PreparedCall {
+        PreparedCall(
             resource: resource, condition: { condition($0, of: input) },
-            additionalPermissions: additionalPermissions(input, call)
+            additionalPermissions: additionalPermissions(input, call), preparation: nil
         ) {
             call throws(APIError) in
             guard call.needsSlot else { return try runAndEncode(input, call) }

@@ -143,7 +143,7 @@ package struct WebIdentityToken: Sendable {
             }
         }
 
-        var hash: VerifyingKey.Hash {
+        var hash: HashAlgorithm {
             switch self {
             case .rs256, .es256: .sha256
             case .rs384, .es384: .sha384

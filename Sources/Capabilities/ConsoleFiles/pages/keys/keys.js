@@ -7,7 +7,7 @@ import { h } from "../ui/dom.js";
 import { field, input, suggestions } from "../ui/forms.js";
 import { address, heading, link, paged, table, time } from "../ui/layout.js";
 import { attempt } from "../ui/problem.js";
-import { describeKey, keyPage, rotationOf, stateOf } from "./key.js";
+import { describeKey, keyPage, purposeOf, rotationOf, stateOf } from "./key.js";
 
 export const DEFAULT_KEY = "alias/aws/secretsmanager";
 const PAGE_SIZE = 20;
@@ -28,13 +28,14 @@ export function keyChooser(value, defaultKey = DEFAULT_KEY) {
 export async function keysPage(id) {
   if (id) return keyPage(id, await ifAllowed(listAliases()));
   const actions = button("Create key", create, { tone: "primary", needs: ["kms:CreateKey", "*"] });
-  return [heading("Keys", { below: "KMS keys encrypt the values of secrets.", actions }), h(".card", await attempt(list))];
+  return [heading("Keys", { below: "KMS keys encrypt the values of secrets, or sign.", actions }), h(".card", await attempt(list))];
 }
 
 async function list() {
   const aliases = await ifAllowed(listAliases());
   const columns = {
     Key: (key) => [link(key.name ?? key.KeyId, "keys", key.KeyId), h("small", key.Description)],
+    Purpose: purposeOf,
     State: stateOf,
     Rotation: rotationOf,
     Created: (key) => time(key.CreationDate),

@@ -1,5 +1,4 @@
 package import API
-package import Keyring
 package import Policies
 package import State
 internal import Synchronization
@@ -94,73 +93,6 @@ package final class KMSKeyCache: Component {
 
 extension Services {
     package var keys: KMSKeyCache { state.component(KMSKeyCache.self) }
-}
-
-/// A KMS key, ready for authorization and use. Data that few calls need is loaded lazily.
-package final class LoadedKey: Sendable {
-    package let record: KeyRecord
-    /// The account revision at which the key was read. A write that depends on this key includes it as a precondition.
-    package let basis: AuthorizationRevision
-    package let name: ResourceName
-    package let policy: Policy
-    let appliedIndex: UInt64
-    private let inventory: KeyInventory
-    /// Indexed by generation number.
-    private let materials: [LazyMaterial]
-
-    private final class LazyMaterial: Sendable {
-        let material = AtomicLazyReference<KeyMaterial>()
-    }
-
-    /// - Parameter record: The key's current record, or a proposed one that is not stored yet.
-    init(_ record: KeyRecord, basis: AuthorizationRevision, appliedIndex: UInt64 = 0, in inventory: KeyInventory)
-        throws(APIError)
-    {
-        guard let name = ResourceName(arn: record.id.arn(in: inventory.store.scope)),
-            let policy = try? Policy(stored: record.policy, for: .key)
-        else { throw .internalFailure }
-        self.record = record
-        self.basis = basis
-        self.appliedIndex = appliedIndex
-        self.inventory = inventory
-        self.name = name
-        self.policy = policy
-        materials = (0...record.newestGeneration.number).map { _ in LazyMaterial() }
-    }
-
-    fileprivate convenience init(_ storedKey: KeyReadResult, in inventory: KeyInventory) throws(APIError) {
-        try self.init(storedKey.record, basis: storedKey.basis, appliedIndex: storedKey.appliedIndex, in: inventory)
-    }
-
-    private var store: StateStore { inventory.store }
-    package var id: KeyID { record.id }
-    package var arn: String { name.text }
-    package var failure: KeyFailure? { record.failure(in: store.scope) }
-
-    func requireEnabled() throws(APIError) { if let failure { throw APIError(key: failure) } }
-    func requireNotPendingDeletion() throws(APIError) {
-        if case .pendingDeletion = record.state { try requireEnabled() }
-    }
-
-    /// - Parameter generation: Nil selects the newest generation.
-    /// - Throws: If the key is not enabled.
-    package func material(_ generation: KeyGeneration? = nil) throws(APIError) -> KeyMaterial {
-        try requireEnabled()
-        let generation = generation ?? record.newestGeneration
-        let slot = materials.indices.contains(generation.number) ? materials[generation.number] : nil
-        if let cachedMaterial = slot?.material.load() { return cachedMaterial }
-        guard let material = try store.runQuery({ try $0.kms.material(generation) }) else { throw .invalidCiphertext }
-        return slot?.material.storeIfNil(material) ?? material
-    }
-
-    func aliases() throws(APIError) -> [String] { try inventory.aliases(of: id, basis) }
-    func grantCount() throws(APIError) -> Int { try inventory.grantCount(on: id, basis) }
-    func grants(for caller: Caller) throws(APIError) -> [GrantIndex.Grantee] {
-        try inventory.grants(on: id, for: caller, basis)
-    }
-    func grant(_ grantID: String) throws(APIError) -> KeyGrant? {
-        try store.runQuery { try $0.kms.grant(grantID, on: id) }
-    }
 }
 
 extension Policy {

@@ -47,6 +47,7 @@ package struct KeyCheck<Origin: RequestOrigin> {
         requestAttributes = RequestAttributes(call: origin, permissions: permissions, resource: nil) { _ in nil }
         self.key = key
         self.use = use
+        self.use.spec = key.record.spec
     }
 
     /// The name of the evaluated key, which may be one of the ``PrimaryKeys``.

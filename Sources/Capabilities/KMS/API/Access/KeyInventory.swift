@@ -49,7 +49,7 @@ final class KeyInventory: Sendable {
             case .removeAlias(let name): aliases?.set(name, to: nil)
             case .grant(let grant): grants[grant.key]?.insert(grant)
             case .removeGrant(let key, let id): grants[key]?.remove(id)
-            case .material: break
+            case .material, .signingMaterial: break
             }
         }
     }

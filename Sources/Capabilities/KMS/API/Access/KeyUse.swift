@@ -28,6 +28,8 @@ package struct KeyUse: Sendable {
     var grant: KeyGrant.Scope?
     /// Operation-specific condition values, keyed by lower-case condition key.
     var conditionValues: [String: ContextValue] = [:]
+    /// The type of the key that is used or created. ``KeyCheck`` sets it for an existing key.
+    var spec = KeySpec.symmetric
     /// The tags in the request.
     var tags: [TagInput]?
     /// Set if the key is used for a standby replica.
@@ -37,8 +39,7 @@ package struct KeyUse: Sendable {
 
     package static let contextPrefix = "kms:encryptioncontext:"
 
-    /// Returns the condition values that do not depend on the particular key. All keys here have the same spec, usage
-    /// and origin.
+    /// Returns the condition values that depend on no more of the key than its type.
     package func value(_ key: ConditionKey) -> ContextValue? {
         switch key {
         case .known(.viaAWSService): return .flag(viaService != nil)
@@ -51,8 +52,8 @@ package struct KeyUse: Sendable {
             return context.pairs.isEmpty ? nil : .texts(context.pairs.map(\.key.rawValue))
         case .other("kms:encryptionalgorithm"):
             return directContext == nil && viaService == nil ? nil : .text(KMSShapes.symmetricDefault)
-        case .other("kms:keyspec"), .other("kms:customermasterkeyspec"): return .text(KMSShapes.symmetricDefault)
-        case .other("kms:keyusage"), .other("kms:customermasterkeyusage"): return .text("ENCRYPT_DECRYPT")
+        case .other("kms:keyspec"), .other("kms:customermasterkeyspec"): return .text(spec.name)
+        case .other("kms:keyusage"), .other("kms:customermasterkeyusage"): return .text(spec.usage.rawValue)
         case .other("kms:keyorigin"): return .text("AWS_KMS")
         case .other("kms:multiregion"): return .flag(false)
         case .other(let name) where name.hasPrefix(Self.contextPrefix):

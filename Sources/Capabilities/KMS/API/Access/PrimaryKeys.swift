@@ -129,8 +129,8 @@ extension Services {
         if let cached = cache.primaryKeys.value(for: query, where: { cache.isCurrent($0.appliedIndex) }) {
             return cached.keys
         }
-        // Default keys have the same fixed policy in every region.
-        let source = key.id.isAWSManaged ? nil : standbySources.remoteKeys
+        // Default keys have the same fixed policy in every region, and signing keys have no counterpart.
+        let source = key.id.isAWSManaged || key.record.spec != .symmetric ? nil : standbySources.remoteKeys
         let entry = try state.store.runQuery { store in
             try store.environment.read { txn in
                 let matches =

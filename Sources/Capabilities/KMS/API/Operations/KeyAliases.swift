@@ -51,8 +51,14 @@ extension KMS {
         static func perform(_ input: Input, on alias: KeyAlias?, _ call: Call) throws(APIError) -> Reply<ClosureOutput>
         {
             guard let existingAlias = alias else { throw call.aliasNotFound(input.name) }
-            _ = try call.authorize(on: try NamedKey(existingAlias.key.uuid, call))
+            let usage = try call.authorize(on: try NamedKey(existingAlias.key.uuid, call)).record.spec.usage
             let key = try call.authorize(on: try input.targetKey(call))
+            guard key.record.spec.usage == usage else {
+                throw APIError(
+                    .validation,
+                    "\(input.name) can only move to a key whose usage is \(usage.rawValue), like that of its current key."
+                )
+            }
             try key.requireRoom(forAlias: input.name)
             return try call.propose(
                 [

@@ -224,12 +224,9 @@ struct CipherParameters: Sendable {
 
     private func material(_ generation: KeyGeneration, of key: LoadedKey, _ call: Call) throws(APIError) -> KeyMaterial
     {
+        try key.requireUsable(for: .encryption, in: call)
         let material = try key.material(generation)
-        guard algorithm == KMSShapes.symmetricDefault else {
-            throw APIError(
-                .kms(.invalidKeyUsage),
-                "Algorithm \(algorithm) is incompatible with key spec \(KMSShapes.symmetricDefault).")
-        }
+        guard algorithm == KMSShapes.symmetricDefault else { throw key.record.spec.incompatibility(with: algorithm) }
         call.state.audit?.add { $0.add(.key, material.reference) }
         return material
     }

@@ -51,6 +51,7 @@ extension KMS {
         static func perform(_ input: Input, on key: LoadedKey, _ call: Call) throws(APIError) -> Reply<ClosureOutput> {
             let scope = try input.scope()
             try key.requireEnabled()
+            try check(scope, isValidFor: key.record.spec.usage)
             var grant = KeyGrant(
                 key: key.id, issuer: call.account, createdAt: call.now, grantee: try call.grantPrincipal(input.grantee),
                 scope: scope)
@@ -67,6 +68,17 @@ extension KMS {
                 json.member("GrantToken", PageTokens.base64(Array("\(key.arn) \(id) \(call.requestID)".utf8)))
             }
             return isNew ? try call.propose([.grant(grant)], of: key, answer: answer) : .now(answer)
+        }
+
+        private static func check(_ scope: KeyGrant.Scope, isValidFor usage: KeyUsage) throws(APIError) {
+            if let operation = scope.operations.first(where: { KeyUsage(requiredBy: $0) ?? usage != usage }) {
+                throw APIError(
+                    .validation, "A grant on a key whose usage is \(usage.rawValue) cannot allow \(operation).")
+            }
+            guard usage == .encryption || scope.constraint == nil else {
+                throw APIError(
+                    .validation, "A key whose usage is \(usage.rawValue) has no encryption context. Omit Constraints.")
+            }
         }
 
         private static func keyUse(_ input: Input, _ scope: KeyGrant.Scope) -> KeyUse {

@@ -25,6 +25,7 @@ extension KMS {
         }
 
         static func perform(_ input: Input, on key: LoadedKey, _ call: Call) throws(APIError) -> Reply<ClosureOutput> {
+            try key.requireRotatable()
             try key.requireEnabled()
             // Keep the start time, so that a tool that repeats this call every day does not postpone the rotation.
             let schedule = KeyRecord.Schedule(
@@ -41,6 +42,7 @@ extension KMS {
         }
 
         static func perform(_ input: Input, on key: LoadedKey, _ call: Call) throws(APIError) -> Reply<ClosureOutput> {
+            try key.requireRotatable()
             try key.requireEnabled()
             return try call.proposeEdit(key) { $0.schedule = nil }
         }
@@ -55,6 +57,7 @@ extension KMS {
         }
 
         static func perform(_ input: Input, on key: LoadedKey, _ call: Call) throws(APIError) -> Reply<ClosureOutput> {
+            try key.requireRotatable()
             try key.requireEnabled()
             guard key.record.rotations.count(where: \.isOnDemand) < onDemandRotationsMax else {
                 throw APIError(
@@ -105,6 +108,7 @@ extension KMS {
         }
 
         static func answer(_ input: Input, on key: LoadedKey, _ call: Call) throws(APIError) -> ClosureOutput {
+            try key.requireRotatable()
             let generations = key.record.generations.filter { input.includesOriginalMaterial || $0.number > 1 }
             return try input.list.paging.page("Rotations", generations, of: key.arn, defaultLimit: 100, call) {
                 KMSPaging.sortKey($0.number)
@@ -116,6 +120,17 @@ extension KMS {
                 json.member("RotationDate", rotation.at)
                 json.member("RotationType", rotation.isOnDemand ? "ON_DEMAND" : "AUTOMATIC")
             }
+        }
+    }
+}
+
+extension LoadedKey {
+    fileprivate func requireRotatable() throws(APIError) {
+        guard record.spec == .symmetric else {
+            throw APIError(
+                .kms(.unsupported),
+                "\(arn) has the key spec \(record.spec.name), which does not rotate. Create a new key, and move the alias."
+            )
         }
     }
 }

@@ -1,5 +1,6 @@
 internal import AuditRecords
 internal import API
+internal import Crypto
 internal import JSON
 internal import Keyring
 internal import Policies
@@ -9,16 +10,22 @@ internal import State
 extension KMS {
     enum CreateKey: KMSOperation {
         static let keysPerAccountMax = 10_000
+        static let cost = CostClass.query
 
         struct Input: InputStructure {
             let policy: String?
             let skipsLockoutCheck: Bool
             let description: String?
             let tags: [TagInput]?
-            let spec: String
+            /// The distinct values of `KeySpec` and its older name.
+            let specNames: Set<String>
             let usage: String?
             /// Whether the request asks for a multi-Region key, imported key material or a custom key store.
             let needsUnsupportedFeature: Bool
+            /// The new private key, once it has been generated.
+            var material: SecretBytes?
+
+            var specName: String { specNames.min() ?? KMSShapes.symmetricDefault }
 
             init(reading members: inout Members) {
                 policy = members.optional("Policy", KMSShapes.policy)
@@ -29,7 +36,7 @@ extension KMS {
                     members.optional("KeySpec", KMSShapes.keySpec),
                     members.optional("CustomerMasterKeySpec", KMSShapes.keySpec),
                 ]
-                spec = specs.compactMap { $0 }.first { $0 != KMSShapes.symmetricDefault } ?? KMSShapes.symmetricDefault
+                specNames = Set(specs.compactMap { $0 })
                 usage = members.optional("KeyUsage", KMSShapes.keyUsage)
                 let origin =
                     members.optional("Origin", KMSShapes.oneOf("AWS_KMS EXTERNAL AWS_CLOUDHSM EXTERNAL_KEY_STORE"))
@@ -43,14 +50,42 @@ extension KMS {
         static func target(of input: Input, _ call: Call) -> AnyResource {
             AnyResource(
                 use: KeyUse(
-                    conditionValues: [KeyPolicy.bypassConditionKey: .flag(input.skipsLockoutCheck)], tags: input.tags))
+                    conditionValues: [KeyPolicy.bypassConditionKey: .flag(input.skipsLockoutCheck)],
+                    spec: KeySpec(name: input.specName) ?? .symmetric, tags: input.tags))
+        }
+
+        static func preparation(of input: Input) -> Preparation<Input>? {
+            guard input.material == nil, KeySpec(name: input.specName)?.usage == .signing else { return nil }
+            return { call throws(APIError) in
+                let spec = try newKey(input, call).record.spec
+                return try call.offload {
+                    var input = input
+                    input.material = try spec.generateMaterial()
+                    return input
+                }
+            }
         }
 
         static func perform(_ input: Input, on _: Void, _ call: Call) throws(APIError) -> Reply<ClosureOutput> {
+            let key = try newKey(input, call)
+            let changes = try call.store.runQuery { try key.record.withNewMaterial($0.keyring, input.material) }
+            // The pending record must name the key, but the record of a failed attempt must not.
+            call.record(key: .key(key.id))
+            return try call.propose(changes, of: key, answer: key.metadataOutput).recover { error in
+                call.state.audit?.add { $0 = $0.without(.resource) }
+                throw error
+            }
+        }
+
+        /// Validates the request, and returns the key that it describes.
+        private static func newKey(_ input: Input, _ call: Call) throws(APIError) -> LoadedKey {
             if input.tags?.isEmpty == false {
                 try call.authorize(Action("kms:TagResource"), on: target(of: input, call))
             }
-            try checkKeyType(input)
+            let spec = try validatedSpec(input)
+            if spec != .symmetric, try call.store.runQuery({ try $0.level() }) < .v0_12 {
+                throw .unsupportedByKMS("the KeySpec \(spec.name) until its upgrade to release 0.12.0 is complete")
+            }
             let basis = try call.services.authorizer.permissions(of: call).basis
             let inventory = call.services.keys.inventory
             // The two default keys do not count against the limit.
@@ -60,34 +95,36 @@ extension KMS {
                     "An account can have \(keysPerAccountMax) keys, those that are pending deletion included.")
             }
             var record = KeyRecord(
-                id: .random(in: call.account), createdAt: call.now, policy: try KeyPolicy.storedForm(input.policy, call)
+                id: .random(in: call.account), spec: spec, createdAt: call.now,
+                policy: try KeyPolicy.storedForm(input.policy, call)
             )
             record.description = input.description ?? ""
             record.tags = try KeyTagInput.adding(input.tags ?? [], to: [])
             let key = try LoadedKey(record, basis: basis, in: inventory)
             if input.policy != nil, !input.skipsLockoutCheck { try KeyPolicy.checkLockout(of: key, call) }
-            let changes = try call.store.runQuery { try key.record.withNewMaterial($0.keyring) }
-            // The pending record must name the key, but the record of a failed attempt must not.
-            call.record(key: .key(key.id))
-            return try call.propose(changes, of: key, answer: key.metadataOutput).recover { error in
-                call.state.audit?.add { $0 = $0.without(.resource) }
-                throw error
-            }
+            return key
         }
 
-        private static func checkKeyType(_ input: Input) throws(APIError) {
+        private static func validatedSpec(_ input: Input) throws(APIError) -> KeySpec {
             guard !input.needsUnsupportedFeature else {
                 throw .unsupportedByKMS("multi-Region keys, imported key material or custom key stores")
             }
-            switch (input.spec == KMSShapes.symmetricDefault, input.usage) {
-            case (true, nil), (true, "ENCRYPT_DECRYPT"?): break
-            case (true, let usage?):
-                throw APIError(.validation, "KeyUsage \(usage) is not compatible with KeySpec \(input.spec)")
-            case (false, nil):
+            guard input.specNames.count <= 1 else {
+                throw APIError(.validation, "KeySpec and CustomerMasterKeySpec differ. Specify only KeySpec.")
+            }
+            let spec = KeySpec(name: input.specName)
+            guard let usage = input.usage ?? (spec == .symmetric ? KeyUsage.encryption.rawValue : nil) else {
                 throw APIError(
                     .validation,
                     "You must specify a KeyUsage value for all KMS keys except for symmetric encryption keys.")
-            case (false, _?): throw .unsupportedByKMS("keys of another KeySpec than \(KMSShapes.symmetricDefault)")
+            }
+            guard let spec else { throw .unsupportedByKMS("the KeySpec \(input.specName)") }
+            switch (spec.material, usage) {
+            case (_, spec.usage.rawValue): return spec
+            // AWS has these combinations.
+            case (.privateKey(.rsa), KeyUsage.encryption.rawValue), (.privateKey(.ecdsa), "KEY_AGREEMENT"):
+                throw .unsupportedByKMS("the KeyUsage \(usage) for the KeySpec \(spec.name)")
+            default: throw APIError(.validation, "KeyUsage \(usage) is not compatible with KeySpec \(spec.name)")
             }
         }
     }
@@ -179,12 +216,9 @@ extension LoadedKey {
             json.member("KeyState", "PendingDeletion")
             json.member("DeletionDate", date)
         }
-        json.member("CurrentKeyMaterialId", record.newestGeneration.materialID)
+        if record.spec == .symmetric { json.member("CurrentKeyMaterialId", record.newestGeneration.materialID) }
         json.member("KeyManager", id.isAWSManaged ? "AWS" : "CUSTOMER")
-        json.member("KeySpec", KMSShapes.symmetricDefault)
-        json.member("CustomerMasterKeySpec", KMSShapes.symmetricDefault)
-        json.member("KeyUsage", "ENCRYPT_DECRYPT")
-        json.array("EncryptionAlgorithms", [KMSShapes.symmetricDefault]) { $0.string($1) }
+        record.spec.write(to: &json)
         json.member("Origin", "AWS_KMS")
         json.member("MultiRegion", false)
     }

@@ -28,7 +28,7 @@ package struct StandbyKeyResolver {
         in txn: borrowing some Transaction & ~Copyable
     ) throws -> StandbyKey {
         let arn = key.arn(in: store.scope)
-        guard try store.kms.key(key, in: txn)?.state == .enabled else {
+        guard let record = try store.kms.key(key, in: txn), record.failure(in: store.scope) == nil else {
             return StandbyKey(name: arn, refusal: .primaryKeyUnusable)
         }
         if aliasesByAccount[account] == nil {

@@ -7,7 +7,8 @@ import State
 extension LogGenerator {
     func generateKMS() throws {
         let id = KeyID(account: account, uuidValue: UInt128(random.next()))
-        let newKey = KeyRecord(id: id, createdAt: now, policy: "{}")
+        let spec: KeySpec = chance(25) ? pick([.p256, .ed25519, .hmac256]) : .symmetric
+        let newKey = KeyRecord(id: id, spec: spec, createdAt: now, policy: "{}")
         try submit(.changeKeys(ChangeKeys(basis: accountRevision(), changes: newKey.withNewMaterial(keyring))))
 
         guard let key = try pickIfAny(store.kms.keys { $0.id.account == account })?.id else { return }
@@ -18,7 +19,7 @@ extension LogGenerator {
                 operations: ["Decrypt"], constraint: maybe(.init(EncryptionContext(tags()), isExact: true))))
         grant.id = commonName()
         try change(key, 90) { _ in [.alias(alias), .grant(grant)] }
-        try change(key, 50) { try $0.rotated(at: now, onDemand: chance(50), keyring) }
+        try change(key, 50) { $0.spec == .symmetric ? try $0.rotated(at: now, onDemand: chance(50), keyring) : [] }
         try change(key, 40) { _ in [.removeAlias(alias.name)] }
         try change(key, 40) { _ in [.removeGrant(key, id: grant.id)] }
         try change(key, 30) { record in
@@ -31,7 +32,8 @@ extension LogGenerator {
 
     /// Returns the name of an enabled customer key, or mostly nil for the default key.
     func kmsKeyName() throws -> String? {
-        guard chance(30), let key = try pickIfAny(store.kms.keys { $0.id.account == account && $0.state == .enabled })
+        guard chance(30),
+            let key = try pickIfAny(store.kms.keys { $0.id.account == account && $0.failure(in: store.scope) == nil })
         else { return nil }
         return try store.kms.aliases(of: account).first { $0.key == key.id }?.name ?? key.id.arn(in: store.scope)
     }
