@@ -168,7 +168,7 @@ def measure_pages(table: Table, console: Console, size: int) -> None:
     console.page.wait_for_load_state("networkidle")
     console.active_area.wait_for()
     kilobytes = console.page.evaluate(TRANSFERRED_BYTES_SCRIPT) / 1000
-    row = "the first page: sign-in and overview with their calls, KB"
+    row = "the first page: sign-in and home with their calls, KB"
     table.add(row, f"{kilobytes:.0f}", goal=f"< {FIRST_PAGE_KILOBYTES}", met=kilobytes < FIRST_PAGE_KILOBYTES)
     console.go("secrets")
     taken = []

@@ -183,6 +183,21 @@ class Fleet(ReplicatedStore):
             members = {**members, "ClientRequestToken": str(uuid.uuid4()), "SecretString": self._value}
         return bytes(replace(self._root, signer=signer).sign(operation, members, signed=headers).render())
 
+    def signing_requests(self, digests: Sequence[str]) -> list[bytes]:
+        """Creates a P-256 key that the teams may use, and returns a request of one team for each digest in Base64."""
+        document = policy({"Principal": {"AWS": self._roles}, "Action": "kms:Sign", "Resource": "*"})
+        key = self._client("kms", self._root.signer).create_key(
+            KeySpec="ECC_NIST_P256", KeyUsage="SIGN_VERIFY", Policy=document, BypassPolicyLockoutSafetyCheck=True
+        )
+        members = {"KeyId": key["KeyMetadata"]["Arn"], "MessageType": "DIGEST", "SigningAlgorithm": "ECDSA_SHA_256"}
+        requests = []
+        for (signer, session_token), digest in zip(self._sessions, digests):
+            headers = [("X-Amz-Security-Token", session_token), ("X-Amz-Target", "TrentService.Sign")]
+            body = json.dumps({**members, "Message": digest}).encode()
+            request = replace(signer, service="kms").sign(None, body, host=self._root.host, signed=headers)
+            requests.append(bytes(request.render()))
+        return requests
+
     def change(self, secret: int) -> None:
         """Changes a tag of the secret and the policy of its team."""
         self._secrets.tag_resource(SecretId=path(secret), Tags=[{"Key": "review", "Value": uuid.uuid4().hex}])

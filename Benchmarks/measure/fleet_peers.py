@@ -8,6 +8,7 @@ import os
 import urllib.request
 import uuid
 from abc import abstractmethod
+from collections.abc import Sequence
 from contextlib import ExitStack
 from pathlib import Path
 from typing import Any
@@ -197,6 +198,20 @@ class Vault(Peer):
         header = f"X-Vault-Token: {self._root if kind == 'root read' else self._tokens[secret % TEAMS]}\r\n"
         method, body = ("POST", {"data": {"value": self._value}}) if kind == "write" else ("GET", None)
         return http_request(method, f"/v1/kv/data/{path(secret)}", body, header)
+
+    def signing_requests(self, digests: Sequence[str]) -> list[bytes]:
+        """Creates a P-256 key in the transit engine, and returns a request of one team for each digest in Base64."""
+        self._operate("sys/mounts/transit", {"type": "transit"})
+        self._operate("transit/keys/release", {"type": "ecdsa-p256"})
+        for team in range(TEAMS):
+            rule = 'path "transit/sign/release" { capabilities = ["update"] }'
+            self._operate(f"sys/policies/acl/{folder(team)}", {"policy": rule})
+        return [
+            http_request(
+                "POST", "/v1/transit/sign/release", {"input": digest, "prehashed": True}, f"X-Vault-Token: {token}\r\n"
+            )
+            for token, digest in zip(self._tokens, digests)
+        ]
 
     def change(self, secret: int) -> None:
         """Changes a tag of the secret and the policy of its team."""

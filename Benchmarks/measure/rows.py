@@ -159,6 +159,8 @@ ROWS = [
     Row("watch", "a watcher's lag, idle watchers (the largest size), and 'secret get'", "watch.measure_watch",
         "--watch", {"sizes": [10_000], "rounds": 10, "seconds": 30}, {"seconds": 5}),
 
+    Row("sign", "processor time of a P-256 signature, beside Vault's transit engine", "signing.measure_signing",
+        "", {"rounds": 5, "seconds": 2}, {"rounds": 1, "seconds": 1}),
     Row("million", "the fleet's reads at the largest size, beside the smallest", "fleet_rows.measure_many",
         "", {"sizes": [1_000, 1_000_000], "rounds": 5, "seconds": 2}, {"rounds": 1, "seconds": 1}),
     Row("verify", "verification, repair and compaction of a large state", "verification.measure_verification",
