@@ -27,6 +27,7 @@ from support.regions import ARRIVES_SECONDS, AWAY, Regions
 from support.release import previous_executable
 from support.sign_in_providers import SigningKey
 from support.standby import share_accounts, wait_for_value
+from support.transcripts import checks_transcripts, steps
 from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("explain", "iam", "launcher")
@@ -39,14 +40,21 @@ def old_node(tmp_path, issuer):
     yield from serve(Node(tmp_path / "old", binary=previous_executable("--0.10")), issuer)
 
 
-@pytest.mark.parametrize("platform, heading", [("github", "GitHub Actions"), ("gitlab", "GitLab CI")])
-def test_the_guide_works_as_printed(node, issuer, tmp_path, platform, heading):
-    *commands, job = blocks(GUIDE, heading)
-    allow, grant = "".join(commands).splitlines()
+@checks_transcripts("docs/use/ci.md")
+def test_the_guide_works_as_printed(node, issuer, tmp_path):
+    follow_guide(node, issuer, tmp_path / "github", "github", "GitHub Actions")
+    follow_guide(node, issuer, tmp_path / "gitlab", "gitlab", "GitLab CI")
+
+
+def follow_guide(node, issuer, tmp_path, platform, heading):
+    allow, _, job = blocks(GUIDE, heading)
+    allow = allow.strip().removeprefix("sudo ")
+    (grant,) = steps(f"{GUIDE}#{heading.lower().replace(' ', '-')}")
     job = job.replace("https://conclave.example.org:8443", node.endpoint)
     environment = {name: value for name, value in node.client_environment().items() if name.startswith("AWS_")}
     administrator = Terminal(tmp_path, **environment)
-    granted = administrator.attempt(grant)
+    granted = administrator.attempt(grant.command)
+    grant.assert_matches(granted.stdout)
     assert granted.stdout.endswith(job) and allow in granted.stderr and granted.stderr.count("Warning") == 1
 
     url = allow.split()[-1]

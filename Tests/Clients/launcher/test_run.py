@@ -148,7 +148,8 @@ def test_program_with_its_own_aws_key_does_not_inherit_the_endpoint_unnoticed(no
 
 
 def test_bulk_options_skip_existing_and_protected_variables(node: Node, sm: Any, value: str) -> None:
-    table = (REPOSITORY / "docs/use/run.md").read_text().partition("\n| protected |")[2].partition("\n\n")[0]
+    page = (REPOSITORY / "docs/reference/protected-variables.md").read_text()
+    table = page.partition("\n| protected |")[2].partition("\n\n")[0]
     listed = re.findall(r"`(\w+\*?)`", table)
     source = (REPOSITORY / "Sources/Clients/SecretReader/Values/VariableName.swift").read_text()
     assert listed == source.split('"""')[1].split() and {"LD_*", "NODE_OPTIONS"} <= set(listed)

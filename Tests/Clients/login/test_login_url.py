@@ -21,6 +21,7 @@ from support.node import Node, executable
 from support.operator import conclave, refusal
 from support.sign_in import Browser, ScriptedProvider, enable
 from support.sign_in_providers import json_reply
+from support.transcripts import checks_transcripts, steps
 
 pytestmark = pytest.mark.about("login", "signin")
 
@@ -320,3 +321,12 @@ def test_sign_ins_follow_a_ca_rotation(server: Node, laptop: Laptop, provider: S
         laptop.browser = Browser(server, provider)
         laptop.login("dev")
         assert Path(laptop.profile()["ca_bundle"]).read_text().count("BEGIN CERTIFICATE") == count
+
+
+@LONG
+@checks_transcripts("docs/use/sign-in.md")
+def test_the_guide_works_as_printed(server: Node, laptop: Laptop) -> None:
+    (login,) = steps("docs/use/sign-in.md")
+    command = login.command.replace("https://conclave.example.org:8443", server.endpoint)
+    arguments = shlex.split(command.replace("5f1c…9ab0", fingerprint(server.ca_file)))[2:]
+    login.varying(r"(?<=conclave-people/)[\w@.-]+").assert_matches(laptop.login("dev", *arguments))

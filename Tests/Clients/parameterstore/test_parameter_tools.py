@@ -12,11 +12,12 @@ from typing import Any
 import pytest
 
 from support.launched import IDLE, run_script
-from support.manual import Terminal, blocks
+from support.manual import Terminal
 from support.marks import LONG
 from support.node import MARKER, Node, new_value
 from support.operator import conclave, refusal
 from support.parameters import RawSSM, User, arn, new_level, new_path, put, statement
+from support.transcripts import check, checks_transcripts, steps
 from support.waiting import wait_for
 from support.watch import watch  # noqa: F401
 
@@ -197,8 +198,9 @@ def test_unsupported_parameter_arguments_get_a_clear_error(node):
 
 
 @LONG
+@checks_transcripts("docs/use/parameters.md")
 def test_documented_commands_work(node, tmp_path):
-    [block] = blocks("docs/use/parameters.md", "Parameters")
     variables = {name: text for name, text in node.client_environment().items() if name.startswith("AWS_")}
-    printed = Terminal(tmp_path, **variables).run(block.replace("/prod/", new_path() + "/"))
-    assert printed.count("db.example.org") == 2 and printed.count("s3cret") == 2
+    terminal, path = Terminal(tmp_path, **variables), new_path()
+    for step in steps("docs/use/parameters.md"):
+        check(terminal, step.rewritten(lambda text: text.replace("/prod/", f"{path}/")))

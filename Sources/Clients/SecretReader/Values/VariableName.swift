@@ -15,7 +15,7 @@ package enum VariableName {
     /// Variables that make a loader, a shell or a runtime load other code, or that redirect traffic and trust. `*`
     /// matches any suffix.
     ///
-    /// docs/use/run.md has the same list.
+    /// docs/reference/protected-variables.md has the same list.
     static let protectedPatterns = """
         LD_* GLIBC_TUNABLES GCONV_PATH LOCPATH NLSPATH MALLOC_* HOSTALIASES LOCALDOMAIN RES_OPTIONS TZDIR TERMINFO*
         PATH HOME SHELL TMPDIR XDG_* IFS ENV BASH* SHELLOPTS CDPATH GLOBIGNORE PROMPT_COMMAND PS0 PS1 PS2 PS4 ZDOTDIR FPATH
