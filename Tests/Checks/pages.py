@@ -18,8 +18,8 @@ from printed import ROOT, code, commands, flags, pages, prose
 FOLDERS = ("Sources", "Deploy", "Cluster", "Benchmarks", "Tests")
 # Scripts that forward their arguments, mapped to the folder with the code that parses them.
 PARSERS = {"Cluster/chaos": "Cluster/harness", "Benchmarks/run": "Benchmarks/measure"}
-# Excluded from the checks, because it refers to made-up pages.
-OWN_TEST = "Tests/Checks/test_pages.py"
+# Excluded from the checks, because they refer to made-up pages.
+EXCLUDED_TESTS = ("Tests/Checks/test_pages.py", "Tests/Console/test_site.py")
 
 
 def tree(root: Path) -> list[str]:
@@ -115,7 +115,7 @@ def problems(root: Path) -> Iterator[str]:
         found = [*broken_links(page), *missing_files(page, paths), *unknown_script_flags(root, page)]
         yield from (f"{page.relative_to(root)}: {problem}" for problem in dict.fromkeys(found))
     for path in paths:
-        if path.startswith(FOLDERS) and path != OWN_TEST and (root / path).is_file():
+        if path.startswith(FOLDERS) and path not in EXCLUDED_TESTS and (root / path).is_file():
             yield from (f"{path}: {problem}" for problem in broken_references(root, root / path))
     yield from unlisted_pages(root)
 
