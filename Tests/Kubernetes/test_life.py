@@ -92,7 +92,7 @@ def set_password(release: Release) -> str:
 
 class TestLife:
     def test_install_passes_helm_test(self, release: Release) -> None:
-        (commands,) = [block for block in blocks("README.md", "Conclave") if "helm install" in block]
+        (commands,) = [block for block in blocks("README.md", "Install") if "helm install" in block]
         printed = release.shell(
             commands.replace("Deploy/helm/conclave", str(release.chart)).replace("registry.example.org/", "")
         )
