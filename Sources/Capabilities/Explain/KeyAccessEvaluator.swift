@@ -36,6 +36,9 @@ struct KeyAccessEvaluator {
             [.decrypt, .reEncryptFrom].contains(action)
             ? try services.replicaRestriction(on: nil, context: context, under: key) : nil
         var use = KeyUse(context: hasContext ? context : nil, alias: alias)
+        if ["kms:Sign", "kms:Verify", "kms:GenerateMac", "kms:VerifyMac"].contains(action.name) {
+            use.assumeOnlyAlgorithm(of: key.record.spec)
+        }
         if case .text(let host)? = contextOverrides[ConditionKey("kms:ViaService")] {
             let via = KeyUse.ViaService(String(host.prefix { $0 != "." }), in: services.scope.region) { context }
             use = KeyUse(through: via, alias: alias)

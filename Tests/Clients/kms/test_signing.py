@@ -15,6 +15,7 @@ from support.functions import make_role, policy, zip_archive
 from support.keys import make_key, outcome, user
 from support.marks import LONG
 from support.node import new_name
+from support.operator import conclave
 from support.refusals import refusal
 from support.signing_keys import MAC, MAC_SPECS, SIGN, SIGNING_ALGORITHMS, signing_key
 from test_at_rest import assert_nowhere, fresh_marker
@@ -205,6 +206,30 @@ def test_policies_see_the_spec_and_usage_of_a_new_key(node):
     assert signing_key(ann.kms)
     assert outcome(ann.kms.create_key) == DENIED
     assert outcome(ann.kms.create_key, KeySpec="RSA_4096", KeyUsage="SIGN_VERIFY") == DENIED
+
+
+@LONG
+def test_explain_repeats_the_conditions_of_a_refused_call(make_node):
+    node = make_node(options=AUDITED).start()
+    ann, key = user(node, "kms:*"), signing_key(node.client(service="kms"))
+    name = ann.arn.split("/")[-1]
+
+    def deny(operator, condition):
+        statement = {"Effect": "Deny", "Action": "kms:*", "Resource": "*", "Condition": {operator: condition}}
+        node.client(service="iam").put_user_policy(UserName=name, PolicyName="deny", PolicyDocument=policy(statement))
+
+    def explain(*arguments):
+        return conclave("access", "explain", *arguments, "--data-dir", node.data).stdout
+
+    for condition, call, members in [
+        ({"kms:MessageType": "RAW"}, ann.kms.sign, {"KeyId": key, **SIGN}),
+        ({"kms:KeySpec": "HMAC_256"}, ann.kms.create_key, {"KeySpec": "HMAC_256", "KeyUsage": "GENERATE_VERIFY_MAC"}),
+    ]:
+        deny("StringEquals", condition)
+        assert outcome(call, **members) == DENIED
+        assert "With the current policies:\nREFUSED" in explain("--last-denied")
+    deny("StringNotEquals", {"kms:SigningAlgorithm": "ECDSA_SHA_256"})
+    assert "ALLOWED" in explain(ann.arn, "kms:Sign", key)
 
 
 def test_grant_allows_only_its_operations_which_must_suit_the_key(node, kms):

@@ -29,6 +29,12 @@ struct ShippedServicesTests {
         #expect(operations { !$0.isSelfAuthorizing }.contains("kms:Decrypt"))
     }
 
+    @Test func `only signatures and MACs need current data among the reads of KMS`() {
+        let signing = ["kms:GenerateMac", "kms:Sign"]
+        #expect(operations { $0.isReadOnly != $0.allowsStaleRead }.sorted() == signing)
+        #expect(operations { !$0.worksOnOutdatedData }.filter { $0.hasPrefix("kms:") }.sorted() == signing)
+    }
+
     private func writes(answeredEarly: Bool) -> Set<String> {
         Set(
             Conclave.services.flatMap { service in

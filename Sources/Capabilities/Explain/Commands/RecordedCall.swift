@@ -14,6 +14,7 @@ struct RecordedCall {
         "ssm": ["recursive", "overwrite"],
         "sts": ["roleSessionName"],
         "iam": ["policyArn"],
+        "kms": ["signingAlgorithm", "messageType", "macAlgorithm"],
     ]
 
     private let record: FoundRecord
@@ -92,6 +93,14 @@ struct RecordedCall {
         var context: [String: [String]] = [:]
         if record.action == "GetParametersByPath" { context["ssm:recursive"] = ["false"] }
         if record.action == "PutParameter" { context["ssm:overwrite"] = ["false"] }
+        if service == "kms", ["Sign", "Verify"].contains(record.action) { context["kms:messageType"] = ["RAW"] }
+        if service == "kms", record.action == "CreateKey" {
+            let spec = (members["keySpec"] ?? members["customerMasterKeySpec"])?.text
+            for name in ["kms:KeySpec", "kms:CustomerMasterKeySpec"] { context[name] = spec.map { [$0] } }
+            for name in ["kms:KeyUsage", "kms:CustomerMasterKeyUsage"] {
+                context[name] = members["keyUsage"]?.text.map { [$0] }
+            }
+        }
         for name in Self.conditionMembers[service] ?? [] {
             if let text = members[name]?.scalarText { context["\(service):\(name)"] = [text] }
         }

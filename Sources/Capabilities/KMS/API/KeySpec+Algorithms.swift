@@ -1,11 +1,12 @@
 internal import API
 internal import Crypto
 internal import JSON
+internal import Policies
 
 /// The names that AWS gives to the algorithms and operations of each type of key.
 extension KeySpec {
     /// In AWS's order, since cosign uses the first.
-    private var signingSchemes: KeyValuePairs<String, SigningKey.Scheme> {
+    fileprivate var signingSchemes: KeyValuePairs<String, SigningKey.Scheme> {
         switch self {
         case .rsa2048, .rsa3072, .rsa4096:
             [
@@ -49,6 +50,16 @@ extension KeySpec {
         case .aes: json.array("EncryptionAlgorithms", [name]) { $0.string($1) }
         case .privateKey: json.array("SigningAlgorithms", signingSchemes.map(\.key)) { $0.string($1) }
         case .hmac(let hash): json.array("MacAlgorithms", [hash.macAlgorithm]) { $0.string($1) }
+        }
+    }
+}
+
+extension KeyUse {
+    /// Sets the algorithm of a signature or MAC if the key allows only one, for a query about a call that is not made.
+    package mutating func assumeOnlyAlgorithm(of spec: KeySpec) {
+        if case .hmac(let hash) = spec.material { conditionValues["kms:macalgorithm"] = .text(hash.macAlgorithm) }
+        if spec.signingSchemes.count == 1 {
+            conditionValues["kms:signingalgorithm"] = .text(spec.signingSchemes[0].key)
         }
     }
 }

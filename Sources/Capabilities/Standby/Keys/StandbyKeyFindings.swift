@@ -44,7 +44,8 @@ extension StandbyKeyQueries {
                 StandbyFindingCode.standbyKeyMissing, subject: subject(name, of: account, in: region),
                 owner: .account(account),
                 text: "Region \(region) has no KMS key with the alias \(name), so what that key encrypts here waits. "
-                    + "In the commands, replace STANDBY_URL with that region's endpoint.",
+                    + "In the commands, replace STANDBY_URL with that region's endpoint. "
+                    + "If that alias names a signing or HMAC key there, delete the alias first.",
                 advice: "\(savePolicyCommand(of: name, account, for: region)) && "
                     + "key=$(\(createKey) --query KeyMetadata.KeyId --output text) && "
                     + "\(createAlias) --target-key-id \"$key\"",

@@ -38,7 +38,7 @@ extension Finding {
         case .tierFull: "Delete parameters of that tier in \(region)"
         case .diskLow: "Free disk space in \(region)"
         case .unreadable, .primaryKeyUnusable: "Enable their KMS keys here, or write the values again under another key"
-        case .keyNotFound: "Create a KMS key with that alias in \(region)"
+        case .keyNotFound: "Create a KMS key for encryption with that alias in \(region)"
         case .mixedKeys: "Set their KMS key again with UpdateSecret, and remove your own labels from older versions"
         case .keyWithoutAlias: "Give the keys an alias, or use keys of their own account"
         case .keyDisabled: "Enable the key in \(region)"

@@ -7,6 +7,7 @@ package import State
 // they start threads faster than idle ones exit, until the stacks exhaust a memory limit.
 private let queryThreads = startThreadPool(for: .query)
 private let revocationThreads = startThreadPool(for: .revocation)
+private let keyGenerationThreads = startThreadPool(for: .keyGeneration)
 
 private func startThreadPool(for cost: CostClass) -> NIOThreadPool {
     let pool = NIOThreadPool(numberOfThreads: cost.limits.concurrency.node)
@@ -29,9 +30,14 @@ extension Call {
         // An operation that offloads work must declare a cost class other than `light`.
         guard endpoint.cost != .light else { throw .internalFailure }
         let promise = eventLoop.makePromise(of: Value.self)
-        let cost: CostClass = endpoint.cost == .revocation ? .revocation : .query
+        let (cost, threads): (CostClass, NIOThreadPool) =
+            switch endpoint.cost {
+            case .revocation: (.revocation, revocationThreads)
+            case .keyGeneration: (.keyGeneration, keyGenerationThreads)
+            default: (.query, queryThreads)
+            }
         enqueue(cost, byteCount: estimatedByteCount + byteCount, promise) { slot in
-            (cost == .revocation ? revocationThreads : queryThreads).submit { _ in
+            threads.submit { _ in
                 let result = Result(catching: job)
                 slot.finish()
                 promise.completeWith(result)
@@ -52,7 +58,7 @@ extension Call {
     /// Whether the whole call needs a slot, rather than only the jobs that it offloads.
     var needsSlot: Bool {
         switch endpoint.cost {
-        case .light, .query, .revocation, .watch: false
+        case .light, .query, .revocation, .keyGeneration, .watch: false
         case .status, .scan: true
         case .upload: uploadedMember != nil && !hasUploadSlot
         }

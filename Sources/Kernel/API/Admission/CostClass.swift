@@ -12,6 +12,8 @@ package enum CostClass: Sendable {
     case query
     /// Like `query`, for work that revokes access. It has a separate queue, so it never waits behind other work.
     case revocation
+    /// Like `query`, for generating a private key. That can take seconds, so no other work waits behind it.
+    case keyGeneration
     /// A ``LongPoll``. The searches that it runs count as `query`.
     case watch
     /// An admin query that reads a few rows, or queries the other nodes.
@@ -45,6 +47,8 @@ extension CostClass {
         case .revocation:
             QueueLimits(
                 concurrency: (1, 2, 4), waitingCountMax: 1_024, waitingBytesMax: 16 << 20, timeout: .seconds(20))
+        case .keyGeneration:
+            QueueLimits(concurrency: (1, 2, 3), waitingCountMax: 256, waitingBytesMax: 16 << 20, timeout: .seconds(5))
         // A watcher stays queued for the whole call and never runs. The `watchers-max` setting supplies
         // `waitingCountMax`.
         case .watch: QueueLimits(concurrency: (0, 0, 0), waitingCountMax: 0, waitingBytesMax: 128 << 20, timeout: nil)

@@ -41,12 +41,15 @@ package struct Authorizer: Sendable {
     /// - Throws: AccessDeniedException, or the operation's own error.
     func run(_ task: PreparedCall, _ call: Call) throws(APIError) -> Reply<ByteBuffer> {
         if call.staleRead != nil, call.principal.session?.signIn?.accessRequestID != nil { throw .staleReadByApproval }
-        guard let claim = call.principal.runnerClaim else { return try runOnPath(task, call) }
-        // A function's session is valid only while its runner holds the invocation.
+        guard call.principal.runnerClaim != nil else { return try runOnPath(task, call) }
+        return try requireActiveClaim(call).flatMap { call throws(APIError) in try runOnPath(task, call) }
+    }
+
+    /// A function's session is valid only while its runner holds the invocation.
+    private func requireActiveClaim(_ call: Call) throws(APIError) -> Reply<Call> {
+        guard let claim = call.principal.runnerClaim else { return .now(call) }
         guard let runnerSessions else { throw .unrecognizedClient }
-        return try runnerSessions.requireActiveClaim(claim, call).flatMap { call throws(APIError) in
-            try runOnPath(task, call)
-        }
+        return try runnerSessions.requireActiveClaim(claim, call)
     }
 
     private func runOnPath(_ task: PreparedCall, _ call: Call) throws(APIError) -> Reply<ByteBuffer> {
@@ -82,9 +85,11 @@ package struct Authorizer: Sendable {
     func prepare(_ task: PreparedCall, _ call: Call, with preparation: @escaping Preparation<PreparedCall>)
         throws(APIError) -> Reply<PreparedCall>
     {
-        try AuthorizationAttempt(
-            authorizer: self, requirement: requirement(of: task, call), call: call, body: preparation
-        ).run()
+        try requireActiveClaim(call).flatMap { call throws(APIError) in
+            try AuthorizationAttempt(
+                authorizer: self, requirement: requirement(of: task, call), call: call, body: preparation
+            ).run()
+        }
     }
 
     /// Authorizes and reads one of several resources that a call touches, such as one secret in a batch.

@@ -127,7 +127,7 @@ private final class CallStorage: @unchecked Sendable {
         referer = request.header("referer")
         state = services.state.account(account, at: now, on: eventLoop)
         let isReadOnly = endpoint.operation.isReadOnly
-        staleRead = isReadOnly ? StaleRead(request, services.state.log) : nil
+        staleRead = endpoint.allowsStaleRead ? StaleRead(request, services.state.log) : nil
         if !isReadOnly { state.arrival = endpoint.cost.arrival(on: request.connection) }
         if staleRead != nil { state.isCurrent = true }
     }

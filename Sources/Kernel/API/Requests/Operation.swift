@@ -60,8 +60,11 @@ package protocol Operation: SendableMetatype {
     /// ``isSelfAuthorizing``.
     static var isUnsigned: Bool { get }
 
-    /// Whether the operation changes nothing, so that its callers may ask for a ``StaleRead``.
+    /// Whether the operation changes nothing.
     static var isReadOnly: Bool { get }
+
+    /// Whether callers may ask for a ``StaleRead``. If not, they get a normal one. Requires ``isReadOnly``.
+    static var allowsStaleRead: Bool { get }
 
     /// Whether the operation works in a superseded cluster, and on an item that a standby has taken over. Only for what
     /// reads no data, or what no other cluster can do in this one's place.
@@ -102,6 +105,7 @@ extension Operation {
     package static var isSelfAuthorizing: Bool { false }
     package static var isUnsigned: Bool { false }
     package static var isReadOnly: Bool { false }
+    package static var allowsStaleRead: Bool { isReadOnly }
     package static var worksOnOutdatedData: Bool { false }
     package static var isOneProposal: Bool { false }
     package static var canBePresigned: Bool { false }

@@ -22,6 +22,7 @@ package final class Endpoint: Sendable {
     /// Whether the operation is a ``ReadOperation``.
     let isSynchronousRead: Bool
     let isRead: Bool
+    let allowsStaleRead: Bool
     let answersEarly: Bool
     let pausesPipeline: Bool
     let cost: CostClass
@@ -30,6 +31,7 @@ package final class Endpoint: Sendable {
     init(_ service: Service, _ operation: any Operation.Type, _ verifier: RequestVerifier, _ counts: RequestCounts) {
         isSynchronousRead = operation is any ReadOperation.Type
         isRead = operation.isRead
+        allowsStaleRead = operation.allowsStaleRead
         answersEarly = service.answersEarly(operation)
         pausesPipeline = operation.pausesPipeline
         cost = operation.cost

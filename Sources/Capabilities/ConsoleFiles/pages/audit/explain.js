@@ -26,6 +26,7 @@ const CONDITION_MEMBERS = {
   ssm: ["recursive", "overwrite"],
   sts: ["roleSessionName"],
   iam: ["policyArn"],
+  kms: ["signingAlgorithm", "messageType", "macAlgorithm"],
 };
 
 /** Turns pairs of a condition key and its values into a query's context, without the absent values. */
@@ -46,7 +47,7 @@ function callerConditions({ sourceIPAddress, userAgent, userIdentity: { sessionC
 }
 
 function requestConditions({ eventName, errorMessage, requestParameters }, service) {
-  const defaults = { GetParametersByPath: { recursive: false }, PutParameter: { overwrite: false } };
+  const defaults = { GetParametersByPath: { recursive: false }, PutParameter: { overwrite: false }, Sign: { messageType: "RAW" }, Verify: { messageType: "RAW" } };
   const members = { ...defaults[eventName], ...requestParameters };
   // The trail has a text in place of a member that was too long.
   const list = (value) => (Array.isArray(value) ? value : []);
@@ -54,6 +55,10 @@ function requestConditions({ eventName, errorMessage, requestParameters }, servi
   const tags = list(members.tags).map((tag) => [tag.key ?? tag.tagKey, tag.value ?? tag.tagValue ?? ""]);
   return [
     ...(CONDITION_MEMBERS[service] ?? []).map((name) => [`${service}:${name}`, members[name]]),
+    ...(eventName === "CreateKey" ? ["kms:Key", "kms:CustomerMasterKey"] : []).flatMap((prefix) => [
+      [`${prefix}Spec`, members.keySpec ?? members.customerMasterKeySpec],
+      [`${prefix}Usage`, members.keyUsage],
+    ]),
     ...pairs.map(([name, value]) => [`kms:EncryptionContext:${name}`, value]),
     ...tags.map(([key, value]) => [`aws:RequestTag/${key}`, value]),
     ["aws:TagKeys", [...list(members.tagKeys), ...tags.map(([key]) => key)]],

@@ -7,6 +7,10 @@ internal import State
 /// GenerateMac and VerifyMac.
 extension KMS {
     enum GenerateMac: KMSQuery {
+        // As for ``Sign``.
+        static let worksOnOutdatedData = false
+        static let allowsStaleRead = false
+
         struct Input: InputStructure {
             private let keyID: String
             private let message: SecretBytes

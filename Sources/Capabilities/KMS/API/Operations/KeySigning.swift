@@ -7,6 +7,10 @@ internal import State
 /// Sign, Verify and GetPublicKey.
 extension KMS {
     enum Sign: PrivateKeyOperation {
+        // Others will trust a signature, so only the current rights and state of the key may decide.
+        static let worksOnOutdatedData = false
+        static let allowsStaleRead = false
+
         struct Input: InputStructure {
             let parameters: SigningParameters
             let options: CipherOptions

@@ -10,7 +10,7 @@ internal import State
 extension KMS {
     enum CreateKey: KMSOperation {
         static let keysPerAccountMax = 10_000
-        static let cost = CostClass.query
+        static let cost = CostClass.keyGeneration
 
         struct Input: InputStructure {
             let policy: String?
