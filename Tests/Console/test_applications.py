@@ -15,6 +15,18 @@ from support.node import ACCOUNT
 from support.sign_in import MockProvider
 
 pytestmark = LONG
+# Returns the text of each line on which an element is displayed.
+LINES = """element => {
+    const [lines, texts] = [new Map(), document.createTreeWalker(element, NodeFilter.SHOW_TEXT)];
+    while (texts.nextNode()) [...texts.currentNode.data].forEach((character, index) => {
+        const range = new Range();
+        range.setStart(texts.currentNode, index);
+        range.setEnd(texts.currentNode, index + 1);
+        const { top } = range.getBoundingClientRect();
+        lines.set(top, (lines.get(top) ?? "") + character);
+    });
+    return [...lines.values()];
+}"""
 
 
 @pytest.fixture(scope="module")
@@ -107,7 +119,10 @@ def test_team_member_opens_on_applications_and_the_approver_sees_their_request(w
     ben.enter("Reason", "Incident 12")
     ben.press("Send request")
     ben.assert_text("must approve")
-    ben.follow("Environments")
+    ben.go("environments", near="dev/shop")
+    assert_row(ben, "DATABASE_URL", "Requested")
+    expect(ben.active_area.locator(".column-lock")).to_have_text("LockedYour request waitsRequest more")
+    ben.follow("Home")
     ben.assert_text("You ask to read prod/shop/DATABASE_URL")
     check_accessibility(ben, "applications-member")
 
@@ -127,6 +142,61 @@ def test_team_member_opens_on_applications_and_the_approver_sees_their_request(w
     check_accessibility(admin, "grants-grouped")
 
 
+def test_home_is_the_same_for_everybody_and_starts_with_applications(window, provider, admin):
+    for console, number in (admin, 6), (window().load().sign_in_as(provider, "ben"), 2):
+        expect(console.active_area.locator("h1")).to_have_text("Home")
+        expect(console.active_area.locator("h2")).to_contain_text(["Applications", "Needs attention", "Recent changes"])
+        expect(applications(console)).to_have_count(number)
+        check_accessibility(console, f"home-{number}")
+
+
+def test_locked_column_says_so_once_with_its_waiting_request(window, provider):
+    ben = window().load().sign_in_as(provider, "ben")
+    ben.follow("shop")
+    lock = ben.active_area.locator(".column-lock")
+    expect(lock).to_have_text("LockedRequest access")
+    ben.press("Request access to prod/shop/")
+    expect(ben.active_area.get_by_label("Secrets", exact=True)).to_have_value("prod/shop/*")
+    ben.enter("Reason", "Incident 13")
+    ben.press("Send request")
+    ben.assert_text("must approve")
+    ben.go("secrets", "prod/shop/REDIS_URL")
+    ben.assert_text("Your request waits for platform")
+    ben.go("environments", near="dev/shop")
+    expect(lock).to_have_text("LockedYour request waits")
+    expect(ben.active_area.get_by_role("button", name="Request")).to_have_count(0)
+    check_accessibility(ben, "environments-locked")
+    ben.follow("Your request waits")
+    ben.press("Withdraw read prod/shop/* for ben@example.org", "Withdraw")
+    ben.assert_text("The request is closed.")
+
+
+def test_names_get_the_width_and_wrap_at_a_slash(admin):
+    name = "staging/customer-portal/GOOGLE_CLIENT_SECRET"
+    admin.page.set_viewport_size({"width": 1440, "height": 900})
+    admin.go("secrets")
+    admin.enter("Search", name)
+    expect(admin.control("Tags", "columnheader")).to_have_count(0)
+    assert admin.control(name, "link").evaluate(LINES) == [name]
+    admin.page.set_viewport_size({"width": 390, "height": 844})
+    assert admin.control(name, "link").evaluate(LINES) == ["staging/customer-portal/", "GOOGLE_CLIENT_SECRET"]
+
+
+def test_on_a_phone_content_comes_before_filters(admin):
+    for page, query, label in (
+        ("audit", {"action": "CreateSecret"}, "Period"),
+        ("environments", {"near": "dev/shop"}, "Filter"),
+        ("secrets", {"folder": "dev/shop/"}, "Sort by"),
+    ):
+        admin.page.set_viewport_size({"width": 390, "height": 844})
+        admin.go(page, **query)
+        expect(admin.active_area.locator("tbody tr").nth(1)).to_be_in_viewport(ratio=1)
+        expect(admin.active_area.get_by_label(label, exact=True)).to_be_hidden()
+        admin.press("Options" if page == "secrets" else "Filters")
+        expect(admin.active_area.get_by_label(label, exact=True)).to_be_visible()
+        check_accessibility(admin, f"{page}-filters")
+
+
 def test_one_json_secret_is_an_application(admin, node):
     admin.follow("Environments")
     admin.follow("website")
@@ -144,7 +214,7 @@ def test_one_json_secret_is_an_application(admin, node):
     admin.assert_text("Saved 3 secrets.")
     stored = [json.loads(value_of(node.client(), name)) for name in ("dev/website", "prod/website")]
     assert [(each["PORT"], each["LOG_LEVEL"]) for each in stored] == [("80", "debug"), ("80", "info")]
-    admin.follow("Overview")
+    admin.follow("Home")
     admin.assert_text("ann@example.org changed the value of prod/website")
     admin.assert_no_text("version label")
 

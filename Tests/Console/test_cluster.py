@@ -157,7 +157,7 @@ def test_secret_finding_does_not_affect_the_cluster_status(window, sm, name):
     sm.create_secret(Name=name, SecretString=new_value(), Tags=[{"Key": "conclave:expires", "Value": "2020-01-01"}])
     try:
         console = window().load("cluster").sign_in()
-        console.assert_text("The overview has", "The cluster is healthy")
+        console.assert_text("The home page has", "The cluster is healthy")
     finally:
         sm.delete_secret(SecretId=name, ForceDeleteWithoutRecovery=True)
 
@@ -213,7 +213,7 @@ def test_console_degrades_and_recovers_as_nodes_are_killed(window, cluster, rest
     other.kill()
     console.assert_text("The cluster has no majority", "1 of 3 answer", "It was last known to be current on")
     expect(console.page.locator("main .good")).to_have_count(0)
-    console.follow("Overview")
+    console.follow("Home")
     console.assert_text("no-majority", "1 of 3 answer")
     expect(console.page.locator("main .good")).to_have_count(0)
     console.follow("Cluster")

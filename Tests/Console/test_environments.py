@@ -105,7 +105,10 @@ def test_administrator_compares_stages_reviews_and_saves(console, sm, folders):
     assert console.clipboard() == "a"
     assert_row(console, "API_KEY", "•", "•", f"{VALUE}-2")
 
-    console.press(f"Fill 2 gaps from staging into {prod}")
+    console.press(f"Fill 2 gaps… in {prod}")
+    console.tick("Copy from staging where I enter no value")
+    console.assert_text("Production may share a credential")
+    console.press("Stage")
     edit(console, f"{prod}API_KEY", f"{VALUE}-3")
     edit(console, f"{dev}LOG_LEVEL", "debug")
     console.press(f"Undo {dev}LOG_LEVEL")
@@ -293,6 +296,7 @@ def test_person_with_grants_changes_one_folder_reads_another_and_sees_no_third(c
     console.press("Compare values")
     assert_row(console, "LOG_LEVEL", "A", "A", "May not see", "Unknown")
     console.assert_no_text("= Equal")
+    expect(console.active_area.locator(".column-lock")).to_have_text(["Locked"])
     expect(console.control(f"Edit {staging}API_KEY")).to_have_count(0)
     check_accessibility(console, "environments-restricted")
     copy_to(console, "ONLY_HERE", "staging", "dev")
@@ -321,6 +325,7 @@ def test_unreadable_value_is_neither_missing_nor_equal(window, user, sm, folders
     console.press("Compare values")
     assert_row(console, "LOG_LEVEL", "A", "A", "May not read", "Unknown")
     assert_row(console, "NEW_FLAG", "May not read", "May not read", "Missing")
+    expect(console.active_area.locator(".column-lock")).to_have_text(["Partly locked", "Partly locked", "Locked"])
     assert read_count(console) == 2
     console.go("secrets", folder=dev)
     console.assert_not_offered(f"Reveal {dev}API_KEY", "secretsmanager:GetSecretValue")
@@ -420,7 +425,9 @@ def test_review_names_doubtful_changes_to_members(console, sm):
     source = json.dumps({"PASSWORD": "x", "smtp": {"key": "k"}})
     folders = create(sm, {"db": (source, source, json.dumps({"password": "old", "ssl": True, "user": "u"}))})
     prod = folders[2]
-    show(console, folders).press("Compare values", f"Fill 2 gaps from staging into {prod}")
+    show(console, folders).press("Compare values", f"Fill 2 gaps… in {prod}")
+    console.tick("Copy from staging where I enter no value")
+    console.press("Stage")
     edit(console, f"{prod}db#ssl", "0")
     edit(console, f"{prod}db#user", "")
     console.press("Review and save")

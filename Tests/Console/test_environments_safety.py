@@ -1,7 +1,8 @@
-"""The environments page loses no input and no concurrent change, and does not show a refusal as a missing secret."""
+"""The environments page loses no input, shares no credential unasked, and does not show a refusal as a gap."""
 
 import json
 
+from looks import check_accessibility
 from playwright.sync_api import expect
 from test_environments import assert_row, copy_to, create, edit, read_count, show, value_of
 
@@ -115,3 +116,36 @@ def test_filling_many_members_parses_each_value_only_a_few_times(window, sm):
     console.press(f"Fill 499 gaps from dev into {staging}")
     console.assert_text("499 changes staged")
     assert console.page.evaluate("() => window.parses") < 20
+
+
+def test_gaps_in_production_get_new_credentials_and_copied_settings(window, sm):
+    login = json.dumps({"password": "of-staging", "port": 5432})
+    table = {"API_KEY": "of-staging", "LOG_LEVEL": "info", "SMTP_PASSWORD": "of-staging", "db": login}
+    folders = create(sm, {name: [value, value] for name, value in table.items()})
+    prod = folders[2]
+    console = show(window(), folders)
+    fields = console.active_area.locator(".new-value label")
+    console.press(f"Fill 4 gaps… in {prod}", "Stage")
+    expect(fields).to_have_text(list(table))
+    console.assert_text("Nothing is filled")
+    assert read_count(console) == 0
+
+    console.press("Cancel", "Compare values")
+    for name, warnings in ("LOG_LEVEL", 0), ("db", 1):
+        console.press(f"Copy to… {name}")
+        console.tick("prod")
+        expect(console.active_area.get_by_text("Production may share a credential")).to_have_count(warnings)
+        console.press("Cancel")
+    console.press(f"Fill 4 gaps… in {prod}", "Generate API_KEY")
+    expect(fields).to_have_text(["API_KEY", "SMTP_PASSWORD", "db#password"])
+    console.enter("db#password", "typed")
+    console.assert_text("Copy 2 settings from stagingLOG_LEVEL, db#port")
+    check_accessibility(console, "environments-fill")
+    console.press("Stage")
+    console.assert_text("4 changes staged")
+    console.press("Review and save", "Save 3 secrets")
+    console.assert_text("Saved 3 secrets.")
+    console.assert_no_text("Shared credential")
+    assert_row(console, "SMTP_PASSWORD", "A", "A", "Missing")
+    assert (len(value_of(sm, f"{prod}API_KEY")), value_of(sm, f"{prod}LOG_LEVEL")) == (32, "info")
+    assert json.loads(value_of(sm, f"{prod}db")) == {"password": "typed", "port": 5432}

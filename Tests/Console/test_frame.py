@@ -16,7 +16,7 @@ AREAS = (
     "Audit",
     "Keys",
     "Cluster",
-    "Overview",
+    "Home",
 )
 
 

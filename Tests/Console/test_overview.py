@@ -1,4 +1,4 @@
-"""The Overview page: findings, expiry and recent changes."""
+"""The home page: applications, findings, expiry and recent changes."""
 
 import json
 import re
@@ -7,6 +7,7 @@ from datetime import datetime, timedelta, timezone
 import pytest
 from looks import check_accessibility
 from playwright.sync_api import expect
+from rotating import finish_rotation
 
 from support import findings, functions
 from support.admin import admin_output
@@ -144,9 +145,11 @@ def test_expiry_and_recent_changes_load_without_scanning_secrets(window):
         ]
     )
     expect(card(console, "Recent changes")).to_contain_text("root changed the value of prod/shop/signing-key")
-    assert calls(console).count("ListSecrets") == 1 and not {"SearchSecrets", "DescribeSecret", "GetSecretValue"} & set(
-        calls(console)
-    )
+    assert calls(console).count("ListSecrets") == 1 and not {"DescribeSecret", "GetSecretValue"} & set(calls(console))
+    searches = [each for each in console.requests if each.headers.get("x-amz-target", "").endswith("SearchSecrets")]
+    assert sorted((each.post_data_json["Prefix"], each.post_data_json["Folders"]) for each in searches) == [
+        (folder, True) for folder in ("", "prod/", "staging/")
+    ]
     check_accessibility(console, "overview")
     console.press("Show 2 more that expire")
     expect(console.active_area.locator("li")).to_have_count(8)
@@ -155,9 +158,8 @@ def test_expiry_and_recent_changes_load_without_scanning_secrets(window):
 @LONG
 def test_folder_reader_sees_findings_and_changes_for_that_folder(console, reader):
     console.load("overview").sign_in(reader("prod/shop/")).assert_text("your 5 secrets")
-    expect(card(console, "Needs attention").locator("strong")).to_have_text(
-        ["Nodes, backups and regions: not checked.", "prod/shop/database", "prod/shop/webhook"]
-    )
+    expect(card(console, "Needs attention")).to_contain_text("Nodes, backups and regions: not checked.")
+    expect(card(console, "Needs attention").locator("strong")).to_have_text(["prod/shop/database", "prod/shop/webhook"])
     expect(card(console, "Expires soon").locator("a")).to_have_text(["prod/shop/tls", "prod/shop/stripe-api-key"])
     expect(card(console, "Recent changes").locator("a").first).to_have_text("prod/shop/signing-key")
     expect(console.page.locator("main .good")).to_have_count(0)
@@ -165,7 +167,7 @@ def test_folder_reader_sees_findings_and_changes_for_that_folder(console, reader
     console.assert_not_offered("Store a new secret", "secretsmanager:CreateSecret")
     # The page makes no call that would be denied, so a visit adds no denials to the audit trail.
     assert not {"GetStatus", "ListSecrets", "LookupEvents"} & set(calls(console))
-    console.follow("prod/shop/")
+    console.follow("shop")
     console.assert_text("stripe-api-key")
 
 
@@ -192,6 +194,41 @@ def test_empty_account_is_green_only_while_all_findings_are_known(window, fresh_
     console.page.clock.fast_forward(20_000)
     console.assert_text("cannot tell what needs attention", "The connection to this node is lost")
     expect(console.page.locator("main .good")).to_have_count(0)
+
+
+@LONG
+def test_rotation_is_one_line_in_the_recent_changes(window, fresh_node):
+    node, sm = fresh_node, fresh_node.client()
+    first = sm.create_secret(Name="db", SecretString="x")["VersionId"]
+    made = functions.command(node, "function", "create", "new-token", "--kind", "generated", "--secret", "db")
+    assert made.returncode == 0, made.stderr
+    function = node.client(service="lambda").get_function_configuration(FunctionName="new-token")["FunctionArn"]
+    rules = {"AutomaticallyAfterDays": 30}
+    rotated = sm.rotate_secret(SecretId="db", RotationLambdaARN=function, RotationRules=rules)["VersionId"]
+    console = window(node).load().sign_in()
+
+    def wait_for_lines(*lines):
+        def are_shown():
+            console.go("overview")
+            shown = card(console, "Recent changes").locator(".sentence").all_text_contents()
+            return shown[: len(lines)] == list(lines)
+
+        wait_for(are_shown, 30, f"the lines {lines}", every=0.5)
+
+    earlier = ("root created the function new-token", "root created db")
+    finish_rotation(node, function, steps=1)
+    wait_for_lines("root started to rotate db", *earlier)
+    functions.Invocation(node, function).end(error="refused")
+    wait_for_lines("root could not rotate db", *earlier)
+    while sm.get_secret_value(SecretId="db")["VersionId"] != rotated:
+        finish_rotation(node, function, steps=1)
+    wait_for_lines("root rotated db", *earlier)
+
+    # Going back to the old value is no step of the rotation.
+    sm.update_secret_version_stage(
+        SecretId="db", VersionStage="AWSCURRENT", MoveToVersionId=first, RemoveFromVersionId=rotated
+    )
+    wait_for_lines("root moved a version label of db", "root rotated db", *earlier)
 
 
 @LONG

@@ -107,10 +107,13 @@ def test_writer_is_offered_only_the_bulk_actions_and_details_of_the_grant(window
     assert sm.describe_secret(SecretId=f"{name}/api")["Description"] == "new"
 
 
-def test_restricted_person_opens_on_their_secrets(console, node, sm, reader, name):
+def test_restricted_person_finds_their_secrets_at_home(console, node, sm, reader, name):
     sm.create_secret(Name=f"{name}/api", SecretString="x")
-    console.load().sign_in(reader(f"{name}/")).assert_rows(["api"])
-    expect(menu(console)).to_have_text(["Overview", "Secrets", "Environments"])
+    console.load().sign_in(reader(f"{name}/")).follow(f"{name}/")
+    console.assert_rows(["api"])
+    expect(menu(console)).to_have_text(["Home", "Secrets", "Environments"])
+    expect(console.control("Main", "navigation").get_by_role("group")).to_have_accessible_name("Applications")
+    expect(menu(console).locator("svg")).to_have_count(3)
     host = urlsplit(node.endpoint).netloc
     expect(console.page).to_have_title(f"Secrets · {host} · us-east-1 · Conclave")
     expect(console.page.get_by_role("banner")).to_contain_text(f"{host}us-east-1")
@@ -121,7 +124,7 @@ def test_restricted_person_opens_on_their_secrets(console, node, sm, reader, nam
     )
     expect(console.control("Delete secret")).to_have_count(0)
     console.press("Find anything")
-    expect(console.active_area.get_by_role("option", name="Overview")).to_be_visible()
+    expect(console.active_area.get_by_role("option", name="Home")).to_be_visible()
     expect(console.active_area.get_by_role("option", name="Cluster")).to_have_count(0)
 
 
@@ -135,7 +138,7 @@ def test_partial_and_conditional_rights_keep_their_pages(window, iam, user):
         PolicyDocument=document("conclave:DescribeCluster", Resource="*", Condition=condition),
     )
     console = window().load().sign_in(key)
-    expect(menu(console)).to_have_text(["Overview", "Secrets", "Environments", "Rotation", "Access", "Cluster"])
+    expect(menu(console)).to_have_text(["Home", "Secrets", "Environments", "Rotation", "Access", "Cluster"])
     for area, text in {"Rotation": "Runners", "Access": "Create role", "Cluster": "3 of 3 answer"}.items():
         console.follow(area)
         console.assert_text(text)
@@ -143,7 +146,7 @@ def test_partial_and_conditional_rights_keep_their_pages(window, iam, user):
 
     iam.delete_user_policy(UserName=key["UserName"], PolicyName="work")
     console.follow("Secrets")
-    expect(menu(console)).to_have_text(["Overview", "Secrets", "Environments", "Cluster"])
+    expect(menu(console)).to_have_text(["Home", "Secrets", "Environments", "Cluster"])
 
 
 @LONG
@@ -151,13 +154,13 @@ def test_the_menu_folds_away_on_a_phone(console, sm, reader, name):
     folder = f"{name[-8:]}/"
     sm.create_secret(Name=f"{folder}api", SecretString="x")
     console.page.set_viewport_size({"width": 390, "height": 844})
-    console.load().sign_in(reader(folder))
+    console.load("secrets", folder=folder).sign_in(reader(folder))
     expect(menu(console)).to_have_count(0)
     assert console.control("api", "link").bounding_box()["y"] < 844 / 2
 
     console.press("Menu")
     check_accessibility(console, "menu")
     console.page.set_viewport_size({"width": 390, "height": 844})
-    console.follow("Overview")
-    expect(console.control("Overview", "heading")).to_be_visible()
+    console.follow("Home")
+    expect(console.control("Home", "heading")).to_be_visible()
     expect(menu(console)).to_have_count(0)

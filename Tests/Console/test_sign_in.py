@@ -262,7 +262,7 @@ def test_cli_signs_in_through_the_browser(window, node, provider, person, tmp_pa
 
 
 @LONG
-def test_the_overview_shows_a_login_command_that_works(window, load_balancer, node, provider, person, tmp_path):
+def test_the_home_page_shows_a_login_command_that_works(window, load_balancer, node, provider, person, tmp_path):
     console = window(load_balancer)
     sign_in(console.load("overview"), person)
     console.press("Use in a terminal", "Copy the command")

@@ -153,6 +153,9 @@ static const ConsoleFile files[] = {
     {"audit/records.js", (Text){
         #embed "pages/audit/records.js" suffix(, 0)
     }},
+    {"audit/rotations.js", (Text){
+        #embed "pages/audit/rotations.js" suffix(, 0)
+    }},
     {"audit/search.js", (Text){
         #embed "pages/audit/search.js" suffix(, 0)
     }},
@@ -228,8 +231,14 @@ static const ConsoleFile files[] = {
     {"environments/folders.js", (Text){
         #embed "pages/environments/folders.js" suffix(, 0)
     }},
+    {"environments/gaps.js", (Text){
+        #embed "pages/environments/gaps.js" suffix(, 0)
+    }},
     {"environments/grid.js", (Text){
         #embed "pages/environments/grid.js" suffix(, 0)
+    }},
+    {"environments/locks.js", (Text){
+        #embed "pages/environments/locks.js" suffix(, 0)
     }},
     {"environments/reading.js", (Text){
         #embed "pages/environments/reading.js" suffix(, 0)

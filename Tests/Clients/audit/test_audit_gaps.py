@@ -65,7 +65,7 @@ READERS = {
     "audit/counts.js": "the Audit page",
     "audit/search.js": "the Audit page and the Activity tab",
     "audit/records.js": "the Activity tab with only cloudtrail:LookupEvents",
-    "audit/recent.js": "the overview",
+    "audit/recent.js": "the home page",
     "secrets/activity.js": "names the maker of a version, or says that this is not on record",
 }
 

@@ -17,7 +17,7 @@ from support.waiting import wait_for
 
 pytestmark = [pytest.mark.about("console"), pytest.mark.real]
 
-AREAS = ["Secrets", "Parameters", "Rotation", "Access", "Audit", "Keys", "Cluster", "Overview"]
+AREAS = ["Secrets", "Parameters", "Rotation", "Access", "Audit", "Keys", "Cluster", "Home"]
 # Finds the visible control with the given name, once no element is busy.
 FIND_CONTROL_SCRIPT = """const [selector, name] = arguments;
     const nameOf = control => control.ariaLabel ?? (control.labels?.[0] ?? control).textContent;
@@ -104,9 +104,9 @@ def test_sign_in_browse_create_and_reveal_a_secret(firefox: Firefox, make_node: 
     firefox.enter("Access key ID", node.access_key_id)
     firefox.enter("Secret access key", node.secret_access_key)
     firefox.press("Sign in")
-    firefox.wait_for_texts("h1", "Overview")
+    firefox.wait_for_texts("h1", "Home")
     firefox.driver.refresh()
-    firefox.wait_for_texts("h1", "Overview")
+    firefox.wait_for_texts("h1", "Home")
 
     for area in AREAS:
         firefox.press(area)

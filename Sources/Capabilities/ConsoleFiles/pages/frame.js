@@ -6,12 +6,13 @@ import { ownAccount, session, signOut } from "./api/session.js";
 import { isShared } from "./api/store.js";
 import { outageNotice } from "./cluster/outage.js";
 import * as drafts from "./drafts.js";
-import { offeredDestinations, runsCluster } from "./navigation.js";
+import { offeredDestinations } from "./navigation.js";
 import { waitingRequests } from "./requests/waiting.js";
 import { button } from "./ui/actions.js";
 import { callerName } from "./ui/callers.js";
 import { brand, fill, h, windowTitle } from "./ui/dom.js";
-import { address, count, heading, link, tabs } from "./ui/layout.js";
+import { icon } from "./ui/icons.js";
+import { address, count, heading, link } from "./ui/layout.js";
 import { problem, setRequestHandler } from "./ui/problem.js";
 import { say, toast } from "./ui/toast.js";
 
@@ -36,17 +37,23 @@ const PAGES = new Map([
 
 const main = h("main.stack");
 const outage = h("aside.outage", { "aria-label": "State of the cluster", "aria-live": "polite" });
+const menuEntry = (title, area, iconName) => link([icon(iconName), title], area);
 const menu = {
-  overview: link("Overview", "overview"),
-  secrets: link("Secrets", "secrets"),
-  environments: link("Environments", "environments"),
-  parameters: link("Parameters", "parameters"),
-  rotation: link("Rotation", "rotation"),
-  access: link("Access", "access"),
-  requests: link("Requests", "requests"),
-  audit: link("Audit", "audit"),
-  keys: link("Keys", "keys"),
-  cluster: link("Cluster", "cluster"),
+  overview: menuEntry("Home", "overview", "home"),
+  secrets: menuEntry("Secrets", "secrets", "folder"),
+  environments: menuEntry("Environments", "environments", "columns"),
+  parameters: menuEntry("Parameters", "parameters", "sliders"),
+  rotation: menuEntry("Rotation", "rotation", "rotates"),
+  access: menuEntry("Access", "access", "people"),
+  requests: menuEntry("Requests", "requests", "inbox"),
+  audit: menuEntry("Audit", "audit", "record"),
+  keys: menuEntry("Keys", "keys", "key"),
+  cluster: menuEntry("Cluster", "cluster", "servers"),
+};
+const MENU_GROUPS = {
+  Applications: [menu.secrets, menu.environments, menu.parameters, menu.rotation],
+  Security: [menu.access, menu.requests, menu.audit],
+  System: [menu.keys, menu.cluster],
 };
 /** Shows and hides the menu in a narrow window. */
 const menuToggle = button("Menu", () => foldMenu(menuToggle.ariaExpanded === "true"), { tone: "menu-toggle" });
@@ -59,7 +66,9 @@ export function open() {
   const skip = button("Skip to content", () => main.querySelector("h1")?.focus(), { tone: "skip" });
   const finder = button("Find anything", find, { tone: "finder", "aria-keyshortcuts": "/ Control+K" });
   const cluster = h(".cluster-name", h("strong", location.host), h("small", session.region));
-  const top = h("header.top", skip, brand(), cluster, finder, menuToggle, tabs("Main", menu), h(".who", who, button("Sign out", signOut)));
+  const group = ([title, entries]) => h("div", { role: "group", "aria-label": title }, h("small", { "aria-hidden": "true" }, title), entries);
+  const navigation = h("nav.menu", { "aria-label": "Main" }, menu.overview, Object.entries(MENU_GROUPS).map(group));
+  const top = h("header.top", skip, brand(), cluster, menuToggle, finder, navigation, h(".who", who, button("Sign out", signOut)));
   top.onclick = ({ target }) => target.closest("a, .finder") && foldMenu(true);
   foldMenu(true);
   drawRequestCount(0);
@@ -122,15 +131,6 @@ function drawRequestCount(number) {
   }
 }
 
-/** Operators start on the overview. Others start on their applications, or without any, in the folder of their secrets. */
-async function homeAddress() {
-  if (await runsCluster()) return address("overview");
-  const found = await load("environments/discovery.js").then((discovery) => discovery.findApplications()).catch(() => undefined);
-  if (found?.applications.length) return address("environments");
-  const folder = await load("overview/own.js").then((own) => own.commonFolder(), () => "");
-  return address("secrets", { folder });
-}
-
 const segments = () => location.hash.slice(2).split("?")[0].split("/");
 const discard = () => show({ discardsInput: true });
 
@@ -145,11 +145,7 @@ async function show({ discardsInput } = {}) {
   forgetRights();
   const rights = offeredDestinations();
   if (session.isPerson) waitingRequests().then((waiting) => request === lastRequest && drawRequestCount(waiting.filter(({ CanApprove }) => CanApprove).length));
-  if (!segments()[0]) {
-    const home = await homeAddress();
-    if (request !== lastRequest) return;
-    history.replaceState(null, "", home);
-  }
+  if (!segments()[0]) history.replaceState(null, "", address("overview"));
   const [area, ...parts] = segments();
   const content = drafts.pageAt(location.hash, discard) ?? (await build(area, parts));
   const [offered] = await Promise.all([rights, rightsKnown()]);

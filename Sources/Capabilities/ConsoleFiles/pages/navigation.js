@@ -15,7 +15,7 @@ function destinations() {
   const page = (title, path, keywords, ...anyOf) => ({ title, path: path.split("/"), keywords, anyOf });
   const user = session.arn?.match(/:user.*\/(.+)$/)?.[1];
   return [
-    page("Overview", "overview", "home status findings"),
+    page("Home", "overview", "overview status findings"),
     page("Secrets", "secrets", ""),
     page("Store a new secret", "new", "create add", ["secretsmanager:CreateSecret"]),
     page("Environments", "environments", "applications compare folders diff staging promote"),
@@ -43,8 +43,6 @@ async function withVerdicts() {
 
 export const offeredDestinations = async () => (await withVerdicts()).filter(({ isOffered }) => isOffered);
 export const isOffered = async (area) => (await offeredDestinations()).some(({ path }) => path[0] === area);
-
-export const runsCluster = () => mayUseAny([["conclave:GetStatus", "*"], ["conclave:DescribeCluster", "*"]]);
 
 /** Renders the tab bar of an area. `current` is the URL's second segment; its tab is shown in any case. */
 export async function areaTabs(label, area, current) {

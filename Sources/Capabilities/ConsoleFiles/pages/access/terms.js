@@ -1,6 +1,6 @@
 // The wording and form fields that grants and access requests share.
 
-import { h } from "../ui/dom.js";
+import { breakable, h } from "../ui/dom.js";
 import { select } from "../ui/forms.js";
 import { count } from "../ui/layout.js";
 
@@ -24,7 +24,7 @@ export function durationSelect(durations, value) {
 export const asPattern = (text) => text.trim().replace(/\/$/, "/*");
 
 /** Renders the secrets or parameters that a grant or a request covers. */
-export const scopeOf = ({ Right, Pattern }) => (Pattern ? h("code", Pattern) : Right === "audit" ? "No values" : "Everything");
+export const scopeOf = ({ Right, Pattern }) => (Pattern ? h("code", breakable(Pattern)) : Right === "audit" ? "No values" : "Everything");
 
 /** Returns a phrase such as "read prod/db". */
 export const accessText = ({ Right, Pattern }) => `${RIGHTS[Right].toLowerCase()} ${Pattern ?? (Right === "audit" ? "the account" : "everything")}`;

@@ -79,7 +79,7 @@ export function trailView(arn, isLimited) {
     search = isLimited ? lookUpBy(arn, hides) : searchBy(filters);
 
     // The list and the counts read the trail independently. Show the progress of whichever has read further.
-    const [warning, note, gaps] = [h(".stack", { role: "status" }), h("small"), []];
+    const [warning, note, gaps] = [h(".stack", { role: "status" }), h("small.audit-hidden"), []];
     let best = { hidden: 0 };
     function report(progress) {
       gaps.push(...progress.gaps);

@@ -1,6 +1,7 @@
 // The filter form for audit records. A query holds the URL's string parameters: person, secret, action, outcome, since,
 // until, request and lookups.
 
+import { optionsToggle } from "../ui/actions.js";
 import { fill, h } from "../ui/dom.js";
 import { checkbox, checkField, field, input, select, submitButton, suggestions } from "../ui/forms.js";
 import { parseTime, PERIODS, zoneOffset } from "./period.js";
@@ -31,7 +32,9 @@ export function filterForm(hasSecret, search) {
   // The filter for one access request comes from a link, and can only be removed here.
   const [request, requestPlace] = [checkbox({ onchange: submit }), h(".stack")];
   const options = [requestPlace, checkField("Show the console's own look-ups", lookups)];
-  const element = h("form.stack", { role: "search", "aria-label": "Audit trail" }, terms, options);
+  // On a phone the form is folded away, and this line says what it filters by.
+  const inForce = h("p.audit-in-force");
+  const element = h("form", { role: "search", "aria-label": "Audit trail" }, inForce, optionsToggle("Filters", false), h(".stack", terms, options));
 
   function showTimes() {
     times.hidden = from.disabled = to.disabled = period.value !== "custom";
@@ -56,6 +59,8 @@ export function filterForm(hasSecret, search) {
     fill(requestPlace, query.request && checkField(`Only the access request ${query.request}`, request));
     lookups.checked = query.lookups === "shown";
     showTimes();
+    const texts = [query.person, query.secret, query.action, query.outcome && OUTCOMES[query.outcome], query.request && `Request ${query.request}`];
+    fill(inForce, [periods[period.value] ?? "Custom period", ...texts].filter(Boolean).join(" · "));
   }
 
   return { element, terms, show };

@@ -3,11 +3,13 @@
 import { h } from "../ui/dom.js";
 import { ago } from "../ui/layout.js";
 import { gapsNotice, lookUp } from "./records.js";
+import { foldRotations, isRotationEvent } from "./rotations.js";
 import { sentence } from "./sentences.js";
 
 const PAGES_MAX = 4;
+const SPARE_LINES = 2;
 /** Events to hide: the audit trail classifies them as writes, but they change no user data. */
-const ROUTINE = /^(sts|signin)\.|ConsoleSession$|:Invoke|Invocations?$|:Replication(Sent|Received)$|:(Test)?RotationStarted$/;
+const ROUTINE = /^(sts|signin)\.|ConsoleSession$|:Invoke|Invocations?$|:Replication(Sent|Received)$/;
 
 /** Whether a record only moves a label as a step of a conditional write, whose PutSecretValue is listed. */
 function isEditStep({ eventName, requestParameters }, draftVersions) {
@@ -22,12 +24,14 @@ const item = (record) => h("li", sentence(record), h("small", ago(record.eventTi
 
 /** Renders up to `limit` changes. If the newest records contain none, renders `fallback()` instead. */
 export async function recentChanges(limit, fallback) {
-  const [changes, gaps, draftVersions] = [[], [], new Set()];
-  const isShown = (record) => record.outcome === "ok" && !ROUTINE.test(`${record.eventSource}:${record.eventName}`) && !isEditStep(record, draftVersions);
-  let NextToken;
-  for (let pages = 0; pages < PAGES_MAX && changes.length < limit; pages++) {
+  const [records, gaps, draftVersions] = [[], [], new Set()];
+  const isChange = (record) => (record.outcome === "ok" || isRotationEvent(record)) && !ROUTINE.test(`${record.eventSource}:${record.eventName}`) && !isEditStep(record, draftVersions);
+  let [changes, NextToken] = [[], undefined];
+  // The oldest lines may belong to a rotation that continues on the next page, so this loads a few more than it shows.
+  for (let pages = 0; pages < PAGES_MAX && changes.length < limit + SPARE_LINES; pages++) {
     const page = await lookUp("ReadOnly", "false", { NextToken });
-    changes.push(...page.records.filter(isShown));
+    records.push(...page.records.filter(isChange));
+    changes = foldRotations(records);
     gaps.push(...page.gaps);
     NextToken = page.next;
     if (!NextToken) break;

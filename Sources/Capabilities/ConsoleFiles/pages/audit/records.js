@@ -3,7 +3,7 @@
 import { parseARN } from "../api/arn.js";
 import { cloudTrail } from "../api/services.js";
 import { ownAccount } from "../api/session.js";
-import { h, notice } from "../ui/dom.js";
+import { breakable, h, notice } from "../ui/dom.js";
 import { badge, link } from "../ui/layout.js";
 import { problem } from "../ui/problem.js";
 
@@ -86,7 +86,7 @@ export function resourceOf({ secrets, resources, outcome, eventName }) {
 /** Renders what a record is about: its resources, or the pattern and grantee of a grant. */
 export function subject(record) {
   const { name, others } = resourceOf(record) ?? {};
-  if (name) return [name, others > 0 && h("small", `and ${others} more`)];
+  if (name) return [breakable(name), others > 0 && h("small", `and ${others} more`)];
   const { team, person, right, pattern } = record.requestParameters ?? {};
-  return right && [pattern ?? "Everything", h("small", right, (team || person) && ` for ${team ?? person}`)];
+  return (right || pattern) && [breakable(pattern ?? "Everything"), right && h("small", right, (team || person) && ` for ${team ?? person}`)];
 }

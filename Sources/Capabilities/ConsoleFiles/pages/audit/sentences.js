@@ -2,7 +2,7 @@
 
 import { grantIn } from "../access/grant-policy.js";
 import { durationText } from "../access/terms.js";
-import { h } from "../ui/dom.js";
+import { breakable, h } from "../ui/dom.js";
 import { link } from "../ui/layout.js";
 import { caller, resourceOf } from "./records.js";
 
@@ -17,6 +17,7 @@ const PHRASES = {
   EndSecretVersionDelete: "permanently removed",
   RotateSecret: "set up or started the rotation of",
   CancelRotateSecret: "turned off the rotation of",
+  RotationStarted: "started to rotate",
   RotationSucceeded: "rotated",
   RotationFailed: "could not rotate",
   RotationAbandoned: "abandoned the rotation of",
@@ -41,7 +42,7 @@ const FILE_ACTIONS = { add: "added", change: "changed", remove: "removed", adopt
 const IRREGULAR_VERBS = { put: "set", set: "set", unset: "unset", tag: "tagged", untag: "untagged", stop: "stopped", retry: "retried", cancel: "cancelled" };
 const REGULAR_VERB = /^(abandon|add|allow|attach|create|delete|detach|disable|enable|end|expire|label|promote|remove|restore|resume|retire|revoke|rotate|save|schedule|start|test|unlabel|update)$/;
 
-const strong = (text) => h("strong", text);
+const strong = (text) => h("strong", breakable(text));
 const scope = ({ right = "read", pattern }) => ({ admin: "the right to administer", audit: "the right to audit" })[right] ?? [right, " on ", strong(pattern)];
 
 function aboutAccess({ eventName, requestParameters, additionalEventData: { accessRequest, replaces } }) {

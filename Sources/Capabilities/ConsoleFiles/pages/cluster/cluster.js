@@ -113,7 +113,7 @@ function summary(cluster, regions, status) {
 function findingsCard(status) {
   const own = clusterFaults(status);
   const others = total(status.findings.filter((finding) => finding.account && isFault(finding)));
-  const rest = others > 0 && h("p", link(`The overview has ${count(others, "finding")} on secrets, parameters or roles.`, "overview"));
+  const rest = others > 0 && h("p", link(`The home page has ${count(others, "finding")} on secrets, parameters or roles.`, "overview"));
   if (!own.length && !rest && !status.notice) return undefined;
   return card(own.length ? "Needs attention" : "Findings", [], own.length > 0 && findingList(own), rest, status.notice && quiet(status.notice));
 }

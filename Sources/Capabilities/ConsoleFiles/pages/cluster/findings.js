@@ -3,7 +3,7 @@
 import { parseARN } from "../api/arn.js";
 import { ownAccount } from "../api/session.js";
 import { button, copyable, tell } from "../ui/actions.js";
-import { h } from "../ui/dom.js";
+import { breakable, h } from "../ui/dom.js";
 import { ago, badge, link } from "../ui/layout.js";
 import { guarded } from "../ui/rights.js";
 import { total } from "./status.js";
@@ -21,6 +21,7 @@ const FIXES = {
   "rotation-overdue": ["Open the rotation", "conclave:DescribeRotation", "rotation"],
   "rotation-login-refused": ["Open the rotation", "conclave:DescribeRotation", "rotation"],
   "rotation-login-unchecked": ["Open the rotation", "conclave:DescribeRotation", "rotation"],
+  "personal-login-unscheduled": ["Set a schedule", "conclave:DescribeRotation", "rotation"],
   "secret-expired": ["Renew the secret", "secretsmanager:TagResource"],
   "expiry-tag-invalid": ["Correct the tag", "secretsmanager:TagResource", "tags"],
   "replica-failed": ["Fix the replica", "secretsmanager:ReplicateSecretToRegions", "replication"],
@@ -74,7 +75,7 @@ function fix(finding) {
 function item(finding) {
   const severity = badge(...(SEVERITIES[finding.severity] ?? [finding.severity, "warn"]));
   const origin = h("small", finding.code, finding.since && [" · began ", ago(finding.since)]);
-  return h("li", h(".row.spread", h(".row", severity, h("strong", subjectOf(finding).name)), origin), h("p", finding.text), fix(finding));
+  return h("li", h(".row.spread", h(".row", severity, h("strong", breakable(subjectOf(finding).name))), origin), h("p", finding.text), fix(finding));
 }
 
 /** Renders a list of findings. Only the first few with the same code are shown inline; a dialog shows them all. */

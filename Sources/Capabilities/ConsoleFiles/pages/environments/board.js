@@ -2,7 +2,8 @@
 
 import { session } from "../api/session.js";
 import { offerTable } from "../requests/names.js";
-import { button, openDialog } from "../ui/actions.js";
+import { waitingRequests } from "../requests/waiting.js";
+import { button, openDialog, optionsToggle } from "../ui/actions.js";
 import { fill, h, windowTitle } from "../ui/dom.js";
 import { field, input, select } from "../ui/forms.js";
 import { count, heading, keepInAddress, link, quiet } from "../ui/layout.js";
@@ -45,7 +46,7 @@ export async function boardPage(askedFolders) {
   const pinned = new Set();
   /**
    * What the grid and the dialogs share: the `folders`, their short `labels`, the result of `loadEntries`,
-   * the staged `changes` by secret name, and functions that update the page.
+   * the caller's waiting `requests`, the staged `changes` by secret name, and functions that update the page.
    */
   const board = { folders: [], changes, draw, compare, inBulk, afterStaging, showStaged, holdFor, pin: (entry) => pinned.add(entry.name) };
   const grid = newGrid(board);
@@ -62,10 +63,12 @@ export async function boardPage(askedFolders) {
   const choose = () => chooseFolders(board.folders, suggested.then(({ known }) => known), open);
   const refresher = button("Refresh", () => board.entries && open(board.folders).catch(showFailure));
   const fields = [field("Application", chooser), button("Choose folders", choose), field("Filter", filter), refresher];
-  const controls = h(".environment-search", { role: "search" }, fields);
+  // On a phone the filters and the views are folded away, and this line sums them up.
+  const tally = h("p.tally");
+  const controls = h(".environment-controls", tally, optionsToggle("Filters", false), h(".environment-search", { role: "search" }, fields));
   const legend = h("small", "Cells of a row with the same letter have equal values. A shared credential is the same in production and elsewhere. Arrow keys move through the table.");
-  const content = h(".stack", h(".row.spread", views, reading), progress, topPager, grid.element, h(".row.spread", legend, bottomPager));
-  const card = h(".card.stack.environments", controls, failure, stagedBar, content);
+  const content = h(".stack", progress, topPager, grid.element, h(".row.spread", legend, bottomPager));
+  const card = h(".card.stack.environments", h(".environment-tools", controls, views, reading), failure, stagedBar, content);
   const editors = h(".row", { hidden: true }, button("Import .env", () => importDotenv(board)), button("Add variable", () => addVariable(board), { tone: "primary" }));
   const top = heading("Folders", { above: link("All applications", "environments"), actions: editors });
 
@@ -99,10 +102,10 @@ export async function boardPage(askedFolders) {
     const request = (latestLoad = {});
     chooser.ariaBusy = "true";
     try {
-      const loaded = await loadEntries(folders, [...changes.keys()]);
+      const [loaded, waiting] = await Promise.all([loadEntries(folders, [...changes.keys()]), session.isPerson ? waitingRequests() : []]);
       if (request !== latestLoad) return;
       const isSame = String(folders) === String(board.folders);
-      Object.assign(board, loaded, { folders, labels: splitFolders(folders).labels });
+      Object.assign(board, loaded, { folders, labels: splitFolders(folders).labels, requests: waiting.filter(({ IsOwn }) => IsOwn) });
       const title = applicationName(folders) ?? setTitle(folders);
       fill(top.querySelector("h1"), title);
       if (card.isConnected) document.title = windowTitle(title, session.region);
@@ -159,6 +162,8 @@ export async function boardPage(askedFolders) {
       element.append(" ", h(`span.${(totals[name] && VIEW_TONES[name]) || "quiet"}`, totals[name].toLocaleString("en")));
       return element;
     };
+    const faults = Object.keys(VIEW_TONES).filter((name) => totals[name]).map((name) => ` · ${totals[name].toLocaleString("en")} ${name.toLowerCase()}`);
+    fill(tally, h("strong", count(totals.All, filter.value.trim() ? "matching variable" : "variable")), faults);
     fill(views, Object.keys(VIEWS).filter(isOffered).map(viewButton));
   }
 

@@ -6,7 +6,7 @@ import { checkbox, checkField, field, select } from "../ui/forms.js";
 import { originOf, stage } from "./changes.js";
 import { checkReading, checkRights, hasValue, isAbsent } from "./comparison.js";
 import { beginChange, cellName, readParts, reportSkipped, stagingDialog } from "./editing.js";
-import { leavesProduction } from "./stages.js";
+import { entersProduction, leavesProduction } from "./stages.js";
 import { partsOf, WHOLE } from "./values.js";
 
 /** Whether a staged part came from production, so that a copy of the copy gets the warning too. */
@@ -36,6 +36,13 @@ function targetsOf({ cells }, from) {
 /** Returns the columns whose value the caller can copy to another. */
 export const sourcesOf = (row) => [...row.cells.keys()].filter((from) => targetsOf(row, from).length > 0);
 
+/** Whether a cell's value, or one of its members, is a credential. A value that was not read may be one. */
+export const mayBeCredential = (row, column) => [row, ...(row.members ?? [])].some(({ cells }) => cells[column].isCredential || cells[column].state === "unread");
+
+export function sharingNotice(folder) {
+  return notice("warn", "Production may share a credential.", h("p", `Everybody who can read ${folder} would know it. A new value is safer.`));
+}
+
 /** Opens the dialog that copies one row's value. No target is chosen in advance. */
 export function copyTo(board, row, name) {
   const sources = sourcesOf(row);
@@ -57,7 +64,9 @@ export function copyTo(board, row, name) {
 
   function drawWarning() {
     const outside = chosen().map((to) => board.folders[to]).filter((folder) => leavesProduction(board.folders[source.value], folder));
-    fill(warning, outside.length > 0 && notice("warn", "This value would leave production.", h("p", `Everybody who can read ${outside.join(" or ")} could read it.`)));
+    const leaving = outside.length > 0 && notice("warn", "This value would leave production.", h("p", `Everybody who can read ${outside.join(" or ")} could read it.`));
+    const isShared = mayBeCredential(row, source.value) && chosen().some((to) => entersProduction(board.folders[source.value], board.folders[to]));
+    fill(warning, leaving, isShared && sharingNotice(board.folders[source.value]));
   }
 
   async function submit() {

@@ -1,26 +1,27 @@
 // Renders one page of rows as a table, with a column for each folder.
 
-import { matchesPattern, requestNameButton } from "../requests/names.js";
 import { isReplica } from "../secrets/badges.js";
 import { marked } from "../secrets/list-rows.js";
 import { valueText } from "../secrets/list-value.js";
 import { button, copy, say } from "../ui/actions.js";
-import { fill, h } from "../ui/dom.js";
+import { breakable, fill, h } from "../ui/dom.js";
 import { icon, iconButton } from "../ui/icons.js";
 import { badge, count, link } from "../ui/layout.js";
 import { hiddenValue, revealer } from "../ui/reveal.js";
 import { unstage } from "./changes.js";
 import { hasValue, isAbsent } from "./comparison.js";
-import { copyTo, fillMissing, sourcesOf } from "./copying.js";
+import { copyTo, sourcesOf } from "./copying.js";
 import { cellName, editCell, messageOf, readCell } from "./editing.js";
 import { environmentLabel } from "./folders.js";
-import { leavesProduction } from "./stages.js";
+import { fillButton } from "./gaps.js";
+import { isLocked, lockNotice, requestControl } from "./locks.js";
 import { WHOLE } from "./values.js";
 
 const MASK_LENGTH = 8;
 
 const rowName = ({ entry, key }) => (key === WHOLE ? entry.name : `${entry.name}#${key}`);
-const locked = (text, reason) => h("span.locked", { title: reason }, icon("lock"), text, h("span.unseen", `. ${reason}`));
+/** A locked cell has no visible text, since the column's head says it. */
+const locked = (text, reason) => h("span.locked", { title: reason }, icon("lock"), h("span.unseen", `${text}. ${reason}`));
 
 /** Maps each state without a value to its content. */
 const LABELS = {
@@ -58,6 +59,8 @@ export function newGrid(board) {
   let [revealers, previous] = [new Map(), new Map()];
   /** The row, column and name of the control that last had the focus, which a dialog may have taken since. */
   let lastFocus;
+  /** For each column, whether all its cells on display are locked. */
+  let closedColumns = [];
   element.addEventListener("focusin", ({ target }) => {
     lastFocus = { row: target.closest("tr")?.dataset.name, column: target.closest("td, th")?.cellIndex, label: target.ariaLabel };
   });
@@ -108,18 +111,14 @@ export function newGrid(board) {
     return isWhole && secret.RotationEnabled && h("span.quiet.rotates", { role: "img", "aria-label": "Rotates", title: "Rotates" }, icon("rotates"));
   }
 
-  function requestButton({ state, slot, key }) {
-    const isLocked = key === WHOLE && (state === "hidden" || state === "denied");
-    return isLocked && board.patterns.some((pattern) => matchesPattern(pattern, slot.name)) && requestNameButton(slot.name, "plain");
-  }
-
   function valueCell(row, column) {
     const cell = row.cells[column];
     const shown = hasValue(cell) && revealerOf(cell);
     const copier = shown && iconButton("copy", "Copy", () => copy(read(cell).then((part) => part.text)), { of: cellName(cell) });
     const content = shown ? [letter(row, cell), shown.place] : LABELS[cell.state](cell);
-    const buttons = h(".icon-buttons", shown && shown.toggle, copier, changeButtons(row, column));
-    return h(`td.${cell.isStaged ? "staged" : ""}.${cell.slot.isProduction ? "in-production" : ""}`, { "data-label": board.labels[column] }, h(".cell", h(".cell-value", content, marks(cell), requestButton(cell)), buttons));
+    const buttons = h(".icon-buttons", shown && shown.toggle, copier, changeButtons(row, column), requestControl(board, cell));
+    const classes = [cell.isStaged && "staged", cell.slot.isProduction && "in-production", closedColumns[column] && "closed"].filter(Boolean);
+    return h(["td", ...classes].join("."), { "data-label": board.labels[column] }, h(".cell", h(".cell-value", content, marks(cell)), buttons));
   }
 
   function verdict(row) {
@@ -155,20 +154,10 @@ export function newGrid(board) {
 
   /** `matching` has the rows of all pages, so that a column is filled as a whole. */
   function columnHead(column, matching) {
-    const from = column ? column - 1 : 1;
-    const isGap = ({ cells, key }) => {
-      const { state, slot } = cells[column];
-      const isOwnGap = key === WHOLE || slot.state === "present" || board.changes.has(slot.name);
-      return ["missing", "empty"].includes(state) && isOwnGap && !slot.whyReadOnly && cells[from] && hasValue(cells[from]);
-    };
-    const gaps = matching.filter(isGap);
-    const label = `Fill ${count(gaps.length, "gap")} from ${board.labels[from]}`;
-    // Values leave production only one at a time.
-    const isOffered = gaps.length > 0 && !leavesProduction(board.folders[from], board.folders[column]);
-    const filler = isOffered && button(label, () => fillMissing(board, gaps, from, column), { tone: "plain", of: `into ${board.folders[column]}` });
     const folder = board.folders[column];
     const [name, target] = board.columns[column].layout === "secret" ? [folder.slice(0, -1), folder.slice(0, -1)] : [folder, { folder }];
-    return h("th", { scope: "col" }, link(environmentLabel(folder, name), "secrets", target), filler);
+    const title = link(environmentLabel(folder, breakable(name)), "secrets", target);
+    return h("th", { scope: "col" }, title, lockNotice(board, column, matching), fillButton(board, column, matching));
   }
 
   function restoreFocus({ row, column, label }) {
@@ -181,6 +170,7 @@ export function newGrid(board) {
   function show(rows, matching, text, whenEmpty) {
     const hadFocus = lastFocus && element.contains(document.activeElement) && { ...lastFocus };
     [previous, revealers] = [revealers, new Map()];
+    closedColumns = board.folders.map((_, column) => rows.every((row) => isLocked(row.cells[column])));
     const heads = board.folders.map((_, column) => columnHead(column, matching));
     const head = h("thead", h("tr", h("th", { scope: "col" }, "Variable"), heads, h("th.verdict", { scope: "col" }, "Result")));
     element.dataset.columns = board.folders.length;

@@ -3,7 +3,7 @@
 import { failureReason } from "../secrets/bulk.js";
 import { valueText } from "../secrets/list-value.js";
 import { button, openDialog, say } from "../ui/actions.js";
-import { fill, h, notice } from "../ui/dom.js";
+import { breakable, fill, h, notice } from "../ui/dom.js";
 import { form, submitButton } from "../ui/forms.js";
 import { iconButton } from "../ui/icons.js";
 import { badge, count, inPages, quiet } from "../ui/layout.js";
@@ -69,7 +69,7 @@ function editLine(change, key, { before, after }, discard) {
   const conflict = change.conflicts.has(key) && badge("Conflict", "bad");
   const kind = !after ? badge("Removed", "bad") : before ? badge("Overwritten", "warn") : badge(change.secret ? "Added" : "New");
   const origin = originOf(change, key);
-  const title = h("div", key === WHOLE ? h("strong", change.name) : h("code", key), origin && h("small", `From ${origin.label}`, after && origin.leftProduction && [" ", badge("Leaves production", "warn")]));
+  const title = h("div", key === WHOLE ? h("strong", breakable(change.name)) : h("code", key), origin && h("small", `From ${origin.label}`, after && origin.leftProduction && [" ", badge("Leaves production", "warn")]));
   return [h(".edit", title, conflict || kind, h(".icon-buttons", toggle, iconButton("undo", "Discard", () => discard(change, [key]), { of }))), place];
 }
 
@@ -104,7 +104,7 @@ export async function review(changes, onChange, note) {
   const item = (change) =>
     h(
       "li",
-      !change.edits.has(WHOLE) && h("strong", change.name),
+      !change.edits.has(WHOLE) && h("strong", breakable(change.name)),
       [...change.edits].sort(([, one], [, other]) => !one.before - !other.before).map(([key, edit]) => editLine(change, key, edit, discard)),
       warnings(change).map((text) => h("p.notice.warn", text)),
       change.error && failure(change),

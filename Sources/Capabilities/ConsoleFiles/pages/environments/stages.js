@@ -27,6 +27,7 @@ export function stageOf(folder) {
 
 export const isProduction = (folder) => stageOf(folder)?.rank === STAGES.length - 1;
 export const leavesProduction = (from, to) => isProduction(from) && !isProduction(to);
+export const entersProduction = (from, to) => leavesProduction(to, from);
 
 /** Whether a secret directly in `folder` is a whole application, like dev/shop, and no variable, like dev/DB_HOST. */
 export const isApplicationSecret = (folder, name) => stageOf(folder)?.pattern === "*/" && /[a-z]/.test(name);

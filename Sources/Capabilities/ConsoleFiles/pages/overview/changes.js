@@ -1,4 +1,4 @@
-// The overview's cards for recent changes and, in an empty account, first steps.
+// The home page's cards for recent changes and, in an empty account, first steps.
 
 import { missingRight } from "../api/rights.js";
 import { secrets } from "../api/services.js";

@@ -1,15 +1,19 @@
-// The home page: what needs attention, what expires soon, and what has changed. None of its calls scans all secrets.
+// The home page: the applications, then what needs attention, what expires soon, and what has changed. None of its calls
+// scans all secrets.
 
 import { now } from "../api/node.js";
 import { fetchLoginCommand } from "../api/oauth.js";
 import { ownAccount, session } from "../api/session.js";
 import { findingList, subjectOf } from "../cluster/findings.js";
 import { backupState, faultsOf, isComplete, isFault, loadStatus, look, toneOf, total } from "../cluster/status.js";
+import { applicationsSection, noApplicationsCard } from "../environments/applications.js";
+import { findApplications } from "../environments/discovery.js";
 import { isOffered } from "../navigation.js";
 import { waitingCard, waitingRequests } from "../requests/waiting.js";
 import { button, copyable, tell } from "../ui/actions.js";
 import { h, notice } from "../ui/dom.js";
 import { address, ago, badge, card, heading, link, live, quiet } from "../ui/layout.js";
+import { problem } from "../ui/problem.js";
 import { changesCard, firstSteps, lastChanged } from "./changes.js";
 import { foldersCard, ownSecrets, statusOf } from "./own.js";
 
@@ -18,10 +22,11 @@ const EXPIRING_SHOWN = 6;
 const WEEK_MILLISECONDS = 7 * 86_400_000;
 
 export async function overviewPage() {
-  let [first, listed, hasClusterPage] = await Promise.all([load(), lastChanged(), isOffered("cluster")]);
+  const finding = findApplications().catch((error) => ({ applications: [], error }));
+  let [first, listed, hasClusterPage, found] = await Promise.all([load(), lastChanged(), isOffered("cluster"), finding]);
   const own = first.status.isRefused || !listed ? await ownSecrets() : { secrets: [] };
   const isEmpty = listed?.length === 0;
-  const side = h(".stack", isEmpty && firstSteps(), !listed && foldersCard(own), changesCard(listed, own));
+  const side = h(".stack", changesCard(listed, own));
 
   const next = async () => {
     const data = first ?? (await load());
@@ -34,7 +39,16 @@ export async function overviewPage() {
   const create = button("Store a new secret", () => (location.hash = address("new")), { tone: "primary", needs: ["secretsmanager:CreateSecret"] });
   const terminal = session.isPerson && button("Use in a terminal", showLoginCommand);
   const below = `Account ${ownAccount()} in ${session.region}.`;
-  return [heading("Overview", { below, actions: [terminal, create] }), h(".overview", state, side)];
+  const status = h(".stack.home-part", h("h2", "Status"), h(".overview", state, side));
+  return [heading("Home", { below, actions: [terminal, create] }), applicationsPart(found, listed, own), status];
+}
+
+/** Renders the applications or, without any, the best other way to the caller's secrets. */
+function applicationsPart(found, listed, own) {
+  if (found.applications.length) return applicationsSection(found);
+  if (!listed) return foldersCard(own);
+  if (found.error) return card("Applications", [], problem(found.error));
+  return listed.length ? noApplicationsCard() : firstSteps();
 }
 
 async function showLoginCommand() {
@@ -56,7 +70,7 @@ function parts(status, backups, waiting, { isEmpty, hasClusterPage }) {
     h(
       ".stack.to-do",
       waitingCard(waiting),
-      card("Needs attention", [], uncheckedCluster(status), faults.length ? findingList(faults) : nothingWrong(status, waiting.length ? "Nothing else" : "Nothing"), status.notice && h("small", status.notice)),
+      card("Needs attention", [], faults.length ? findingList(faults) : nothingWrong(status, waiting.length ? "Nothing else" : "Nothing"), scopeNote(status)),
       advice.length > 0 && h(".advice", card("Advice", [], findingList(advice))),
     ),
     (expiring.length > 0 || !isEmpty) && expiringCard(expiring, status),
@@ -65,7 +79,11 @@ function parts(status, backups, waiting, { isEmpty, hasClusterPage }) {
 
 const isAllKnown = (status) => isComplete(status) && !status.notice;
 
-const uncheckedCluster = (status) => !status.cluster && !status.isUnknown && notice("", "Nodes, backups and regions: not checked.");
+/** Says what the findings do not cover. */
+function scopeNote(status) {
+  const unchecked = !status.cluster && !status.isUnknown && "Nodes, backups and regions: not checked.";
+  return (unchecked || status.notice) && h("small", status.notice, " ", unchecked);
+}
 
 function nothingWrong(status, nothing) {
   if (isAllKnown(status)) return notice("good", `${nothing} needs attention.`, h("p", "All nodes have reported, and none has found a fault."));

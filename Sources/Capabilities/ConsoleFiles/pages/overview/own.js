@@ -1,5 +1,5 @@
-// Fallback for callers who may not read findings or list all secrets: derives the overview from the secrets that they
-// may describe.
+// Fallback for callers who may not read findings or list all secrets: derives the home page from the secrets that
+// they may describe.
 
 import { now } from "../api/node.js";
 import { conclave } from "../api/services.js";
@@ -26,15 +26,6 @@ export async function ownSecrets() {
   } catch (error) {
     return { secrets: [], error };
   }
-}
-
-/** Returns the innermost folder that holds all of the caller's secrets, or "" if that is not known. */
-export async function commonFolder() {
-  const { secrets, more } = await ownSecrets();
-  if (more || !secrets.length) return "";
-  const [first, last] = [secrets[0].Name, secrets.at(-1).Name];
-  const folders = [...first.matchAll(/\//g)].map(({ index }) => first.slice(0, index + 1));
-  return folders.findLast((folder) => last.startsWith(folder)) ?? "";
 }
 
 function findingsOf(secret) {

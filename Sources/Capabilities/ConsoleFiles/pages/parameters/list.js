@@ -71,7 +71,7 @@ async function page(search, start, report) {
   const columns = {
     Name: (entry) => [nameCell(entry, search), values.get(entry)?.place],
     Type: (entry) => entry.Type && h(".row", entry.Type === SECURE ? badge(SECURE) : entry.Type, expiryBadge(entry)),
-    Tags: tagChips,
+    ...(Parameters.some(tagChips) && { Tags: tagChips }),
     "Last changed": (entry) => entry.Version && [ago(entry.LastModifiedDate), h("small", `Version ${entry.Version}`)],
     Actions: (entry) => values.get(entry)?.buttons,
   };

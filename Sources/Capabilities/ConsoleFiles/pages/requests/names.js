@@ -4,7 +4,7 @@
 import { conclave, ifAllowed, unless } from "../api/services.js";
 import { session } from "../api/session.js";
 import { button } from "../ui/actions.js";
-import { h, notice } from "../ui/dom.js";
+import { breakable, h, notice } from "../ui/dom.js";
 import { paged, quiet, rowActions, table } from "../ui/layout.js";
 import { attempt } from "../ui/problem.js";
 
@@ -29,10 +29,10 @@ export function matchesPattern(pattern, name) {
   return /^\**$/.test(pattern.slice(at));
 }
 
-export const requestNameButton = (name, tone) =>
-  button("Request", async () => (await import("./request-form.js")).requestRefused(name), { of: name, tone });
+/** Opens the request dialog for a name or pattern. */
+export const requestName = async (name) => (await import("./request-form.js")).requestRefused(name);
 
-const COLUMNS = { "Name or pattern": (name) => h("code", name), Actions: (name) => rowActions(requestNameButton(name)) };
+const COLUMNS = { "Name or pattern": (name) => h("code", breakable(name)), Actions: (name) => rowActions(button("Request", () => requestName(name), { of: name })) };
 
 export const offerTable = (names) => h(".offers", table(names, COLUMNS, "There are no more."));
 
@@ -54,7 +54,7 @@ export function matchingNames({ RequestId, Pattern }) {
   return attempt(async () => {
     const page = Pattern && (await listNames({ RequestId, MaxResults: MATCHES_SHOWN }));
     if (!page) return undefined;
-    const items = page.Names.map((name) => h("li", h("code", name)));
+    const items = page.Names.map((name) => h("li", h("code", breakable(name))));
     if (items.length) return h("div", quiet("Of the names that you can see, it matches:"), h("ul.matches", items, page.NextToken && h("li", "and more")));
     if (page.CanSeeNames) return notice("warn", `${Pattern} matches no name that you can see.`, h("p", "Check its spelling."));
     return quiet("You may not see which names match, so the spelling is not checked.");

@@ -8,6 +8,7 @@ import { ask, button } from "../ui/actions.js";
 import { fill, h, notice } from "../ui/dom.js";
 import { field, input, select } from "../ui/forms.js";
 import { address, link, quiet } from "../ui/layout.js";
+import { matchesPattern } from "./names.js";
 
 const DURATIONS = [HOUR / 4, HOUR / 2, HOUR, 2 * HOUR, 4 * HOUR, 8 * HOUR, DAY, 7 * DAY];
 
@@ -84,7 +85,7 @@ export async function accessOffer(name, reading, writing) {
   const title = "You may not read this value.";
   if (!grants.length) return { notice: notice("", title, h("p", "If you need it, ask an administrator of your account for ", h("code", readMissing), ".")) };
   const { Requests = [] } = await conclave("ListAccessRequests").catch(() => ({}));
-  const pending = Requests.find(({ IsOwn, State, Pattern }) => IsOwn && State === "pending" && Pattern === name);
+  const pending = Requests.find(({ IsOwn, State, Pattern }) => IsOwn && State === "pending" && Pattern && matchesPattern(Pattern, name));
   const next = pending
     ? h("p", link("Your request", "requests", pending.RequestId), ` waits for ${pending.Approvers}.`)
     : [h("p", "You can request it for a limited time."), button("Request access", () => askForAccess(grants, name), { tone: "primary" })];

@@ -1,4 +1,4 @@
-// The requests that wait for an answer, for the menu and the start pages.
+// The requests that wait for an answer, for the menu and the home page.
 
 import { accessText, durationText } from "../access/terms.js";
 import { all, conclave } from "../api/services.js";

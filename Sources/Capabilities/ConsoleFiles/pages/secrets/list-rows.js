@@ -1,22 +1,22 @@
 // Renders one page of the secret list as a table.
 
 import { load } from "../frame.js";
-import { fill, h } from "../ui/dom.js";
-import { folderIcon } from "../ui/folders.js";
-import { address, ago, count, day, table } from "../ui/layout.js";
+import { breakable, fill, h } from "../ui/dom.js";
+import { folderIcon, secretCount } from "../ui/folders.js";
+import { address, ago, day, table } from "../ui/layout.js";
 import { badges } from "./badges.js";
 import { listValue } from "./list-value.js";
 import { needs } from "./needs.js";
 
 const TAGS_SHOWN = 3;
 
-/** Highlights the first occurrence of `text` in `name`, ignoring case. */
+/** Renders a name, and highlights the first occurrence of `text` in it, ignoring case. */
 export function marked(name, text) {
   const start = text ? name.toLowerCase().indexOf(text.toLowerCase()) : -1;
-  return start < 0 ? name : [name.slice(0, start), h("mark", name.slice(start, start + text.length)), name.slice(start + text.length)];
+  if (start < 0) return breakable(name);
+  const [before, match, after] = [name.slice(0, start), name.slice(start, start + text.length), name.slice(start + text.length)].map(breakable);
+  return [before, h("mark", match), after];
 }
-
-export const secretCount = ({ SecretCount: number, HasMoreSecrets }) => `${HasMoreSecrets ? "over " : ""}${count(number, "secret")}`;
 
 export function tagChips({ Tags = [], ConclaveExpiryDate }) {
   // Hide the expiry tag, since the expiry badge already shows the date.
@@ -43,8 +43,9 @@ export function rowsOf({ secrets, folders }, search, selection) {
     return [h(".entry", selection.box(secret), h("div", name, description)), values.get(secret)?.place];
   };
   const details = {
-    Tags: tagChips,
-    State: badges,
+    // An empty column would take width from the names.
+    ...(secrets.some(tagChips) && { Tags: tagChips }),
+    ...(secrets.some(badges) && { State: badges }),
     "Last changed": (row) => row.ARN && ago(row.LastChangedDate),
     "Last retrieved": (row) => row.ARN && (day(row.LastAccessedDate) ?? "Never"),
     Actions: (row) => values.get(row)?.buttons,

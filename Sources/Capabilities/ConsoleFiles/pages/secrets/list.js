@@ -2,14 +2,14 @@
 
 import { missingRight } from "../api/rights.js";
 import { offerSection } from "../requests/names.js";
-import { button } from "../ui/actions.js";
+import { button, optionsToggle } from "../ui/actions.js";
 import { fill, h } from "../ui/dom.js";
-import { asFolder, folderCrumbs, openByName } from "../ui/folders.js";
+import { asFolder, folderCrumbs, openByName, secretCount } from "../ui/folders.js";
 import { checkbox, checkField, field, input, select } from "../ui/forms.js";
 import { address, asked, count, heading, keepInAddress, link, quiet } from "../ui/layout.js";
 import { attempt, problem } from "../ui/problem.js";
 import { newSelection } from "./bulk.js";
-import { rowsOf, secretCount } from "./list-rows.js";
+import { rowsOf } from "./list-rows.js";
 import { FILTERS, firstPage, mayList, ORDERS } from "./search.js";
 
 const TYPING_MILLISECONDS = 150;
@@ -106,9 +106,7 @@ function controls(search, change) {
   const filter = select(FILTERS, { value: search.in, onchange: () => change({ in: filter.value }) });
   const order = select(ORDERS, { value: search.sort, onchange: () => change({ sort: order.value }) });
   const deleted = checkbox({ checked: Boolean(search.deleted), onchange: () => change({ deleted: deleted.checked ? "yes" : "" }) });
-  // This button appears only in narrow windows, where it shows and hides the options.
-  const toggle = () => (options.ariaExpanded = String(options.ariaExpanded !== "true"));
-  const options = button("Options", toggle, { tone: "options", "aria-expanded": String(Boolean(search.in || search.sort || search.deleted)) });
+  const options = optionsToggle("Options", search.in || search.sort || search.deleted);
   const fields = [field("Search", text), options, field("Search in", filter), field("Sort by", order), checkField("Show deleted", deleted)];
   return h(".search.secret-search", { role: "search" }, fields);
 }

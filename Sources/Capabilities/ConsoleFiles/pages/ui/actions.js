@@ -1,7 +1,7 @@
 // Buttons, and the dialogs and messages that they trigger.
 
 import { session } from "../api/session.js";
-import { h, newID } from "./dom.js";
+import { breakable, h, newID } from "./dom.js";
 import { form, once, submitButton } from "./forms.js";
 import { problem } from "./problem.js";
 import { guarded } from "./rights.js";
@@ -31,11 +31,18 @@ export function switcher(label, names, chosen, choose) {
   return h(".row", { role: "group", "aria-label": label }, buttons);
 }
 
+/** Creates a button that appears only on a phone, where it shows and hides the elements after it. */
+export function optionsToggle(label, isOpen) {
+  const toggle = () => (element.ariaExpanded = String(element.ariaExpanded !== "true"));
+  const element = button(label, toggle, { tone: "options", "aria-expanded": String(Boolean(isOpen)) });
+  return element;
+}
+
 /** Opens a modal dialog. `build` receives a function that closes it, and returns the content. */
 export function openDialog(title, build) {
   const id = newID();
   const dialog = h("dialog", { "aria-labelledby": id, onclose: () => dialog.remove() });
-  dialog.append(h(".stack", h("h2", { id }, title), build(() => dialog.close())));
+  dialog.append(h(".stack", h("h2", { id }, breakable(title)), build(() => dialog.close())));
   document.body.append(dialog);
   dialog.showModal();
   return dialog;

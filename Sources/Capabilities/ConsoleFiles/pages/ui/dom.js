@@ -36,6 +36,16 @@ export function fill(element, ...children) {
   (successor ?? element).focus({ preventScroll: true });
 }
 
+/** A longer segment of a name may also wrap after an underscore. */
+const SEGMENT_LENGTH = 24;
+
+/** Lets a name wrap after its slashes rather than inside a word. Content that is not a string is returned as it is. */
+export function breakable(name) {
+  if (typeof name !== "string") return name;
+  const parts = name.split(/(?<=\/)/).flatMap((segment) => (segment.length > SEGMENT_LENGTH ? segment.split(/(?<=_)/) : segment));
+  return parts.map((part) => [part, /[/_]$/.test(part) && h("wbr")]);
+}
+
 let lastID = 0;
 export const newID = () => `id-${++lastID}`;
 

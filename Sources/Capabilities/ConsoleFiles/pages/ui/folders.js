@@ -2,7 +2,7 @@
 
 import { h, svg } from "./dom.js";
 import { field, form, input, submitButton } from "./forms.js";
-import { address } from "./layout.js";
+import { address, count } from "./layout.js";
 
 export const folderIcon = () =>
   svg("svg.folder-icon", { viewBox: "0 0 18 18", "aria-hidden": "true" }, svg("path", { d: "M1.5 3.5h5l2 2h8v9h-15z" }));
@@ -24,6 +24,8 @@ export function folderLinks(name, to, top) {
   const step = (each, index) => each && [" / ", h("a", { href: to(`${names.slice(0, index + 1).join("/")}/`) }, each)];
   return h("span.folders", h("a", { href: to("") }, top), names.map(step));
 }
+
+export const secretCount = ({ SecretCount: number, HasMoreSecrets }) => `${HasMoreSecrets ? "over " : ""}${count(number, "secret")}`;
 
 /** Adds a trailing slash if needed. An empty text stays empty. */
 export const asFolder = (text = "") => text.replace(/[^/]$/, "$&/");

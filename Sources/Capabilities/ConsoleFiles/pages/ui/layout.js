@@ -3,7 +3,7 @@
 import { now } from "../api/node.js";
 import { session } from "../api/session.js";
 import { button } from "./actions.js";
-import { fill, h } from "./dom.js";
+import { breakable, fill, h } from "./dom.js";
 import { problem } from "./problem.js";
 
 const LIVE_MILLISECONDS = 2_000;
@@ -42,7 +42,7 @@ export function asked() {
 /** Replaces the URL's query without navigating or adding a history entry. */
 export const keepInAddress = (query) => history.replaceState(null, "", (location.hash.split("?")[0] || "#/") + queryOf(query));
 
-export const link = (text, ...parts) => h("a", { href: address(...parts) }, text);
+export const link = (text, ...parts) => h("a", { href: address(...parts) }, breakable(text));
 export const badge = (text, tone = "") => h(`span.badge.${tone}`, text);
 export const quiet = (...text) => h("p.quiet", text);
 export const rowActions = (...buttons) => h(".row.end", buttons);
@@ -75,7 +75,7 @@ function distance(date) {
 export const ago = (when) => time(when, { format: distance });
 
 export function heading(title, { above, below, actions } = {}) {
-  return h(".heading.row.spread", h("div", above && h("p", above), h("h1", { tabindex: -1 }, title), below && quiet(below)), h(".row", actions));
+  return h(".heading.row.spread", h("div", above && h("p", above), h("h1", { tabindex: -1 }, breakable(title)), below && quiet(below)), h(".row", actions));
 }
 
 export const card = (title, actions, ...content) => h("section.card.stack", h(".row.spread", h("h2", title), h(".row", actions)), content);
@@ -100,7 +100,7 @@ export function facts(entries) {
 export function table(rows, columns, whenEmpty) {
   if (!rows.length) return quiet(whenEmpty);
   const titles = Object.keys(columns);
-  const head = titles.map((title) => h("th", { scope: "col" }, title === "Actions" ? h("span.unseen", title) : title));
+  const head = titles.map((title) => h("th", { scope: "col", "data-label": title }, title === "Actions" ? h("span.unseen", title) : title));
   const cells = (row) => titles.map((title) => h("td", { "data-label": title !== "Actions" && title }, columns[title](row)));
   return h("table", h("thead", h("tr", head)), h("tbody", rows.map((row) => h("tr", cells(row)))));
 }
