@@ -229,7 +229,7 @@ def test_explain_repeats_the_conditions_of_a_refused_call(make_node):
         assert outcome(call, **members) == DENIED
         assert "With the current policies:\nREFUSED" in explain("--last-denied")
     deny("StringNotEquals", {"kms:SigningAlgorithm": "ECDSA_SHA_256"})
-    assert "ALLOWED" in explain(ann.arn, "kms:Sign", key)
+    assert "ALLOWED" in explain("--principal", ann.arn, "--action", "kms:Sign", "--resource", key)
 
 
 def test_grant_allows_only_its_operations_which_must_suit_the_key(node, kms):

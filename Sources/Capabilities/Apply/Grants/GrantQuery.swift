@@ -56,7 +56,7 @@ struct GrantQuery: Codable, Sendable {
             plan.remarks.blockers.append("region \(home) is home to the account \(account); change it there")
         }
         do { try call?.authorize(planner.editor, since: identities, previewDeadline: .now + .seconds(1)) } catch {
-            plan.remarks.blockers.append(GrantEditor.message(of: error))
+            plan.remarks.blockers.append("you cannot apply this plan: \(GrantEditor.message(of: error))")
         }
         let warnings =
             try peopleWarnings(planner, in: account, services) + removalWarnings(planner)
