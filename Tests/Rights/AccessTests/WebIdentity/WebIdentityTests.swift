@@ -340,7 +340,7 @@ struct WebIdentityTests {
 }
 
 extension VerifyingKey {
-    fileprivate func accepts(_ signature: [UInt8], of text: [UInt8], _ hash: Hash) -> Bool {
+    fileprivate func accepts(_ signature: [UInt8], of text: [UInt8], _ hash: HashAlgorithm) -> Bool {
         isValidSignature(signature, of: text.span.bytes, hash: hash)
     }
 }
