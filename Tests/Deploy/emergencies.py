@@ -7,7 +7,7 @@ import shutil
 from dataclasses import dataclass
 from pathlib import Path
 
-from guide import NODES, RUNNER, SETTLE_SECONDS, Site, join, steps, token_in
+from guide import NODES, RUNNER, SETTLE_SECONDS, Site, assert_printed, join, steps, token_in
 from laptop import Laptop, Shop, access_key_in
 from support.undo import moment
 from support.waiting import wait_for
@@ -172,13 +172,14 @@ def lost_nodes(cluster: Cluster, restore: str, resume: str) -> None:
     commands_before = site.command_count
     output = site.enter(FIRST, restore, "y", "\n".join(cluster.shares[2:]))
     assert "Restored the state of" in output and resume.strip() in output
+    outputs = site.outputs
     site.reboot(FIRST)
     cluster.wait_until_served()
     cluster.shop.assert_serves()
     assert cluster.read("prod/payments/url") == "last"
     assert "Nothing is wrong" not in site.shell(FIRST, "sudo conclave status", check=False), "it is a copy"
     files_before = set(site.share.rglob("*"))
-    site.confirm(FIRST, resume.strip(), "resume")
+    assert_printed(f"{PAGE}#all-nodes-are-lost", [*outputs, site.confirm(FIRST, resume.strip(), "resume")])
     assert site.command_count - commands_before + len(resume.splitlines()) == 3
 
     cluster.assert_rotates()

@@ -6,7 +6,6 @@ Only the balancer's address and the identity provider's URL are replaced.
 from __future__ import annotations
 
 import re
-import shlex
 import shutil
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
@@ -17,6 +16,7 @@ from typing import Callable
 from installation import PRODUCTION, blocks, output_of
 from lan import LAN, isolated_lan
 from machine import Machine, run
+from support import transcripts
 from support.notifications import Receiver, running_receiver
 from support.sign_in import ScriptedProvider
 from support.waiting import wait_for
@@ -30,6 +30,15 @@ PACKAGES = {
     BALANCER: "haproxy",
 }
 SETTLE_SECONDS = 120
+# The parts of setup's output that depend on the machine, or on what the cluster has done before.
+SETUP_VARIABLES = (
+    r"^\[\d+/\d+\]",
+    r"(?<=audit-keep-bytes: )\d+|\d+ [GM]iB",
+    r"(?<=proxy-protocol-from: ).*",
+    r"(?<=^Node )\d+",
+    r"(?<=conclave-runner-)\w+",
+    r"\d+ secrets?\b|\d+ later log entr\w+",
+)
 
 
 @dataclass
@@ -45,6 +54,8 @@ class Site:
     machines: dict[str, Machine] = field(default_factory=dict)
     # The commands and edited files of `enter` and `edit`.
     command_count: int = 0
+    # What each command of the last `enter` has printed.
+    outputs: list[str] = field(default_factory=list)
 
     def add_machine(self, host: str, packages: Path) -> None:
         """Boots an empty machine, with the packages in /root. It takes the place of any earlier one."""
@@ -74,11 +85,12 @@ class Site:
     def enter(self, host: str, block: str, *answers: str, check: bool = True) -> str:
         """Runs and counts the block's commands. Each gets its answer on standard input. Returns the last output."""
         block = block.replace("10.0.0.9", self.lan.addresses[BALANCER])
+        self.outputs = []
         for command, answer in zip(block.replace("\\\n", "").splitlines(), answers, strict=True):
             assert not re.search(r"[;&|`]|\$\(", command), f"several commands would count as one: {command}"
             self.command_count += 1
-            output = self.shell(host, command, answer + "\n", check)
-        return output
+            self.outputs.append(self.shell(host, command, answer + "\n", check))
+        return self.outputs[-1]
 
     def edit(self, host: str, file: str, text: str) -> None:
         self.command_count += 1
@@ -86,7 +98,7 @@ class Site:
 
     def confirm(self, host: str, command: str, answer: str) -> str:
         """Runs a command that asks only on a terminal, and types `answer`."""
-        return self.shell(host, f"script --quiet --return --command {shlex.quote(command)} /dev/null", answer + "\n")
+        return transcripts.with_typed_word(self.shell(host, transcripts.on_terminal(command), answer + "\n"))
 
     def wait_for_output(self, host: str, script: str, pattern: str) -> str:
         """Repeats the script until its output matches, and returns that."""
@@ -139,6 +151,12 @@ def steps(heading: str, page: str = PRODUCTION) -> list[str]:
     return blocks(heading, page)
 
 
+def assert_printed(section: str, outputs: list[str]) -> None:
+    """Compares the outputs with a section's transcript. A machine may add warnings and steps."""
+    for step, output in zip(transcripts.steps(section), outputs, strict=True):
+        step.varying(*SETUP_VARIABLES).with_extra_lines().assert_matches(output)
+
+
 def token_in(output: str) -> str:
     return re.search(r"conclave-setup-v1\.\S+", output)[0]
 
@@ -150,10 +168,17 @@ def join(site: Site, host: str, token: str, page: str = PRODUCTION) -> str:
 
 def follow_numbered_steps(site: Site, page: str = PRODUCTION) -> str:
     """Returns what `setup` printed on the first node."""
+
+    def compare(anchor: str) -> None:
+        if page == PRODUCTION:
+            assert_printed(f"{page}#{anchor}", site.outputs)
+
     (create,) = steps("1. Create the cluster", page)
     created = output = site.enter(NODES[0], create, "y", "")
-    for host in NODES[1:]:
-        output = join(site, host, token_in(output), page)
+    compare("1-create-the-cluster")
+    output = join(site, NODES[1], token_in(output), page)
+    compare("2-join-the-other-nodes")
+    output = join(site, NODES[2], token_in(output), page)
 
     install, settings, restart = steps("3. Add a load balancer", page)
     site.enter(BALANCER, install, "y")
@@ -162,6 +187,7 @@ def follow_numbered_steps(site: Site, page: str = PRODUCTION) -> str:
 
     (start,) = steps("4. Start a runner", page)
     site.enter(RUNNER, start, "y", token_in(output))
+    compare("4-start-a-runner")
 
     file, store, apply = steps("5. Apply the configuration", page)
     site.edit(NODES[0], "/root/cluster.yaml", file.replace("https://login.example.org", site.provider.url))

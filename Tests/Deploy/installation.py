@@ -18,7 +18,8 @@ PRODUCTION = "docs/run/production.md"
 
 
 def blocks(heading: str, page: str = "docs/run/install.md") -> list[str]:
-    return manual.blocks(page, heading)
+    """Returns the blocks under a heading, with only the commands of a transcript."""
+    return [manual.commands_of(block) for block in manual.blocks(page, heading)]
 
 
 def output_of(machine: Machine, *command: str) -> str:

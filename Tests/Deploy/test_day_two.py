@@ -11,7 +11,7 @@ from typing import Callable
 
 import pytest
 
-from emergencies import FIRST, NEED_TWO_REGIONS, PAGE, PROCEDURES, SECOND, THIRD, Cluster, filled
+from emergencies import FIRST, NEED_TWO_REGIONS, PAGE, PROCEDURES, SECOND, THIRD, Cluster
 from guide import BALANCER, NODES, RUNNER, Site, empty_site, follow_numbered_steps, join, steps, token_in
 from installation import PRODUCTION, released_file
 from laptop import Laptop, example_shop
@@ -19,6 +19,7 @@ from machine import Machine, run
 from support.failing_share import FailingShare, can_mount_shares
 from support.node import REPOSITORY
 from support.release import VERSION
+from support.transcripts import checks_transcripts
 
 pytestmark = pytest.mark.about("kernel", "runner", "seals", "backups")
 
@@ -114,17 +115,17 @@ def replace_a_machine_behind_a_firewall(cluster: Cluster) -> None:
     site = cluster.site
     site.add_machine(SECOND, cluster.packages)
     site.shell(SECOND, steps("One uid for the share")[0])
-    token = token_in(site.shell(FIRST, steps("Add a node")[0]))
+    print_token, join_block, _, replace, _ = steps("Replace a lost node", "docs/run/operate.md")
+    token = token_in(site.shell(FIRST, print_token))
     with site.machines[SECOND].network():
         run("nft", "add table inet wall { chain input { type filter hook input priority 0; tcp dport 8444 drop; }; }")
     with pytest.raises(Exception, match="open TCP port 8444"):
         join(site, SECOND, token)
     with site.machines[SECOND].network():
         run("nft", "delete table inet wall")
-    said = site.shell(SECOND, steps("2. Join the other nodes")[0].splitlines()[1])
-    lost, new = re.search(r"cluster replace --node (\d+) --with (\d+)", said).groups()
-    (replace,) = steps("Replace a lost node", "docs/run/operate.md")
-    site.shell(FIRST, filled(replace.splitlines()[-1], LOST=lost, NEW=new))
+    said = site.shell(SECOND, join_block.splitlines()[1].replace("node-4.example.org", SECOND))
+    ids = re.search(r"cluster replace (--node \d+ --with \d+)", said)[1]
+    site.shell(FIRST, replace.replace("--node 3 --with 4", ids))
     site.wait_until_green()
 
 
@@ -133,6 +134,7 @@ def test_every_procedure_of_the_emergency_page_is_tried() -> None:
 
 
 @pytest.mark.timeout(2400)
+@checks_transcripts("docs/run/emergencies.md#all-nodes-are-lost")
 def test_cluster_of_the_guide_survives_day_two(cluster: Cluster, share: FailingShare) -> None:
     site: Site = cluster.site
     # The upgrade page asks for this first.

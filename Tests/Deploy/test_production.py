@@ -19,6 +19,7 @@ import pytest
 from guide import BALANCER, NODES, RUNNER, SETTLE_SECONDS, Site, empty_site, follow_numbered_steps, steps, token_in
 from machine import Machine
 from support.sign_in import Login, Page
+from support.transcripts import checks_transcripts
 from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("kernel", "runner", "seals")
@@ -52,6 +53,11 @@ def roles_offered_to(site: Site, team: str) -> list[str]:
 
 
 @pytest.mark.timeout(1200)
+@checks_transcripts(
+    "docs/run/production.md#1-create-the-cluster",
+    "docs/run/production.md#2-join-the-other-nodes",
+    "docs/run/production.md#4-start-a-runner",
+)
 def test_guide_leads_from_empty_machines_to_a_green_cluster(site: Site) -> None:
     created = follow_numbered_steps(site)
     assert site.command_count <= COMMANDS_MAX

@@ -17,12 +17,17 @@ from botocore.exceptions import ClientError, ConnectionError, HTTPClientError, S
 from harness.sessions import new_client
 from support.manual import blocks
 from support.packaged import MANUAL_SETUP, PRODUCTION, Machine, Site
+from support.transcripts import ARN_SUFFIX, checks_transcripts, steps
 from support.undo import moment
 from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("kernel", "seals", "backups", "audit", "replicas", "iam", "exposure")
 
 PAGE = "docs/run/emergencies.md"
+REGIONS = "docs/run/regions.md"
+# Places in the log and in the audit trail, and the sizes of snapshots, differ between runs.
+POSITION = r"\b(index|term|entry|to|[Rr]ecord|record is) \d+|\d+ later log entr\w+"
+SIZE = r"\d+(?= bytes| /)"
 
 
 def client_for(
@@ -76,13 +81,16 @@ def make_cluster(tmp_path: Path) -> Iterator[Callable[..., ProductionCluster]]:
         site.end()
 
 
+@checks_transcripts(
+    "docs/run/emergencies.md#an-audit-file-is-damaged", "docs/run/emergencies.md#a-majority-of-the-nodes-is-lost"
+)
 def test_recovery_from_a_damaged_audit_file_and_a_lost_majority(make_cluster: Callable[..., ProductionCluster]) -> None:
     cluster = make_cluster(3)
     survivor, *lost = cluster.nodes
 
-    verify, repair, verify_again, accept_loss = blocks(PAGE, "An audit file is damaged")
+    verify, repair, verify_again = (step.varying(POSITION) for step in steps(f"{PAGE}#an-audit-file-is-damaged"))
     client_for(survivor).create_secret(Name="evidence", SecretString="x")
-    survivor.wait_until_succeeds(verify)
+    survivor.wait_until_succeeds(verify.command)
     wait_for(
         lambda: all(b"evidence" in audit_copies_on(node) for node in lost),
         30,
@@ -95,17 +103,15 @@ def test_recovery_from_a_damaged_audit_file_and_a_lost_majority(make_cluster: Ca
     with file.open("r+b") as opened:
         opened.seek(file.read_bytes().index(b"evidence"))
         opened.write(b"innocent")
-    assert survivor.attempt(verify).returncode == 1
-    survivor.run(repair)
-    survivor.run(verify_again)
-    survivor.run(accept_loss)
+    survivor.check(verify, status=1)
+    survivor.check(repair, verify_again)
+    survivor.run(blocks(PAGE, "An audit file is damaged")[-1])
     assert "CreateSecret" in survivor.run("conclave audit search --secret evidence --data-dir /var/lib/conclave")
 
-    inspect, recover, wipe, status = blocks(PAGE, "A majority of the nodes is lost")
+    _, _, wipe, status = blocks(PAGE, "A majority of the nodes is lost")
     for node in lost:
         node.power_off()
-    assert re.search(r"term.*index", survivor.run(inspect), flags=re.S | re.I)
-    survivor.run(recover)
+    survivor.check(*(step.varying(POSITION) for step in steps(f"{PAGE}#a-majority-of-the-nodes-is-lost")))
     client_for(survivor.wait_until("ok")).create_secret(Name="afterwards", SecretString="x")
     for node in lost:
         node.run(wipe)
@@ -119,43 +125,58 @@ def audit_copies_on(node: Machine) -> bytes:
     return b"".join(file.read_bytes() for file in node.path("/var/lib/conclave").glob("audit-copies/**/*.records"))
 
 
+@checks_transcripts(
+    "docs/run/backup.md#schedule-snapshots",
+    "docs/run/backup.md#save-a-snapshot",
+    "docs/run/backup.md#restore-a-snapshot",
+)
 def test_recovery_from_the_loss_of_all_nodes(make_cluster: Callable[..., ProductionCluster]) -> None:
     cluster = make_cluster()
     (lost,) = cluster.nodes
-    allow_backups, schedule, drill = blocks(MANUAL_SETUP, "5. Schedule backups")
+    allow_backups, _, drill = blocks(MANUAL_SETUP, "5. Schedule backups")
     lost.run(allow_backups)
-    lost.wait_until("ok").run(schedule)
+    schedule, report = steps("docs/run/backup.md#schedule-snapshots")
+    lost.wait_until("ok").check(schedule)
     lost.wait_until_succeeds(drill)
+    lost.wait_for_report(report)
+    lost.check(*(step.varying(POSITION, SIZE) for step in steps("docs/run/backup.md#save-a-snapshot")))
     client_for(lost).put_secret_value(SecretId="shop/token", SecretString="after the snapshot")
     status = "conclave operator snapshot schedule --data-dir /var/lib/conclave --format json"
     wait_for(lambda: json.loads(lost.run(status)).get("lag", {}).get("seconds") == 0, 60, "no lag", every=0.2)
     lost.power_off()
 
     # The page's restore needs systemd, so Tests/Deploy runs it. These are the steps without `conclave setup`.
-    _, resume = blocks(PAGE, "All nodes are lost")
-    (restore,) = blocks("docs/run/backup.md", "Restore a snapshot")
+    resume = steps(f"{PAGE}#all-nodes-are-lost")[-1]
+    list_times, restore = steps("docs/run/backup.md#restore-a-snapshot")
     node = cluster.site.machine(1).with_addresses()
-    node.run(restore.replace("--seal-key-file seal.key.copy", "--shares"), typed=cluster.shares)
+    node.wait_for_report(list_times.varying(SIZE))
+    node.check(restore.varying(POSITION), typed=cluster.shares)
     node.run("sudo systemctl enable --now conclave\n")
     node.wait_until("sealed").run("sudo conclave operator open --shares", typed=cluster.shares)
     node.run("sudo conclave operator seal add file /etc/conclave/seal.key")
     node.run(allow_backups)
-    node.wait_until("ok").confirm(resume, "resume")
+    node.wait_until("ok").check(resume)
     client = client_for(node.wait_until("ok"), ca=lost.path("/var/lib/conclave/tls/ca.pem"))
     assert read_token(client) == "after the snapshot"
     node.wait_until_succeeds(drill)
 
 
+@checks_transcripts(
+    "docs/run/regions.md",
+    "docs/run/emergencies.md#a-region-is-lost",
+    "docs/run/emergencies.md#fail-back-to-the-first-region",
+)
 def test_failover_from_a_lost_region_and_failback(make_cluster: Callable[..., ProductionCluster]) -> None:
     (us,) = make_cluster().nodes
     (eu,) = make_cluster(region="eu-west-1").nodes
-    eu.run("umask 077; conclave region token create --data-dir /var/lib/conclave >token")
+    eu.run(blocks(REGIONS, "Pair two regions")[0])
     shutil.copy(eu.home / "token", us.home)
-    us.run(
-        f"conclave region add eu-west-1 --endpoint {eu.address}:8444 --token-file token --data-dir /var/lib/conclave"
+    pair, share, follow, lag = (
+        step.rewritten(lambda text: re.sub(r"node-(\d)\.eu\.example\.org", rf"{eu.site.network}.\1", text))
+        for step in steps(REGIONS)
     )
-    us.run("conclave region accounts share eu-west-1 --data-dir /var/lib/conclave")
-    eu.run("conclave region accounts follow us-east-1 --data-dir /var/lib/conclave")
+    us.check(pair, share)
+    eu.check(follow)
 
     def wait_until_both_serve(value: str) -> None:
         wait_for(
@@ -169,11 +190,16 @@ def test_failover_from_a_lost_region_and_failback(make_cluster: Callable[..., Pr
     wait_for(lambda: read_token(in_eu) == "ResourceNotFoundException", 30, "the account to arrive", every=0.1)
     client_for(us).replicate_secret_to_regions(SecretId="shop/token", AddReplicaRegions=[{"Region": "eu-west-1"}])
     wait_until_both_serve("kept")
+    # The other region corrects the list of its endpoints at some time.
+    us.wait_for_report(lag.varying(r"(?<=0 s ).*"))
 
+    # The first region accepts a last write, which the other never gets.
+    eu.power_off()
+    client_for(us).put_secret_value(SecretId="shop/token", SecretString="never arrived")
     us.power_off()
-    promote, resume = blocks(PAGE, "A region is lost")
-    eu.confirm(promote, "us-east-1")
-    eu.run(resume)
+    eu.run("sudo systemctl start conclave\n")
+    eu.wait_until("ok").check(*steps(f"{PAGE}#a-region-is-lost"))
+    eu.run(blocks(PAGE, "A region is lost")[1])
     in_eu.put_secret_value(SecretId="shop/token", SecretString="during the outage")
 
     def wait_for_rejoin_plan(node: Machine, command: str) -> None:
@@ -181,16 +207,18 @@ def test_failover_from_a_lost_region_and_failback(make_cluster: Callable[..., Pr
             lambda: "shop/token" in node.attempt(command).stdout, 60, "the region to hear of the promotion", every=0.25
         )
 
-    rejoin, switch_over = blocks(PAGE, "Fail back to the first region")
+    (rejoin,) = steps(f"{PAGE}#fail-back-to-the-first-region")
+    _, switch_over = blocks(PAGE, "Fail back to the first region")
     us.run("sudo systemctl start conclave\n")
-    wait_for_rejoin_plan(us.wait_until("ok"), rejoin)
-    us.confirm(rejoin, "eu-west-1")
+    wait_for_rejoin_plan(us.wait_until("ok"), rejoin.command)
+    us.check(rejoin.varying(ARN_SUFFIX))
     wait_until_both_serve("during the outage")
     eu.wait_until_succeeds(switch_over)
     client_for(us).put_secret_value(SecretId="shop/token", SecretString="at home again")
     wait_until_both_serve("at home again")
 
 
+@checks_transcripts("docs/run/emergencies.md#a-value-has-leaked")
 def test_recovery_from_an_attack_with_a_stolen_access_key(make_cluster: Callable[..., ProductionCluster]) -> None:
     cluster = make_cluster()
     (node,) = cluster.nodes
@@ -209,7 +237,8 @@ def test_recovery_from_an_attack_with_a_stolen_access_key(make_cluster: Callable
 
     posted = read_token(thief)
     find, search, rotate = blocks(PAGE, "A value has leaked")
-    assert re.search(r"shop/token .* equal .* yes", node.run(find, typed=posted + "\n"))
+    (find_step,) = steps(f"{PAGE}#a-value-has-leaked")
+    node.check(find_step.varying(r"(?<= yes).*"), typed=posted + "\n")
     assert "user/shop" in node.run(search, NAME="shop/token")
     client.run(rotate, NAME="shop/token")
     wait_for(lambda: read_token(thief) != posted, 60, "the rotation", every=0.1)

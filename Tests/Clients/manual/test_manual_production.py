@@ -1,9 +1,12 @@
-"""Runs the manual setup and the end of the production guide as printed. Tests/Deploy runs the whole guide."""
+"""Runs the manual setup and the end of the production guide as printed, and the routine guides on that cluster.
+Tests/Deploy runs the whole production guide.
+"""
 
 from __future__ import annotations
 
 import re
 import urllib.request
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
@@ -11,13 +14,25 @@ import yaml
 
 from support.manual import blocks
 from support.node import REPOSITORY
-from support.packaged import MANUAL_SETUP, PRODUCTION, Site
+from support.packaged import MANUAL_SETUP, PRODUCTION, Machine, Site
+from support.transcripts import checks_transcripts, steps
 from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("kernel", "seals", "backups", "audit", "runner")
 
 
 @pytest.mark.timeout(600)
+@checks_transcripts(
+    "docs/run/production.md#6-check-the-cluster",
+    "docs/run/damage.md",
+    "docs/run/keys.md",
+    "docs/run/operate.md",
+    "docs/run/seals.md",
+    "docs/run/settings.md",
+    "docs/run/upgrade.md",
+    "docs/run/watch.md",
+    "docs/troubleshooting.md",
+)
 def test_production_guide_yields_a_healthy_cluster(tmp_path: Path, request: pytest.FixtureRequest) -> None:
     site = Site(tmp_path)
     request.addfinalizer(site.end)
@@ -64,5 +79,31 @@ def test_production_guide_yields_a_healthy_cluster(tmp_path: Path, request: pyte
     wait_for(lambda: "first-value" not in client.run(read), 60, "the runner to rotate the secret", every=0.5)
     assert any("root" in line and "GetSecretValue" in line for line in nodes[1].run(audit).splitlines())
 
-    (status,) = blocks(PRODUCTION, "6. Check the cluster")
-    first.wait_until_succeeds(status)
+    first.wait_for_report(*steps(f"{PRODUCTION}#6-check-the-cluster"))
+
+    follow_the_routine_guides(first)
+    replace_a_lost_node(first, nodes[2])
+
+
+def follow_the_routine_guides(node: Machine) -> None:
+    for section in ("operate.md#run-a-command", "damage.md", "upgrade.md", "seals.md"):
+        for step in steps(f"docs/run/{section}"):
+            node.wait_for_report(step.rewritten(lambda text: text.replace("setup-shares", "shares")))
+    (health,) = steps("docs/run/watch.md")
+    node.check(health.rewritten(lambda text: text.replace("127.0.0.1", node.address)).varying(r'"role":.*\d'))
+    node.check(*steps("docs/run/keys.md"))
+    # Only the real package's commands find its configuration.
+    (settings,) = steps("docs/run/settings.md")
+    node.check(replace(settings, command=f"{settings.command} --config /etc/conclave/conclave.yaml"))
+
+
+def replace_a_lost_node(node: Machine, lost: Machine) -> None:
+    lost.power_off()
+    (status,) = steps("docs/troubleshooting.md")
+    node.wait_for_report(status.varying(r"(?<=does not answer node )\d"), status=1)
+    node.site.add_node(4, node, is_degraded=True)
+    before, replacement, after = steps("docs/run/operate.md#replace-a-lost-node")
+    # The new node has no place for backups, which may be a further finding.
+    node.wait_for_report(before.varying(r"\d findings? needs? attention.*"), status=1)
+    node.check(replacement.varying(r"(?<=record )\d+"))
+    node.wait_for_report(after)

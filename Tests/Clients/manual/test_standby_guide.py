@@ -15,8 +15,9 @@ from support.failover import GUIDE, FailoverSite, ops_address
 from support.failover_clients import FailoverClients
 from support.manual import blocks
 from support.marks import LONG
-from support.regions import AWAY, HOME
+from support.regions import HOME
 from support.standby import secret_value, wait_for_value
+from support.transcripts import check, checks_transcripts, steps
 from support.waiting import wait_for
 
 pytestmark = [pytest.mark.about("replicas", "agent", "launcher", "watch"), LONG, pytest.mark.timeout(600)]
@@ -31,10 +32,13 @@ def wait_for_health(node, status):
     wait_for(lambda: health() == status, 60, f"/health of {node.region} to be {status}", every=0.2)
 
 
+@checks_transcripts("docs/run/standby.md")
 def test_clients_keep_their_settings_through_a_failover_and_back(tmp_path):
     with ExitStack() as stack:
-        site = FailoverSite(tmp_path, stack)
+        site = FailoverSite(tmp_path, stack, existing_secrets=["prod/billing/db"])
         regions, primary, standby = site.regions, site.primary, site.standby
+        (add_rule,) = steps(f"{GUIDE}#add-a-rule")
+        add_rule.varying(r"\d replicated, \d waiting").with_extra_lines().assert_matches(site.rule_output)
         clients = FailoverClients(site, stack)
         shop = stack.enter_context(example_application(primary, tmp_path / "shop"))
         shop.terminal.run(
@@ -53,6 +57,9 @@ def test_clients_keep_their_settings_through_a_failover_and_back(tmp_path):
         node_list = f"conclave_endpoints = {site.endpoint},{primary.endpoint}\n"
         write_whole(clients.laptop.config, profile.replace("login_session", node_list + "login_session"))
         assert "Removed conclave_endpoints" in clients.laptop.login("ann", "--profile", "conclave")
+
+        (readiness,) = steps(f"{GUIDE}#what-would-we-lose")
+        check(site.terminals[primary], readiness, retry_seconds=60)
 
         def write(client, word):
             """Gives the clients a new value, and the shop a new database user."""
@@ -83,7 +90,8 @@ def test_clients_keep_their_settings_through_a_failover_and_back(tmp_path):
             site.client().put_secret_value(SecretId=SECRET, SecretString="too_early")
 
         primary.kill()
-        assert "Left to do" in site.promote()
+        (promote,) = steps(f"{GUIDE}#fail-over")
+        promote.varying(r"(?<=at that time: )\d+").assert_matches(site.promote())
         write(site.client(), "promoted")
         expect("promoted")
 
@@ -100,13 +108,13 @@ def test_clients_keep_their_settings_through_a_failover_and_back(tmp_path):
         regions.heal()
         wait_for_health(primary, 503)
 
-        rejoin, switch_over, _ = blocks(GUIDE, "Fail back")
-        site.confirm(primary, rejoin, AWAY)
+        (rejoin,) = steps(f"{GUIDE}#fail-back")
+        check(site.terminals[primary], rejoin.with_extra_lines())
         wait_for_health(primary, 200)
         write(site.client(), "rejoined")
         expect("rejoined")
 
-        site.terminals[standby].run(switch_over)
+        site.terminals[standby].run(blocks(GUIDE, "Fail back")[1])
         write(primary.client(), "switched")
         expect("switched")
         move_name(primary)
@@ -114,3 +122,8 @@ def test_clients_keep_their_settings_through_a_failover_and_back(tmp_path):
         expect("home_again")
         wait_for_value(standby, SECRET, "home_again")
         assert clients.laptop.config.read_text() == profile
+
+        preview, switch_over = steps(f"{GUIDE}#switch-over")
+        regions.wait_until_delivered(primary)
+        check(site.terminals[primary], preview, retry_seconds=60)
+        check(site.terminals[primary], switch_over)

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import os
 import re
-import shlex
 import signal
 import subprocess
 from collections.abc import Iterator, Sequence
@@ -16,9 +15,10 @@ from harness.network import free_ports
 from harness.proxy import LinkProxies
 from harness.system import die_with_parent
 from support.debian import haproxy_command
-from support.manual import Terminal, blocks
+from support.manual import Terminal, blocks, commands_of
 from support.node import START_SECONDS, Node
 from support.regions import Regions, share_accounts
+from support.transcripts import screen, steps
 from support.waiting import wait_for
 
 GUIDE = "docs/run/standby.md"
@@ -57,7 +57,7 @@ def ops_address(node: Node) -> str:
 class FailoverSite:
     """HAProxy and the clients are beside the primary, and a long round trip from the standby."""
 
-    def __init__(self, directory: Path, stack: ExitStack) -> None:
+    def __init__(self, directory: Path, stack: ExitStack, existing_secrets: Sequence[str] = ()) -> None:
         self.directory = directory
         options = ("--tls-names", f"{PUBLIC_NAME},127.0.0.1", "--proxy-protocol-from", BALANCER_ADDRESS)
         self.regions = Regions(directory, options=options, round_trip_seconds=ROUND_TRIP_SECONDS)
@@ -68,7 +68,9 @@ class FailoverSite:
             stack.callback(node.kill)
             self.terminals[node] = Terminal(node.directory / "operator", CONCLAVE_DATA_DIR=str(node.data))
         share_accounts(self.regions)
-        self.terminals[self.primary].run(blocks(GUIDE, "Add a rule")[0])
+        for name in existing_secrets:
+            self.primary.client().create_secret(Name=name, SecretString="existing")
+        self.rule_output = self.terminals[self.primary].run(commands_of(blocks(GUIDE, "Add a rule")[0]))
         self.ca_file = directory / "ca.pem"
         self.ca_file.write_text(self.terminals[self.primary].run("conclave cluster authority"))
         (self._port,) = free_ports(1)
@@ -131,12 +133,9 @@ class FailoverSite:
         self._balancer.run(block.replace("/etc/haproxy/haproxy.cfg", str(self._config)))
         wait_for(lambda: self._load_count() > count, START_SECONDS, "HAProxy to reload")
 
-    def confirm(self, node: Node, command: str, answer: str) -> str:
-        """Runs a command that prompts only on a terminal, and types `answer`."""
-        script = f"script --quiet --return --command {shlex.quote(command)} /dev/null"
-        done = self.terminals[node].attempt(script, typed=answer + "\n")
-        assert done.returncode == 0, done.stdout
-        return str(done.stdout)
-
     def promote(self) -> str:
-        return self.confirm(self.standby, blocks(GUIDE, "Fail over")[1], self.primary.region)
+        """Promotes the standby by the guide's command, and returns what a terminal shows."""
+        (step,) = steps(f"{GUIDE}#fail-over")
+        output, status = screen(self.terminals[self.standby], step)
+        assert status == 0, output
+        return output

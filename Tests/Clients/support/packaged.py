@@ -15,14 +15,17 @@ import subprocess
 import urllib.error
 import urllib.request
 from pathlib import Path
+from typing import Any
 
-from support.manual import Terminal, blocks
+from support.manual import Terminal, blocks, commands_of
 from support.node import REPOSITORY, START_SECONDS, STOP_SECONDS
+from support.transcripts import Step, check
 from support.waiting import wait_for
 
 MANUAL_SETUP = "docs/reference/manual-setup.md"
 PRODUCTION = "docs/run/production.md"
 DEPLOY = REPOSITORY / "Deploy"
+REPORT_SECONDS = 90
 SUDO = """#!/bin/bash
 [[ $1 == -u ]] && shift 2
 [[ "${*:1:5}" == "install -o root -g conclave" ]] && set -- install "${@:6}"
@@ -56,13 +59,13 @@ class Site:
         )
         return node.wait_until("ok")
 
-    def add_node(self, number: int, member: Machine) -> Machine:
+    def add_node(self, number: int, member: Machine, is_degraded: bool = False) -> Machine:
         create_token, store_token, settings, start = blocks(MANUAL_SETUP, "Add a node")
         node = self.machine(number).with_addresses()
         node.run(store_token, typed=member.run(create_token))
         node.append("/etc/conclave/conclave.yaml", settings.replace("node-1", f"node-{member.number}"))
         node.run(start)
-        return node.wait_until("ok").wait_until_healthy()
+        return node if is_degraded else node.wait_until("ok").wait_until_healthy()
 
     def client(self, node: Machine, region: str = "us-east-1") -> Machine:
         """Returns a client machine with the root access key in its shell."""
@@ -122,6 +125,7 @@ class Machine:
 
     def run(self, block: str, typed: str = "", **words: str) -> str:
         """Runs the block and returns its output. `words` maps the block's placeholders to their values."""
+        block = commands_of(block)
         for placeholder, word in words.items():
             block = re.sub(rf"\b{placeholder}\b", word, block)
         printed = ""
@@ -133,7 +137,19 @@ class Machine:
         return printed
 
     def attempt(self, block: str) -> subprocess.CompletedProcess:
-        return self.terminal.attempt(self.local(block))
+        return self.terminal.attempt(self.local(commands_of(block)))
+
+    def check(self, *steps: Step, **options: Any) -> None:
+        """Runs steps of a transcript, and compares their output. The options are those of `transcripts.check`."""
+        for step in steps:
+            if step.command.startswith("sudo systemctl"):
+                step.assert_matches(self.run(f"{step.command}\n"))
+            else:
+                check(self.terminal, step.rewritten(self.local), **options)
+
+    def wait_for_report(self, step: Step, status: int = 0) -> None:
+        """Repeats a command that only reports, until it shows the page's lines among any others."""
+        self.check(step.with_extra_lines(), status=status, retry_seconds=REPORT_SECONDS)
 
     def run_with_key(self, block: str, key_id: str, secret: str) -> str:
         """Substitutes the access key for the block's "..." placeholders. Passes it through stdin, so that a failure

@@ -34,13 +34,14 @@ from support.waiting import wait_for
 # The parts of any output that differ between runs.
 VARIABLE_OUTPUT = [
     r"\d{4}-\d\d-\d\dT[\d:.]+Z( \d+/\d+)?",  # A time, and the node and number of an audit record.
+    r"\d{4}-\d\d-\d\dT\d\d:\d\d UTC|\d{8}T\d{6}Z",
     r"\b[0-9a-f]{8}[0-9a-f-]{4,}\b",  # The ID of an account, cluster, policy or version.
     r"\bA[KS]IA[A-Z0-9]{16}\b",
     r"(?<=127\.0\.0\.1:)\d+",
     r"(?<=process )\d+",
     r"(?<=after )[\d.]+(?= s)",
     r"\b(leader|follower) \d.*",  # Any node may lead.
-    r"(?<=Leader: node )\d",
+    r"(?<=Leader: node )\d|(?<=node )\d(?= leads)",
     r"(?<![\d.])\d+\.\d+\.\d+(?!\.?\d)",  # The release.
 ]
 # Advice names the package's node by `sudo`, and any other by its directory.
@@ -50,6 +51,8 @@ HEADING_OR_BLOCK = re.compile(
     r"^#+ (?P<heading>.+)\n|^ *```.*\n(?P<fenced>(?:.*\n)*?) *```$|(?<=\n\n)(?P<indented>(?:    .*\n(?:\n(?=    ))?)+)",
     re.M,
 )
+# For `Step.varying`: the random end of a secret's ARN.
+ARN_SUFFIX = r"-[A-Za-z0-9]{6}(?=: |$)"
 _compared: set[tuple[str, int]] = set()
 
 
@@ -112,6 +115,16 @@ def steps(section: str, root: Path = REPOSITORY) -> list[Step]:
     return [step for step in found if not wanted or step.section == section]
 
 
+def on_terminal(command: str) -> str:
+    """Wraps a command in a pseudo-terminal without colours. It has no echo, which would precede the prompt."""
+    return f"TERM=dumb NO_COLOR=1 script --quiet --return --echo never --command {shlex.quote(command)} /dev/null"
+
+
+def with_typed_word(output: str) -> str:
+    """Adds the echo of a confirmation to the output of `on_terminal`."""
+    return re.sub(CONFIRMATION, r"\g<0>\1\n", output)
+
+
 def screen(terminal: Terminal, step: Step, typed: str = "", seconds: float = 170) -> tuple[str, int]:
     """Runs a step, and returns its output with standard error, and its exit status. If the step shows a confirmation,
     it runs on a pseudo-terminal and gets that word.
@@ -120,9 +133,8 @@ def screen(terminal: Terminal, step: Step, typed: str = "", seconds: float = 170
     if not confirmation:
         done = terminal.attempt(f"exec 2>&1\n{step.command}", typed, seconds)
         return done.stdout, done.returncode
-    command = f"NO_COLOR=1 script --quiet --return --echo never --command {shlex.quote(step.command)} /dev/null"
-    done = terminal.attempt(command, f"{typed}{confirmation[1]}\n", seconds)
-    return re.sub(CONFIRMATION, r"\g<0>\1\n", done.stdout), done.returncode
+    done = terminal.attempt(on_terminal(step.command), f"{typed}{confirmation[1]}\n", seconds)
+    return with_typed_word(done.stdout), done.returncode
 
 
 def check(terminal: Terminal, step: Step, status: int | None = None, typed: str = "", retry_seconds: float = 0) -> str:
