@@ -133,6 +133,11 @@ def test_rotation_setup_can_be_interrupted_and_resumed(console, node, sm, name, 
         ("PostgreSQL, one user", {}, "--kind postgresql-single-user"),
         ("MySQL or MariaDB, one user", {}, "--kind mysql-single-user"),
         (
+            "PostgreSQL, personal login",
+            {"Administrator's secret": "{}/keeper", "Database role": "readers"},
+            "--kind postgresql-personal-user --read-secret {}/keeper --env MEMBER_OF=readers",
+        ),
+        (
             "MySQL or MariaDB, alternating users",
             {"Administrator's secret": "{}/keeper"},
             "--kind mysql-alternating-users --read-secret {}/keeper",
@@ -155,7 +160,7 @@ def test_console_creates_the_same_function_as_the_cli(window, node, sm, iam, nam
     )
     assert made.returncode == 0, made.stderr
     assert function_config(node, iam, f"page-{name}") == function_config(node, iam, f"shell-{name}")
-    named = {"masterarn": f"{name}/keeper"} if "Administrator's secret" in entries else {}
+    named = {"masterarn": f"{name}/keeper"} if "Administrator's secret" in entries and "personal" not in kind else {}
     assert value_of(sm, f"{name}/app") == {"port": 12345678901234567890, **named}
 
 

@@ -46,6 +46,7 @@ package struct RotationCapability: SimpleCapability {
         let findings = ResourceFindings<Self>(codes: [
             RotationFindingCode.rotationFailing, RotationFindingCode.rotationOverdue,
             RotationFindingCode.rotationLoginRefused, RotationFindingCode.rotationLoginUnchecked,
+            RotationFindingCode.personalLoginUnscheduled,
         ]) { [rotationFindings] in
             try rotationFindings.findings(in: $0, at: WallClock.now)
         }

@@ -8,6 +8,7 @@ enum RotationFindingCode: String, FindingCode {
     case rotationNoRunner = "rotation-no-runner"
     case rotationLoginRefused = "rotation-login-refused"
     case rotationLoginUnchecked = "rotation-login-unchecked"
+    case personalLoginUnscheduled = "personal-login-unscheduled"
     case rotationDormant = "rotation-dormant"
     case rotationInNeitherRegion = "rotation-in-neither-region"
     case rotationAwaitingStandby = "rotation-awaiting-standby"
@@ -76,6 +77,14 @@ enum RotationFindingCode: String, FindingCode {
                     your own.
                     """,
                 fix: "Fix the cause that the finding names, then run `conclave rotation check`.")
+        case .personalLoginUnscheduled:
+            FindingEntry(
+                .warning,
+                meaning: """
+                    The rotation of a [personal login](docs/use/personal-logins.md) is off or has no schedule, so the \
+                    person's access may never end.
+                    """,
+                fix: "Run `conclave secret rotate SECRET --every 1d`, or drop the user and delete the secret.")
         case .rotationDormant:
             FindingEntry(
                 .warning,

@@ -113,6 +113,9 @@ package enum RequestCommands {
                     ? "There are no \(all ? "" : "open ")requests.\n"
                     : TextTable.text(["ID", "PERSON", "ACCESS", "FOR", "STATE", "UNTIL", "REASON"], rows))
             guard options.format == .text else { return }
+            if id != nil, let note = requests.first?.rotationNote {
+                FileHandles.printToStandardError("Note: \(note.asOneLine)")
+            }
             let matched = entries.filter { $0.isTrue(id == nil ? "CanApprove" : "CanEnd") }
             for request in matched.prefix(Self.matchedRequestsMax).map(RequestSummary.init) {
                 await client.printMatchingNames(ofRequest: request.id, pattern: request.pattern)

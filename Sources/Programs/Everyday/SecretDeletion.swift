@@ -45,8 +45,14 @@ struct SecretDelete: AsyncParsableCommand {
             try RawSetting(text: $0, origin: "--recovery-days").parse(SettingParser.days(in: 7...30))
         }
         var secret = try SingleSecretClient(self.secret, options)
+        // A denied lookup is ignored, since permission to delete must be enough.
+        let description = try await secret.send("DescribeSecret")
+        await warnOfRemainingUser(description, secret.client)
         if force || confirmation.isDryRun {
-            try await resolveARN(of: &secret)
+            // A forced deletion succeeds even for a mistyped name.
+            if description.code != SingleSecretClient.accessDeniedCode {
+                secret.id = SecretOutcome(try await secret.checkResponse(description)).arn
+            }
             let plan = Plan(secret: secret.id, recoveryDays: force ? 0 : Int(days ?? 30))
             if confirmation.isDryRun {
                 let note = "Dry run: nothing was changed, and your right to delete was not checked."
@@ -68,13 +74,15 @@ struct SecretDelete: AsyncParsableCommand {
         options.printResult(outcome, "Deleted \(outcome.name)\(force ? " permanently" : recovery).\n")
     }
 
-    private func resolveARN(of secret: inout SingleSecretClient) async throws {
-        // A forced deletion succeeds even for a mistyped name, so look the secret up first. A denied lookup is ignored,
-        // since permission to delete must be enough.
-        let description = try await secret.send("DescribeSecret")
-        if description.code != SingleSecretClient.accessDeniedCode {
-            secret.id = SecretOutcome(try await secret.checkResponse(description)).arn
-        }
+    /// A caller who may not see the rotation is told that the secret may be a personal login.
+    private func warnOfRemainingUser(_ description: SecretsAnswer, _ client: APIClient) async {
+        guard description.json?["RotationLambdaARN"] != nil, let arn = description.json?["ARN"]?.text else { return }
+        let rotation = try? await client.callConclave("DescribeRotation", ["SecretId": arn])
+        guard rotation == nil || rotation?["PersonalLogin"] != nil else { return }
+        FileHandles.printToStandardError(
+            "Warning: \(rotation == nil ? "if this is a personal login," : "this is a personal login, and") its database "
+                + "user remains, with its password and its open sessions. Rotate the secret before you delete it, or "
+                + "end the sessions and drop the user in the database.")
     }
 }
 

@@ -42,6 +42,8 @@ struct FunctionDispatcher: Sendable {
         case .mySQLSingleUser: strategy = DatabaseStrategy(engine: .mysql, userMode: .single, helper: databaseHelper)
         case .mySQLAlternatingUsers:
             strategy = DatabaseStrategy(engine: .mysql, userMode: .alternating, helper: databaseHelper)
+        case .postgreSQLPersonalUser: strategy = PersonalUserStrategy(engine: .postgresql, helper: databaseHelper)
+        case .mySQLPersonalUser: strategy = PersonalUserStrategy(engine: .mysql, helper: databaseHelper)
         case .valkey: strategy = ValkeyStrategy(helper: databaseHelper)
         case nil:
             throw FunctionFailure("Runtime.HandlerNotFound", "This runner has no function '\(invocation.handler)'.")

@@ -15,6 +15,10 @@ enum DatabaseHelperMain {
         do {
             let request = try Request(json: readInput())
             switch request.engine {
+            case .postgresql where request.users == .personal:
+                printResult(try PersonalSteps<PostgreSQLPersonalUsers>(request: request).perform())
+            case .mysql where request.users == .personal:
+                printResult(try PersonalSteps<MySQLPersonalUsers>(request: request).perform())
             case .postgresql where request.current.isRedshift:
                 printResult(try RotationSteps<RedshiftSession>(request: request).perform())
             case .postgresql: printResult(try RotationSteps<PostgreSQLSession>(request: request).perform())

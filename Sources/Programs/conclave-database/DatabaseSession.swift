@@ -4,6 +4,11 @@ let serverTimeoutSeconds = 10
 /// Warnings for the operator from a step that succeeded, one sentence each.
 typealias Warnings = [String]
 
+extension Warnings {
+    /// The end of a step's message. The cluster stores the message from the first "Note: " onward.
+    var asNotes: String { map { " Note: \(Failure.oneLine($0))." }.joined() }
+}
+
 /// A logged-in database session. Conforming types hold the engine-specific logic.
 protocol DatabaseSession {
     /// Logs in. If `caFile` names a CA bundle, uses TLS and verifies the server's certificate as the login

@@ -2,9 +2,10 @@ internal import FoundationEssentials
 
 /// The request that the runner writes to standard input.
 struct Request: Decodable {
-    enum UserMode: String, Decodable { case single, alternating }
+    enum UserMode: String, Decodable { case single, alternating, personal }
     /// The step to run: setSecret, testSecret, a dry run (`check`), or only a `login` with AWSCURRENT.
-    enum Action: String, Decodable { case set, test, check, login }
+    /// `revoke` only ends the access of a personal user.
+    enum Action: String, Decodable { case set, test, check, login, revoke }
 
     let engine: Engine
     let users: UserMode
@@ -17,8 +18,11 @@ struct Request: Decodable {
     let abandoned: [DatabaseSecret]?
     /// Whether a dry run is for a secret that has no rotation function yet.
     let isFirstRotation: Bool?
-    /// The value of the secret that `masterarn` names.
+    /// The value of the secret that `masterarn` names. For a personal user, the function names it.
     let administrator: DatabaseSecret?
+    /// For a personal user: the secret's account and name, and the role of which the user is a member.
+    let owner: String?
+    let role: String?
     /// For Valkey: the secret's newest versions, whose passwords a rotation may remove.
     let versions: [DatabaseSecret]?
 

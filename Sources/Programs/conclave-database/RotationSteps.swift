@@ -22,6 +22,7 @@ struct RotationSteps<Database: DatabaseSession> {
     /// Returns a description of what was done.
     func perform() throws(Failure) -> String {
         switch (request.action, request.users) {
+        case (.revoke, _), (_, .personal): throw Failure(.request, "it is for a personal user")
         case (.set, .single): try setOwnPassword()
         case (.set, .alternating): try setOtherUserPassword()
         case (.test, _): try testPendingPassword()
@@ -112,7 +113,7 @@ struct RotationSteps<Database: DatabaseSession> {
         )
     }
 
-    /// Appends the warnings to a step's message. The cluster stores the message from the first "Note: " onward.
+    /// Appends the warnings to a step's message.
     private func report(_ message: String, _ warnings: Warnings) -> String {
         var warnings = warnings
         if request.users == .single, request.current.members["masterarn"] != nil {
@@ -121,7 +122,7 @@ struct RotationSteps<Database: DatabaseSession> {
                     + "--kind \(request.engine)-alternating-users --secret SECRET --read-secret MASTERARN', and rotate with --function NAME"
             )
         }
-        return message + warnings.map { " Note: \(Failure.oneLine($0))." }.joined()
+        return message + warnings.asNotes
     }
 
     // MARK: Logging in

@@ -82,7 +82,9 @@ def test_old_password_fails_after_the_time_is_over(server, provider, database, u
     request = scene.approved(secret, DurationSeconds=8)
     login = json.loads(scene.person.sm.get_secret_value(SecretId=secret)["SecretString"])
     assert database.accepts(login)
-    assert wait_for_result(server, request) == ("done", None)
+    note = f"Open sessions may remain, since a new password ends none: {secret}."
+    assert wait_for_result(server, request) == ("done", note)
+    assert note in scene.person.run("access", "requests", request).stderr
     assert scene.person.read(secret) == DENIED and not database.accepts(login)
     assert database.accepts(json.loads(current_value(server, secret)))
     assert version_count(server, secret) == 1 + rotations

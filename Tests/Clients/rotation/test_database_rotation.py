@@ -23,10 +23,12 @@ from aws_secretsmanager_caching import SecretCache, SecretCacheConfig
 from support.databases import SERVERS, Database, Login, running_database
 from support.findings import WATCHED, finding_log_lines, wait_for_finding, wait_for_no_finding
 from support.functions import command, wait_for_event, zip_archive
+from support.manual import Terminal
 from support.marks import LONG
 from support.node import REPOSITORY, Node, executable, new_name, new_value
 from support.relay import relay
 from support.runner import running_runner
+from support.transcripts import check, checks_transcripts, steps
 from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("rotation", "runner")
@@ -308,14 +310,28 @@ def test_generated_passwords_follow_redshift_rules(conclave: Node, database: Dat
 
 
 @LONG
-def test_manual_commands_rotate_a_secret(conclave: Node, database: Database, tmp_path: Path) -> None:
-    """Each engine runs one of the manual's two examples: single user or alternating users."""
+@checks_transcripts("docs/use/databases.md#one-user")
+def test_manual_commands_rotate_one_user(conclave: Node, database: Database, tmp_path: Path) -> None:
+    first = database.new_user()
+    (tmp_path / "app.json").write_text(json.dumps(first))
+    terminal = Terminal(tmp_path, **{k: v for k, v in conclave.client_environment().items() if k.startswith("AWS_")})
+
+    def adapt(text: str) -> str:
+        # The other example uses the same name.
+        text = text.replace("prod", "test").replace("postgresql-", f"{database.kind}-")
+        return text if database.kind == "postgresql" else text.replace("its password.", "its password. Note: ...")
+
+    for step in steps("docs/use/databases.md#one-user"):
+        check(terminal, step.rewritten(adapt).with_extra_lines())
+    rotated = json.loads(conclave.client().get_secret_value(SecretId="test/shop/db")["SecretString"])
+    assert database.accepts(Login(rotated)) and not database.accepts(first)
+
+
+@LONG
+def test_manual_commands_rotate_alternating_users(conclave: Node, database: Database, tmp_path: Path) -> None:
     page = (REPOSITORY / "docs/use/databases.md").read_text()
-    single, alternating = [
-        textwrap.dedent(block) for block in re.findall(r"^    conclave secret set .*\n(?:    .*\n)+", page, flags=re.M)
-    ]
-    script = single if database.kind == "postgresql" else alternating
-    login = database.new_user() if script == single else database.new_user().with_changes(masterarn="prod/dba/keeper")
+    (script,) = map(textwrap.dedent, re.findall(r"^    conclave secret set .*\n(?:    .*\n)+", page, flags=re.M))
+    login = database.new_user().with_changes(masterarn="prod/dba/keeper")
     (tmp_path / "app.json").write_text(json.dumps(login))
     (tmp_path / "keeper.json").write_text(json.dumps(database.administrator))
     path = os.pathsep.join([str(Path(executable()).parent), str(Path(sys.executable).parent), os.environ["PATH"]])
@@ -329,5 +345,5 @@ def test_manual_commands_rotate_a_secret(conclave: Node, database: Database, tmp
     assert done.returncode == 0 and "TLS, verified" in done.stdout, done.stderr
     client = conclave.client()
     rotated = Login(json.loads(client.get_secret_value(SecretId="prod/shop/db")["SecretString"]))
-    assert rotated["username"].endswith("_clone") == (script == alternating)
+    assert rotated["username"].endswith("_clone")
     assert database.accepts(rotated)

@@ -13,9 +13,15 @@ from typing import Callable
 
 @contextmanager
 def relay(
-    port: int, is_cut: Callable[[], bool] = lambda: False, host: str = "127.0.0.1", listen_port: int = 0
+    port: int,
+    is_cut: Callable[[], bool] = lambda: False,
+    host: str = "127.0.0.1",
+    listen_port: int = 0,
+    drops: Callable[[bytes], bool] = lambda _: False,
 ) -> Iterator[int]:
-    """Yields a port on `host` that forwards to `port`. A new connection is dropped if `is_cut` returns true."""
+    """Yields a port on `host` that forwards to `port`. A new connection is dropped if `is_cut` returns true, and an
+    open one if `drops` does for what its client has just sent.
+    """
 
     class Forward(socketserver.BaseRequestHandler):
         def handle(self) -> None:
@@ -25,7 +31,7 @@ def relay(
                 other = {self.request: inner, inner: self.request}
                 while True:
                     source = select.select(list(other), [], [])[0][0]
-                    if not (data := source.recv(65536)):
+                    if not (data := source.recv(65536)) or (source is self.request and drops(data)):
                         return
                     other[source].sendall(data)
 

@@ -127,8 +127,8 @@ struct EncodedPasswordTests {
         let values: [String] =
             switch function {
             case .generated, .url: [password(&random), password(&random)]
-            case .postgreSQLSingleUser: [login("postgres"), login("postgres")]
-            case .mySQLSingleUser: [login("mysql"), login("mysql")]
+            case .postgreSQLSingleUser, .postgreSQLPersonalUser: [login("postgres"), login("postgres")]
+            case .mySQLSingleUser, .mySQLPersonalUser: [login("mysql"), login("mysql")]
             case .postgreSQLAlternatingUsers:
                 [login("postgres"), login("postgres", "shop_service_clone"), login("postgres")]
             case .mySQLAlternatingUsers: [login("mysql"), login("mysql", "shop_service_clone"), login("mysql")]

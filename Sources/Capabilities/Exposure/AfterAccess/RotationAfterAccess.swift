@@ -39,6 +39,10 @@ struct RotationAfterAccess: LeaderTask {
         var replacedCount = 0
         /// When each value first failed to be read, by ARN.
         var unreadableSince: [String: Timestamp] = [:]
+        /// The names of the shared logins, whose sessions no rotation ends.
+        var sharedLogins: Set<String> = []
+        /// Since when each personal login waits for its rotation, and the cause that its finding names, by ARN.
+        var waitingLogins: [String: (since: Timestamp, reportedReason: String?)] = [:]
 
         var hasRoomForFinding: Bool { unrotated.count + partlyRotated.count <= unrotatedPerRequestMax }
     }
@@ -49,6 +53,9 @@ struct RotationAfterAccess: LeaderTask {
     /// How long to wait for an unreachable node's records or an unreadable value, and between the two rotations of
     /// alternating users.
     private var graceMilliseconds: Int64 { services.allowsShortSchedules ? 5_000 : 300_000 }
+
+    /// How long the rotation of a personal login may take before it is a finding.
+    private var overdueMilliseconds: Int64 { services.allowsShortSchedules ? 5_000 : 60_000 }
 
     func run(with state: StateHandle) async {
         var progress: [String: RequestProgress] = [:]
@@ -101,8 +108,8 @@ struct RotationAfterAccess: LeaderTask {
         }
         for (arn, accessed) in progress.pending {
             try Task.checkCancellation()
-            let isInUse = overlapping.contains { $0.covers(arn) }
-            if try await rotateOrRecord(arn, accessed, of: request, isInUse: isInUse, &progress, with: state) {
+            let covering = overlapping.filter { $0.covers(arn) }
+            if try await rotateOrRecord(arn, accessed, of: request, inUseBy: covering, &progress, with: state) {
                 progress.pending[arn] = nil
             }
         }
@@ -114,20 +121,27 @@ struct RotationAfterAccess: LeaderTask {
 
     /// Takes the next step for one value.
     ///
-    /// - Parameter isInUse: Whether an approval that overlapped this one still covers the value. Later approvals do
-    ///   not count, or they could postpone the rotation forever.
+    /// - Parameter approvals: The approvals that overlapped this one, and still cover the value. Later approvals do
+    ///   not count, or they could postpone the rotation forever. Nor do other people's, for a personal login.
     /// - Returns: True if the value needs no further step.
     private func rotateOrRecord(
-        _ arn: String, _ accessed: AccessedVersions, of request: AccessRequestRecord, isInUse: Bool,
-        _ progress: inout RequestProgress,
-        with state: StateHandle
+        _ arn: String, _ accessed: AccessedVersions, of request: AccessRequestRecord,
+        inUseBy approvals: [AccessRequestRecord], _ progress: inout RequestProgress, with state: StateHandle
     ) async throws -> Bool {
         let rotatability: Rotatability
         let exposed: ExposedValue?
+        let loginKind: LoginKind?
         do {
-            // The rotation is read first: if it ends in between, the value is already the new one.
-            (rotatability, exposed) = try await runBlocking { [services] in
-                (try Rotatability(of: arn, services), try services.state.store.exposure.exposedValue(arn, accessed))
+            (loginKind, rotatability, exposed) = try await runBlocking { [services] in
+                let exposure = services.state.store.exposure
+                let loginKind = try exposure.loginKind(of: arn)
+                var accessed = accessed
+                // While the access lasted, a writer could have finished a rotation without its steps.
+                if loginKind == .personal, let end = request.endedAt {
+                    accessed.lastAccessedAt = max(accessed.lastAccessedAt, end)
+                }
+                // The rotation is read first: if it ends in between, the value is already the new one.
+                return (loginKind, try Rotatability(of: arn, services), try exposure.exposedValue(arn, accessed))
             }
         } catch {
             try Task.checkCancellation()
@@ -147,12 +161,20 @@ struct RotationAfterAccess: LeaderTask {
             return true
         }
         progress.unreadableSince[arn] = nil
+        if loginKind == .shared, let key = state.store.exposure.secretKey(of: arn) {
+            progress.sharedLogins.insert(key.name.rawValue)
+        }
         guard let value = exposed else {
             if try state.store.level() >= .v0_11, progress.replacedCount < Self.unrotatedPerRequestMax {
                 try await recordReplaced(arn, accessed, after: request, with: state)
                 progress.replacedCount += 1
             }
             return true
+        }
+        let isPersonal = loginKind == .personal
+        let isInUse = approvals.contains { !isPersonal || $0.requester.subject == request.requester.subject }
+        if isPersonal, !isInUse {
+            try await recordIfOverdue(value, rotatability, after: request, &progress, with: state)
         }
         let reason: String
         var isRotated = false
@@ -165,7 +187,8 @@ struct RotationAfterAccess: LeaderTask {
             let token = try nextToken(for: report, after: request)
             if let token, value.state != .partlyChanged || !isRotated {
                 // Applications get time to read the new login before the previous one ends.
-                let pauseEnd = lastRotatedAt.adding(milliseconds: value.state == .previousLogin ? graceMilliseconds : 0)
+                let pauses = value.state == .previousLogin && !isPersonal
+                let pauseEnd = lastRotatedAt.adding(milliseconds: pauses ? graceMilliseconds : 0)
                 if !isInUse, state.now >= pauseEnd { try await start(report, token, after: request, with: state) }
                 return false
             }
@@ -181,6 +204,20 @@ struct RotationAfterAccess: LeaderTask {
             try await record(value, because: reason, after: request, with: state)
         }
         return true
+    }
+
+    /// Raises the finding for a personal login whose rotation takes too long, since the person is still logged in.
+    private func recordIfOverdue(
+        _ value: ExposedValue, _ rotatability: Rotatability, after request: AccessRequestRecord,
+        _ progress: inout RequestProgress, with state: StateHandle
+    ) async throws {
+        let waiting = progress.waitingLogins[value.arn] ?? (state.now, nil)
+        progress.waitingLogins[value.arn] = waiting
+        guard state.now >= waiting.since.adding(milliseconds: overdueMilliseconds), value.state != .partlyChanged,
+            let reason = rotatability.delayReason, reason != waiting.reportedReason
+        else { return }
+        try await record(value, because: reason, after: request, with: state)
+        progress.waitingLogins[value.arn]?.reportedReason = reason
     }
 
     /// Returns the version ID for the request's first or second rotation of a secret; nil if both have happened, or
@@ -220,6 +257,7 @@ struct RotationAfterAccess: LeaderTask {
         if !progress.partlyRotated.isEmpty {
             sentences.append("Partly rotated: \(progress.partlyRotated.sorted().joined(separator: ", ")).")
         }
+        if !progress.sharedLogins.isEmpty { sentences.append(LoginKind.remainingSessionsText(progress.sharedLogins)) }
         return sentences.joined(separator: " ")
     }
 

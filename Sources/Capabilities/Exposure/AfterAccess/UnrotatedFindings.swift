@@ -1,6 +1,8 @@
 internal import CommandLine
 internal import LMDB
 internal import Operator
+internal import Rotation
+internal import Secrets
 internal import State
 
 /// Groups the unrotated values as their findings are listed, oldest first.
@@ -26,7 +28,13 @@ extension UnrotatedValue {
             for (group, entries) in index.entries where !group.isReplaced && scope.includes(group.account) {
                 for entry in entries.prefix(scope.listedMax) {
                     if let value = try store.get(RowKey<Self>(stored: entry.key), in: txn) {
-                        findings.append(value.finding)
+                        // A damaged secret must not hide its finding.
+                        let login = value.isPartial ? nil : try? store.exposure.login(value.arn, in: txn)
+                        if let login, login.kind == .personal {
+                            findings.append(value.finding(forPersonalLogin: login.record.name.rawValue))
+                        } else {
+                            findings.append(value.finding)
+                        }
                     }
                 }
                 if entries.count > scope.listedMax, let last = findings.last {
@@ -35,6 +43,15 @@ extension UnrotatedValue {
             }
             return findings
         }
+    }
+
+    private func finding(forPersonalLogin name: String) -> Finding {
+        Finding(
+            ExposureFindingCode.valueNotRotated, subject: arn, owner: .secret(account, arn: arn),
+            text: "\(person.asOneLine) can still use the database, although the access request \(requestID) has ended. "
+                + "The personal login is not rotated because \(reason).",
+            advice: "Fix that cause. Then run in the secret's primary region: conclave secret rotate \(name)",
+            since: since, isConfidential: true)
     }
 
     private var finding: Finding {

@@ -12,7 +12,8 @@ struct ExposedValue: Sendable {
         case current
         /// A version with a label that programs can ask for has the known value, such as AWSPENDING.
         case labelled
-        /// The database still accepts the previous login: with alternating users, and on Valkey.
+        /// The database still accepts the previous login: with alternating users, on Valkey, and for a
+        /// personal login that no rotation has ended.
         case previousLogin = "previous-login"
         /// The known version is gone, and the value has not changed in the versions that are left.
         case unknown
@@ -107,7 +108,10 @@ extension ExposureQueries {
     /// - Returns: Nil if none of the accessed values still works, or the resource does not exist in this region.
     func exposedValue(_ arn: String, _ accessed: AccessedVersions, comparesValues: Bool = true) throws -> ExposedValue?
     {
-        try valueHistory(of: arn).flatMap { ExposedValue(accessed, of: $0, comparesValues: comparesValues) }
+        // The login is read first: if a rotation ends in between, the result errs on the side of exposure.
+        let login = try openPersonalLogin(arn, accessed)
+        let value = try valueHistory(of: arn).flatMap { ExposedValue(accessed, of: $0, comparesValues: comparesValues) }
+        return [value, login].compactMap { $0 }.min { $0.state < $1.state }
     }
 
     func valueHistory(of arn: String) throws -> ValueHistory? {

@@ -62,6 +62,16 @@ enum Rotatability: Sendable {
         case .ready, .inProgress: nil
         }
     }
+
+    /// Why a rotation that can still succeed has not done so yet. Completes "It is not rotated because ...".
+    var delayReason: String? {
+        switch self {
+        case .held(let reason): reason
+        case .inProgress(let isFailing): isFailing ? "its rotation fails" : "no runner has finished its rotation"
+        case .ready: "its rotation has not started"
+        case .impossible: nil
+        }
+    }
 }
 
 extension StateHandle {

@@ -10,6 +10,7 @@ internal import Node
 internal import Operator
 internal import ParameterStore
 internal import Processes
+internal import Rotation
 internal import Secrets
 internal import State
 
@@ -27,6 +28,8 @@ struct ListExposedValues: AdminQuery {
         var lastSeen: String
         /// Why the cluster cannot rotate the value now; nil if it can.
         let notRotatableReason: String?
+        /// True if only a rotation ends the access; otherwise nil.
+        var isPersonalLogin: Bool?
     }
 
     struct Key: Codable, Sendable {
@@ -41,6 +44,8 @@ struct ListExposedValues: AdminQuery {
         var values: [Value] = []
         /// Returned instead of `values` for a query with `patterns`. Their `lastSeen` is the end of the trail's gap.
         var possibleValues: [Value]?
+        /// The names of the shared logins that the person knew, rotated or not. Their sessions may still be open.
+        var sharedLogins: [String]?
         var accessKeys: [Key] = []
         /// The grants that the person gave or changed. Nil from a node of release 0.10.0.
         var givenGrants: [PersonAccess.Grant]?
@@ -129,6 +134,10 @@ struct ListExposedValues: AdminQuery {
         }
         var page = Answer()
         for (arn, versions) in accessed {
+            let loginKind = try? store.exposure.loginKind(of: arn)
+            if loginKind == .shared, let key = store.exposure.secretKey(of: arn) {
+                page.sharedLogins = (page.sharedLogins ?? []) + [key.name.rawValue]
+            }
             guard let value = values.removeValue(forKey: arn) else { continue }
             guard let rotatability = try? Rotatability(of: value.arn, services) else {
                 unreadableARNs.append(arn)
@@ -137,7 +146,8 @@ struct ListExposedValues: AdminQuery {
             page.values.append(
                 Value(
                     arn: value.arn, account: value.account.description, name: value.name, state: value.state,
-                    lastSeen: text(versions.lastAccessedAt), notRotatableReason: rotatability.notRotatableReason))
+                    lastSeen: text(versions.lastAccessedAt), notRotatableReason: rotatability.notRotatableReason,
+                    isPersonalLogin: loginKind == .personal ? true : nil))
         }
         page.warnings = unreadableARNs.map { "The person may know \($0), which this node cannot read." }
         return page

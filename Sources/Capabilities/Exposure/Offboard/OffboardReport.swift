@@ -1,4 +1,5 @@
 internal import CommandLine
+internal import Rotation
 
 /// The output of `conclave access offboard`.
 struct OffboardReport: Encodable {
@@ -17,7 +18,7 @@ struct OffboardReport: Encodable {
     func text(isRotating: Bool) -> String {
         let rotatedList = rotatedNames.isEmpty ? "" : "Rotated:\n" + rotatedNames.map { "  \($0)\n" }.joined()
         let sections = [
-            endedText, rotatedList, valuesText(isRotating: isRotating), possibleValuesText, keysText,
+            endedText, rotatedList, valuesText(isRotating: isRotating), possibleValuesText, sessionsText, keysText,
             possibleKeysText, givenGrantsText, approverText, remainingText, scopeText,
         ]
         return sections.filter { !$0.isEmpty }.joined(separator: "\n")
@@ -86,9 +87,16 @@ struct OffboardReport: Encodable {
 
     private func advice(on value: ListExposedValues.Value, isRotating: Bool, flag: String) -> String {
         if value.state == .notCompared { return "check on a node: you may not read it" }
-        if let reason = value.notRotatableReason { return "change by hand: \(reason)" }
+        if let reason = value.notRotatableReason {
+            return value.isPersonalLogin == true ? "rotate once possible: \(reason)" : "change by hand: \(reason)"
+        }
         if rotated.contains(value.arn) { return "change by hand: its rotation has not replaced it" }
         return isRotating && isDryRun ? "would be rotated" : "rotate, or add \(flag)"
+    }
+
+    private var sessionsText: String {
+        guard let names = exposure?.sharedLogins else { return "" }
+        return LoginKind.remainingSessionsText(names) + " End theirs on the server.\n"
     }
 
     private var keysText: String {

@@ -30,6 +30,7 @@ extension QueryTransport {
             repeat {
                 let page = try await send(query)
                 values += (page.possibleValues ?? []).filter { !recordedARNs.contains($0.arn) }
+                total.addSharedLogins(of: page)
                 for warning in page.warnings where !total.warnings.contains(warning) { total.warnings.append(warning) }
                 query.nextToken = page.nextToken
             } while query.nextToken != nil
@@ -61,6 +62,7 @@ extension QueryTransport {
             total.accessKeys += page.accessKeys.filter { key in
                 !total.accessKeys.contains { $0.accessKeyId == key.accessKeyId }
             }
+            total.addSharedLogins(of: page)
             total.trailStart = total.trailStart ?? page.trailStart
             for warning in page.warnings where !total.warnings.contains(warning) { total.warnings.append(warning) }
             total.isIncomplete = total.isIncomplete || page.isIncomplete
@@ -121,5 +123,12 @@ extension QueryTransport {
             guard rotation["VersionId"] != nil else { return .finished }
             return rotation["Failures"]?.integer(in: 1...Int.max) == nil ? .running : .failing
         }
+    }
+}
+
+extension ListExposedValues.Answer {
+    fileprivate mutating func addSharedLogins(of page: Self) {
+        guard let names = page.sharedLogins else { return }
+        sharedLogins = Set((sharedLogins ?? []) + names).sorted()
     }
 }

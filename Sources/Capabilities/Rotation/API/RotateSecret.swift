@@ -42,6 +42,14 @@ package enum RotateSecret: SecretOperation {
             let rules = try input.rules?.rules(allowsShortSchedules: call.services.allowsShortSchedules)
             return try call.rotationFunction(input.lambdaARN, for: record) { condition($0, of: input) }.flatMap {
                 function throws(APIError) in
+                if DatabaseFunctionKind(handler: function.content.handler) == .endsPersonalLogin,
+                    rules ?? record.rotation?.settings?.rules == nil
+                {
+                    throw APIError(
+                        .invalidParameter,
+                        "A personal login needs a schedule, which also ends an access that the cluster has forgotten. "
+                            + "Give RotationRules, or --every.")
+                }
                 let start: Reply<RotationCommand.Start> =
                     input.rotatesImmediately == false
                     ? try call.copyOfCurrentValue(of: record).map { .later(copy: $0) } : .now(.now(token: token))

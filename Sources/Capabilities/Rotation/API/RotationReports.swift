@@ -98,6 +98,7 @@ struct RotationStatus: OutputStructure {
     private var awaitedStandby: String?
     private var isSwitchingOver = false
     private var isLockedOut = false
+    private var isPersonalLogin = false
 
     init(of record: SecretRecord, hasDetails: Bool, gate: (any RotationGate)?, at now: Timestamp, in store: StateStore)
         throws
@@ -105,6 +106,11 @@ struct RotationStatus: OutputStructure {
         report = try store.rotations.report(of: record)
         arn = store.secrets.arn(of: record)
         self.hasDetails = hasDetails
+        if hasDetails {
+            isPersonalLogin = try store.environment.read { txn in
+                try store.rotations.loginKind(of: report.rotation, in: txn) == .personal
+            }
+        }
         if report.state != .replica {
             isLockedOut = try store.environment.read { txn in
                 try store.rotations.isLockedOut(report.rotation, at: now, in: txn)
@@ -123,6 +129,7 @@ struct RotationStatus: OutputStructure {
         if let awaitedStandby { json.member("AwaitedStandby", awaitedStandby) }
         if isSwitchingOver { json.member("SwitchingOver", true) }
         if isLockedOut { json.member("LockedOut", true) }
+        if isPersonalLogin { json.member("PersonalLogin", true) }
         if rotation.isDormant { json.member("Dormant", true) }
         RotationSummary(rotation).write(to: &json)
         if let due = rotation.dueAt(secret: report.record.number) { json.member("NextTryDate", due) }

@@ -18,6 +18,9 @@ struct FunctionCreate: AsyncParsableCommand {
             false), and REQUIRE_EACH_INCLUDED_TYPE (default: true). For the kind 'generated', JSON_KEY names an \
             existing JSON member to replace instead of the whole value.
 
+            The kinds for personal logins need --env MEMBER_OF=ROLE, and the administrator's secret as their only \
+            --read-secret or as --env ADMIN_SECRET=NAME.
+
             Example:
               conclave function create shop-db --kind postgresql-single-user --secret 'prod/shop/*'
             """)
@@ -47,6 +50,16 @@ struct FunctionCreate: AsyncParsableCommand {
 
     private var builtIn: BuiltInFunction? { kind.flatMap { BuiltInFunction(rawValue: $0.trimmed.lowercased()) } }
 
+    private var variables: [String: String] {
+        var variables = Dictionary(
+            env.map { (String($0.prefix { $0 != "=" }), String($0.drop { $0 != "=" }.dropFirst())) }
+        ) { $1 }
+        if builtIn?.isPersonal == true, readSecret.count == 1, !readSecret[0].contains("*") {
+            variables.merge([BuiltInFunction.administratorVariable: readSecret[0]]) { given, _ in given }
+        }
+        return variables
+    }
+
     func validate() throws {
         guard (kind == nil) != (zipFile == nil) else { throw ValidationError("give either --kind or --zip-file") }
         guard kind == nil || builtIn != nil else { throw ValidationError("--kind is one of \(Self.kinds)") }
@@ -59,6 +72,15 @@ struct FunctionCreate: AsyncParsableCommand {
         else {
             throw ValidationError(
                 "--kind url needs --env URL=..., and --env SIGNING_SECRET=NAME with --read-secret NAME")
+        }
+        if let builtIn, builtIn.isPersonal,
+            ![BuiltInFunction.roleVariable, BuiltInFunction.administratorVariable].allSatisfy({
+                variables[$0]?.isEmpty == false
+            })
+        {
+            throw ValidationError(
+                "--kind \(builtIn.rawValue) needs --env MEMBER_OF=ROLE, and the administrator's secret as the only "
+                    + "--read-secret or as --env ADMIN_SECRET=NAME")
         }
         guard env.allSatisfy({ $0.contains("=") }) else { throw ValidationError("write --env as NAME=VALUE") }
         for name in secret + readSecret { try NameSelection(name).requireSecrets(advice: "give your own --role") }
@@ -78,9 +100,7 @@ struct FunctionCreate: AsyncParsableCommand {
         function.role = role
         function.timeoutSeconds = Int64(timeoutSeconds)
         function.memoryMiB = memorySize
-        function.variables = Dictionary(
-            env.map { (String($0.prefix { $0 != "=" }), String($0.drop { $0 != "=" }.dropFirst())) }
-        ) { $1 }
+        function.variables = variables
         guard try await function.existing(using: client) == nil else {
             throw ClientFailure(
                 "the function '\(name)' exists: choose another name, or change it with 'aws lambda update-function-configuration'"

@@ -91,6 +91,11 @@ struct FunctionSettings: InputStructure {
         content.changedAt = call.epochMilliseconds
         if isImage, content.runtime.isEmpty { throw .noCode }
         try Self.checkRuntimeAndHandler(of: content, hasCode: hasCode)
+        if DatabaseFunctionKind(handler: content.handler) == .endsPersonalLogin,
+            try call.store.runQuery({ try $0.level() }) < .v0_12
+        {
+            throw .invalidValue("Personal logins need release 0.12.0 on every node. Finish the upgrade first.")
+        }
         try Self.checkEnvironment(environment ?? [:])
         function.content = content
         try function.setEnvironment(environment, keyARN: keyARN, call)

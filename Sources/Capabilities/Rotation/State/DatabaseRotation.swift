@@ -1,4 +1,5 @@
-internal import LMDB
+internal import AWSClient
+package import LMDB
 internal import RotationClient
 internal import Secrets
 internal import State
@@ -10,30 +11,64 @@ enum DatabaseFunctionKind {
     case replacesPassword
     /// The current login keeps working beside the pending one.
     case addsLogin
+    /// An administrator ends the user's password and sessions in `setSecret`. No application is locked out by that.
+    case endsPersonalLogin
 
     /// Part of `apply`, so a new handler needs a feature level.
-    fileprivate init?(handler: String) {
+    init?(handler: String) {
         switch handler {
         case "conclave.postgresql-single-user", "conclave.mysql-single-user": self = .replacesPassword
         case "conclave.postgresql-alternating-users", "conclave.mysql-alternating-users", "conclave.valkey":
             self = .addsLogin
+        case "conclave.postgresql-personal-user", "conclave.mysql-personal-user": self = .endsPersonalLogin
         default: return nil
         }
     }
 }
 
+/// What a secret's rotation does to open sessions.
+package enum LoginKind: Sendable {
+    /// The rotation ends the user's sessions.
+    case personal
+    /// The function changes a password on some server, where sessions outlast it.
+    case shared
+}
+
 extension RotationQueries {
+    /// Returns nil if the secret has no function, or one that only generates values.
+    package func loginKind(of rotation: SecretRotation, in txn: borrowing some Transaction & ~Copyable) throws
+        -> LoginKind?
+    {
+        guard let source = rotation.functionSource else { return nil }
+        return try loginKind(rotatedBy: source, in: txn)
+    }
+
+    func loginKind(rotatedBy source: RegionalFunctionKey, in txn: borrowing some Transaction & ~Copyable) throws
+        -> LoginKind?
+    {
+        guard let handler = try handler(of: source, in: txn), handler != BuiltInFunction.generated.handler else {
+            return nil
+        }
+        return DatabaseFunctionKind(handler: handler) == .endsPersonalLogin ? .personal : .shared
+    }
+
     /// Returns nil unless a built-in database function rotates the secret, or did before a takeover.
     func databaseFunctionKind(
         of rotation: SecretRotation, in txn: borrowing some Transaction & ~Copyable
     ) throws -> DatabaseFunctionKind? {
         guard let source = rotation.functionSource else { return nil }
+        return try handler(of: source, in: txn).flatMap(DatabaseFunctionKind.init)
+    }
+
+    private func handler(of source: RegionalFunctionKey, in txn: borrowing some Transaction & ~Copyable) throws
+        -> String?
+    {
         var function: LambdaFunction?
         if source.region != store.scope.region { function = try store.functions.functionCopy(source, in: txn) }
         if function == nil, let stored = try store.get(StoredFunction.key(source.key), in: txn) {
             function = try LambdaFunction(stored, of: source.key.account, in: store.scope)
         }
-        return function.flatMap { DatabaseFunctionKind(handler: $0.content.handler) }
+        return function?.content.handler
     }
 }
 

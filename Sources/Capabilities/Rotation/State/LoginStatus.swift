@@ -70,7 +70,8 @@ extension SecretRotation {
 enum LoginCheckSupport {
     /// A built-in database function, whose dry run logs in with the current value.
     case supported
-    /// The function only generates values.
+    /// The function needs no current login: it only generates values, or rotates personal logins as an administrator.
+    /// Holding such a rotation would keep a person's access open.
     case noLogin
     /// A function written for AWS succeeds on the current version without testing anything.
     case unsupported
@@ -85,6 +86,9 @@ extension RotationQueries {
         guard let stored = try store.get(StoredFunction.key(key), in: txn) else { return .unsupported }
         let handler = try LambdaFunction(stored, of: account, in: store.scope).content.handler
         if handler == BuiltInFunction.generated.handler { return .noLogin }
+        if DatabaseFunctionKind(handler: handler) == .endsPersonalLogin, try store.level(in: txn) >= .v0_12 {
+            return .noLogin
+        }
         return handler.hasPrefix(BuiltInFunction.prefix) && handler != BuiltInFunction.url.handler
             ? .supported : .unsupported
     }

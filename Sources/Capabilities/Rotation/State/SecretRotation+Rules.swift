@@ -8,8 +8,8 @@ internal import State
 extension SecretRotation {
     private static let backoffMillisecondsMin: Int64 = 2_000
     static let backoffMillisecondsMax: Int64 = 3_600_000
-    /// The longest backoff while the database refuses the current password.
-    private static let lockoutBackoffMillisecondsMax: Int64 = 30_000
+    /// The longest backoff while the database refuses the current password, or a person's access waits for its end.
+    private static let urgentBackoffMillisecondsMax: Int64 = 30_000
 
     /// Sets the next window, counted from `time`.
     mutating func scheduleNextWindow(after time: Timestamp) {
@@ -74,8 +74,8 @@ extension SecretRotation {
             return endRun(result.isError ? .testFailed : .testSucceeded, result.text, at: now)
         }
         if result.isError {
-            return recordFailure(
-                result.text, isLockedOut: functionKind == .replacesPassword && unfinishedPasswordEvent != nil, at: now)
+            let isLockedOut = functionKind == .replacesPassword && unfinishedPasswordEvent != nil
+            return recordFailure(result.text, isUrgent: isLockedOut || functionKind == .endsPersonalLogin, at: now)
         }
         // The function has logged in with the value that is about to become current.
         if run.step == .testSecret { login = nil }
@@ -115,18 +115,21 @@ extension SecretRotation {
                 abandon("Somebody has written another value, or moved AWSPENDING.", at: now)
             }
         }
-        if currentVersion != previousVersionID, settings?.schedule?.isRateInDays == true {
+        // An edit does not end a personal login, so it must not postpone the rotation that does.
+        if currentVersion != previousVersionID, settings?.schedule?.isRateInDays == true,
+            functionKind != .endsPersonalLogin
+        {
             scheduleNextWindow(after: now)
         }
     }
 
     /// Schedules a retry with exponential backoff. Retries never stop by themselves, since the database may already
     /// have the new password.
-    private mutating func recordFailure(_ reason: String, isLockedOut: Bool = false, at now: Timestamp) {
+    private mutating func recordFailure(_ reason: String, isUrgent: Bool = false, at now: Timestamp) {
         guard let count = run?.failureCount else { return }
         appendEvent(.stepFailed, reason, at: now)
         run?.failureCount = count &+ 1
-        let limit = isLockedOut ? Self.lockoutBackoffMillisecondsMax : Self.backoffMillisecondsMax
+        let limit = isUrgent ? Self.urgentBackoffMillisecondsMax : Self.backoffMillisecondsMax
         run?.phase = .backingOff(
             until: now.adding(milliseconds: min(Self.backoffMillisecondsMin << min(count, 20), limit)))
     }

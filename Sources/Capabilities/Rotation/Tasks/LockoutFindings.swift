@@ -2,10 +2,9 @@ internal import LMDB
 internal import Operator
 internal import Secrets
 internal import State
-internal import Synchronization
 
-/// Reports logins whose database has a rotation's new password, while the secret has the old one. Thread-safe.
-final class LockoutFindings: Sendable {
+/// Reports logins whose database has a rotation's new password, while the secret has the old one.
+struct LockoutFindings: Sendable {
     private struct Lockout {
         let secretNumber: UInt64
         /// Nil if the rotation's row does not lead to the secret's name.
@@ -14,16 +13,14 @@ final class LockoutFindings: Sendable {
         let cause: String
     }
 
-    private let store: StateStore
-    /// The names that a scan has found, by the secret's number. A secret keeps both for life.
-    private let scannedARNs = Mutex<[UInt64: SecretARN]>([:])
-
-    init(store: StateStore) { self.store = store }
+    let store: StateStore
+    /// Only a rotation that is paused, or abandoned without a schedule, needs a scan.
+    let names: SecretNameScanner
 
     func findings(in scope: FindingScope, at now: Timestamp) throws -> [Finding] {
         var findings: [Finding] = []
         for (account, lockouts) in try lockouts(in: scope, at: now) {
-            let arns = try scanForARNs(of: lockouts.filter { $0.arn == nil }.map(\.secretNumber), in: account)
+            let arns = try names.arns(of: lockouts.filter { $0.arn == nil }.map(\.secretNumber), in: account)
             let all = try lockouts.compactMap { try finding(for: $0, arn: $0.arn ?? arns[$0.secretNumber]) }
             let listed = all.prefix(scope.listedMax)
             findings += listed
@@ -72,34 +69,12 @@ final class LockoutFindings: Sendable {
 
     /// Returns nil for a secret that is deleted, or that another region has taken over.
     private func finding(for lockout: Lockout, arn: SecretARN?) throws -> Finding? {
-        guard let arn,
-            let record = try store.secrets.record(
-                at: SecretAddress(key: SecretKey(account: arn.account, name: arn.name), suffix: arn.suffix)),
-            record.deletion == nil, record.primaryRegion == nil
-        else { return nil }
+        guard let arn, try names.isLivePrimary(arn) else { return nil }
         return Finding(
             RotationFindingCode.rotationLockout, subject: "\(arn)", owner: .secret(arn.account, arn: "\(arn)"),
             text:
                 "The database has a new password that is not current, so applications cannot log in. \(lockout.cause)",
             advice: "conclave secret rotate \(arn)", since: lockout.since)
-    }
-
-    /// Lists the account's secrets, unless an earlier scan has found all of `numbers`. Only a rotation that is paused,
-    /// or abandoned without a schedule, needs this.
-    private func scanForARNs(of numbers: [UInt64], in account: AccountID) throws -> [UInt64: SecretARN] {
-        var missing = scannedARNs.withLock { Set(numbers).subtracting($0.keys) }
-        var query = ListQuery(account: account)
-        query.includesScheduled = true
-        while !missing.isEmpty {
-            let page = try store.secrets.list(query) { [missing] in missing.contains($0.number) }
-            for record in page.records {
-                missing.remove(record.number)
-                scannedARNs.withLock { $0[record.number] = store.secrets.arn(of: record) }
-            }
-            guard let next = page.next else { break }
-            query.cursor = next
-        }
-        return scannedARNs.withLock { $0 }
     }
 }
 

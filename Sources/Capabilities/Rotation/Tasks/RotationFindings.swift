@@ -26,11 +26,14 @@ final class RotationFindings: Sendable {
 
     private let store: StateStore
     private let lockouts: LockoutFindings
+    private let unscheduledLogins: UnscheduledLoginFindings
     private let queueHeads = Mutex<[AccountID: QueueHead]>([:])
 
     init(store: StateStore) {
         self.store = store
-        lockouts = LockoutFindings(store: store)
+        let names = SecretNameScanner(store: store)
+        lockouts = LockoutFindings(store: store, names: names)
+        unscheduledLogins = UnscheduledLoginFindings(store: store, names: names)
     }
 
     /// - Parameter instant: The same moment as `now`, on the monotonic clock.
@@ -48,11 +51,12 @@ final class RotationFindings: Sendable {
             + overdueDeletionFindings(at: now) + dormancyFindings() + awaitedStandbyFindings(hold)
     }
 
-    /// Returns the per-secret findings: lockouts, rotations that are failing or overdue, and logins in doubt.
+    /// Returns the per-secret findings: lockouts, rotations that are failing or overdue, and logins in doubt or
+    /// without a schedule.
     func findings(in scope: FindingScope, at now: Timestamp) throws -> [Finding] {
-        let lockoutFindings = try lockouts.findings(in: scope, at: now)
+        let namedFindings = try lockouts.findings(in: scope, at: now) + unscheduledLogins.findings(in: scope)
         return try store.withIndex(RotationGroup.self) { index, txn in
-            var findings = lockoutFindings
+            var findings = namedFindings
             for (group, entries) in index.entries where scope.includes(group.account) {
                 switch group.kind {
                 case .failing: findings += try makeFindings(entries[...], of: group, limit: scope.listedMax, in: txn)

@@ -10,8 +10,6 @@ protocol LoginStrategy: RotationStrategy {
 }
 
 extension LoginStrategy {
-    /// Returns the value that must replace the pending one, or nil if that still fits the current value.
-    ///
     /// The pending password is carried over only if the server refuses the current one. Otherwise the edit may have
     /// revoked it, or may name another account, which must not share it.
     func revision(for secret: RotatingSecret) async throws -> SecretBytes? {

@@ -15,10 +15,14 @@ protocol RotationStrategy: Sendable {
     /// Whether the pending value belongs to a second user, so that the current user stays the template until the
     /// rotation ends.
     var alternatesUsers: Bool { get }
+    /// Returns the value that must replace the pending one after an edit, or nil if that still fits the current value.
+    func revision(for secret: RotatingSecret) async throws -> SecretBytes?
 }
 
 extension RotationStrategy {
     var alternatesUsers: Bool { false }
+
+    func revision(for secret: RotatingSecret) async throws -> SecretBytes? { nil }
 }
 
 /// The secret named in a rotation event, and the four rotation steps on its versions. Every step is idempotent.
@@ -166,7 +170,7 @@ struct RotatingSecret: Sendable {
     /// Returns the value that must replace the pending one, because the secret was edited during its rotation.
     private func revision(by strategy: any RotationStrategy) async throws -> SecretBytes? {
         guard invocation.revisionPrefix != nil else { return nil }
-        return try await (strategy as? any LoginStrategy)?.revision(for: self)
+        return try await strategy.revision(for: self)
     }
 
     /// Fails if the pending password was replaced by hand since testSecret. Any other failure would prolong a lockout.

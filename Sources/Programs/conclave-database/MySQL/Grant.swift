@@ -8,12 +8,13 @@ struct Grant {
     /// Whether the grant has GRANT OPTION or ADMIN OPTION.
     private let isGrantable: Bool
 
-    /// Returns nil for the grants that MariaDB lists for roles and PUBLIC, whose names have no host part.
-    init?(_ line: String) {
+    /// Without `includingRoles`, returns nil for the grants that MariaDB lists for roles and PUBLIC, whose names have no
+    /// host part.
+    init?(_ line: String, includingRoles: Bool = false) {
         let words = StatementTokenizer.split(line)
         guard let granteeKeywordIndex = words.dropLast().firstIndex(where: ["TO", "FROM", "FOR"].contains),
             granteeKeywordIndex > 1,
-            words[granteeKeywordIndex + 1].utf8.contains(UInt8(ascii: "@"))
+            includingRoles || words[granteeKeywordIndex + 1].utf8.contains(UInt8(ascii: "@"))
         else { return nil }
         let onIndex = words[1..<granteeKeywordIndex].firstIndex(of: "ON")
         verb = words[0]

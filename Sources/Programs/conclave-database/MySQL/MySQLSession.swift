@@ -1,7 +1,7 @@
 /// A user's session in MySQL or MariaDB. Neither has transactions for account changes, so every statement is safe to
 /// repeat.
 struct MySQLSession: DatabaseSession {
-    private let connection: MySQLConnection
+    let connection: MySQLConnection
     private let login: Login
 
     init(_ login: Login, caFile: String?) throws(Failure) {
@@ -66,7 +66,7 @@ struct MySQLSession: DatabaseSession {
         return SingleUserAccount(connection: connection, login: login, hostPattern: hostPattern)
     }
 
-    private func checkNotExpired() throws(Failure) {
+    func checkNotExpired() throws(Failure) {
         guard connection.isPasswordExpired else { return }
         throw Failure(.login, "the password of '\(login.user)' has expired; a single-user function can replace it")
     }

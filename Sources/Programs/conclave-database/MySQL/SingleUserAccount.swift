@@ -188,7 +188,7 @@ struct SingleUserAccount {
 
     private func canDiscardOldPassword() throws(Failure) -> Bool {
         guard try hasRetainedPassword() != false else { return false }
-        let traitNames = try connection.run("SHOW GRANTS").compactMap(Grant.init).flatMap(\.traits).map(\.name)
+        let traitNames = try connection.run("SHOW GRANTS").compactMap { Grant($0) }.flatMap(\.traits).map(\.name)
         return traitNames.contains("APPLICATION_PASSWORD_ADMIN ON *.*") || traitNames.contains("CREATE USER ON *.*")
     }
 

@@ -102,7 +102,7 @@ struct PostgreSQLPair: UserPair {
     }
 
     /// Checks for ADMIN OPTION up front, since the server's own error says only "permission denied to alter role".
-    private static func checkHasAdminOption(_ user: String, _ connection: PostgreSQLConnection) throws(Failure) {
+    static func checkHasAdminOption(_ user: String, _ connection: PostgreSQLConnection) throws(Failure) {
         let rows = try connection.run(
             """
             SELECT quote_ident(current_user) FROM pg_roles WHERE rolname = \(user.asLiteral)

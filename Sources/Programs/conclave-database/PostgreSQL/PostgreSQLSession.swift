@@ -1,7 +1,7 @@
 /// Manages passwords and roles in PostgreSQL. Each change is one transaction; a dry run is the same transaction, rolled
 /// back.
 struct PostgreSQLSession: DatabaseSession {
-    private let connection: PostgreSQLConnection
+    let connection: PostgreSQLConnection
     private let login: Login
 
     init(_ login: Login, caFile: String?) throws(Failure) {
@@ -95,7 +95,7 @@ struct PostgreSQLSession: DatabaseSession {
     static var dryRunPassword: String { String(UInt128.random(in: .min ... .max), radix: 36) }
 
     /// The server would silently truncate a longer name, possibly to another user's name.
-    private static func checkLength(of user: String) throws(Failure) {
+    static func checkLength(of user: String) throws(Failure) {
         guard user.utf8.count <= 63 else {
             throw Failure(.secret, "the name '\(user)' is longer than the 63 bytes that PostgreSQL keeps")
         }
@@ -104,7 +104,7 @@ struct PostgreSQLSession: DatabaseSession {
     /// Begins a transaction that overrides defaults set by the user or the database owner. This ensures that none of
     /// their functions run, a commit survives a crash, a dropped connection holds no lock against a retry, and
     /// timestamps round-trip unchanged.
-    private func begin() throws(Failure) {
+    func begin() throws(Failure) {
         try connection.run(
             """
             BEGIN READ WRITE; SET LOCAL ROLE NONE; SET LOCAL search_path = pg_catalog, pg_temp; SET LOCAL DateStyle = ISO; SET LOCAL TimeZone = UTC;
@@ -123,13 +123,13 @@ struct PostgreSQLSession: DatabaseSession {
 
     /// Uses SCRAM unless the secret asks for MD5, regardless of the server's `password_encryption`: every password
     /// method in pg_hba.conf supports SCRAM, but not all support MD5.
-    private func setPassword(_ password: String, for user: String, asMD5: Bool) throws(Failure) {
+    func setPassword(_ password: String, for user: String, asMD5: Bool) throws(Failure) {
         try connection.run(
             "ALTER ROLE \(user.asIdentifier) PASSWORD \(connection.verifier(of: password, for: user, asMD5: asMD5).asLiteral)"
         )
     }
 
-    private func passwordWarnings(for login: Login) throws(Failure) -> Warnings {
+    func passwordWarnings(for login: Login) throws(Failure) -> Warnings {
         var warnings: Warnings = []
         if let validUntil = try connection.role(login.user)?.validUntil {
             warnings.append(

@@ -85,6 +85,19 @@ function administratorPart(secret, isRequired) {
   };
 }
 
+function personalPart() {
+  const administrator = secretField("Administrator's secret", "The login of a user who may create users. It names the server.", { required: true });
+  const role = input({ required: true, placeholder: "readers" });
+  return {
+    content: [
+      quiet("The secret must be a JSON object whose username does not exist in the database yet."),
+      administrator.element,
+      field("Database role", role, "An existing role that cannot log in. The person gets its rights."),
+    ],
+    read: () => ({ variables: { MEMBER_OF: text(role), ADMIN_SECRET: administrator.read() }, reading: [administrator.read()] }),
+  };
+}
+
 /** Returns the secret's value with `masterarn` set to `administrator`, or undefined if it already has that value. */
 async function withAdministrator({ ARN: SecretId, Name }, administrator) {
   const keeper = await secrets("DescribeSecret", { SecretId: administrator });
@@ -100,7 +113,8 @@ async function withAdministrator({ ARN: SecretId, Name }, administrator) {
 }
 
 function partsOf(kindName, secret) {
-  const { administrator } = KINDS.get(kindName);
+  const { administrator, isPersonal } = KINDS.get(kindName);
+  if (isPersonal) return [personalPart(), passwordPart()];
   if (kindName === "url") return [endpointPart()];
   return [kindName === "generated" && memberPart(), administrator && administratorPart(secret, administrator === "required"), passwordPart()];
 }

@@ -173,6 +173,12 @@ export function waitingPeriod(them) {
   return { element: field("Waiting period in days", days, `7 to 30. You can restore ${them} until then.`), read: () => days.valueAsNumber };
 }
 
+/** Returns a warning if one of the secrets has a rotation function, and so may be a personal login. */
+export function remainingUserNotice(all) {
+  const text = "The database user of a personal login remains, with its password and its open sessions. Rotate such a secret first.";
+  return all.some((secret) => secret.RotationLambdaARN) && h("p", text);
+}
+
 function remove(all, settle) {
   const period = waitingPeriod("them");
   function prepare() {
@@ -181,7 +187,7 @@ function remove(all, settle) {
   }
   askForAll(all, settle, {
     verb: "Delete",
-    content: [h("p", "Applications cannot read them from now on."), period.element],
+    content: [h("p", "Applications cannot read them from now on."), remainingUserNotice(all), period.element],
     label: "Schedule deletion",
     tone: "bad",
     prepare,

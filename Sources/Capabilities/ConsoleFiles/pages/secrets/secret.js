@@ -13,7 +13,7 @@ import { field, textarea, withLineEnds } from "../ui/forms.js";
 import { address, ago, badge, card, day, facts, heading, quiet, time } from "../ui/layout.js";
 import { attempt, problem } from "../ui/problem.js";
 import { badges, isReplica, withState } from "./badges.js";
-import { waitingPeriod } from "./bulk.js";
+import { remainingUserNotice, waitingPeriod } from "./bulk.js";
 import { needs } from "./needs.js";
 import { replicationTab } from "./replication.js";
 import { tagsTab } from "./tags.js";
@@ -147,7 +147,7 @@ function remove(secret) {
   const period = waitingPeriod("it");
   ask({
     title: `Delete ${secret.Name}?`,
-    content: [h("p", "Applications cannot read it from now on."), period.element],
+    content: [h("p", "Applications cannot read it from now on."), remainingUserNotice([secret]), period.element],
     label: "Schedule deletion",
     tone: "bad",
     change: () => secrets("DeleteSecret", { SecretId: secret.ARN, RecoveryWindowInDays: period.read() }),

@@ -1,0 +1,288 @@
+"""conclave-database on its own, against real servers: the user of a personal login, and the guards around it."""
+
+from __future__ import annotations
+
+import json
+import subprocess
+import threading
+from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
+from itertools import count
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from support.databases import ERRORS, SERVERS, Database, Login
+from support.marks import LONG
+from support.node import MARKER, executable, new_name, new_value
+from support.personal_logins import Session, is_refused, new_user_name, prepared_database
+from support.relay import relay
+
+pytestmark = [pytest.mark.about("rotation", "runner"), LONG]
+
+SET = "The new password is set, and the user's sessions are ended."
+FOREIGN = "was not created for this secret"
+
+
+@pytest.fixture(scope="module", params=SERVERS)
+def database(request: pytest.FixtureRequest) -> Iterator[Database]:
+    with prepared_database(request.param) as started:
+        yield started
+
+
+class PersonalLogin:
+    def __init__(self, database: Database, user: str | None = None, role: str = "readers") -> None:
+        self.database = database
+        self.login = database.login(user or new_user_name())
+        self.user = self.login["username"]
+        self.members = {"owner": f"123456789012:{new_name('db/')}", "role": role}
+
+    def invoke(self, action: str, pending: Login | None = None, **members: Any) -> str:
+        request = {"engine": self.database.kind, "users": "personal", "action": action, **self.members}
+        request |= {"administrator": self.database.administrator, "current": {}, "pending": pending or self.login}
+        done = subprocess.run(
+            [Path(executable()).with_name("conclave-database")],
+            input=json.dumps(request | members),
+            env={"SSL_CERT_FILE": str(self.database.authority.file)},
+            capture_output=True,
+            text=True,
+            timeout=90,
+        )
+        leaks_password = MARKER in done.stdout + done.stderr
+        assert not leaks_password
+        message = json.loads(done.stdout)["message"]
+        assert (done.returncode == 0) == message.startswith(("The new password", "The user", "Network: ")), message
+        return message
+
+    def rotate(self) -> PersonalLogin:
+        self.login = self.login.with_changes(password=new_value())
+        assert self.invoke("check").startswith("Network: ")
+        assert self.invoke("set").startswith(SET)
+        assert self.invoke("test") == "The new password works."
+        assert self.database.accepts(self.login)
+        return self
+
+
+def user_names(database: Database) -> set[str]:
+    query = "SELECT rolname FROM pg_roles" if database.kind == "postgresql" else "SELECT user FROM mysql.user"
+    return {name for (name,) in database.sql(query)}
+
+
+def test_rotation_ends_the_sessions_and_any_password_of_its_user_alone(database: Database) -> None:
+    person, colleague = PersonalLogin(database).rotate(), PersonalLogin(database).rotate()
+    with Session(database, person.login) as session, Session(database, colleague.login) as other:
+        own = session.change_password()
+        assert person.invoke("check").startswith("Network: ") and session.is_open()
+        person.rotate()
+        assert not session.is_open() and other.is_open()
+    assert is_refused(database, own)
+    assert person.invoke("set") == SET and database.accepts(person.login)
+    assert not database.has_logged(person.login)
+
+
+@pytest.mark.parametrize("is_new", [True, False], ids=["creation", "rotation"])
+def test_step_that_is_cut_before_any_change_can_be_repeated(database: Database, is_new: bool) -> None:
+    changes = (b"CREATE ", b"ALTER ", b"GRANT ", b"COMMENT ON", b"RENAME ", b"DROP ", b"COMMIT")
+    for allowed in count():
+        person = PersonalLogin(database) if is_new else PersonalLogin(database).rotate()
+        sent = count()
+
+        def drops(data: bytes, allowed: int = allowed, sent: Iterator[int] = sent) -> bool:
+            is_change = any(word in data for word in changes) and b"SHOW " not in data
+            return is_change and next(sent) == allowed
+
+        with relay(database.port, drops=drops) as port:
+            pending, administrator = (
+                login.with_changes(port=port, ssl=False) for login in (person.login, database.administrator)
+            )
+            message = person.invoke("set", pending, administrator=administrator)
+        person.rotate()
+        if message == SET:
+            break
+        assert message.startswith("Connection failed")
+    assert allowed > 5
+
+
+def test_check_creates_nothing(database: Database) -> None:
+    before = user_names(database)
+    assert PersonalLogin(database).invoke("check").startswith("Network: ")
+    assert user_names(database) == before
+
+
+def test_names_stay_text(database: Database) -> None:
+    role = new_user_name("'\"`;--")
+    quoted = '"' + role.replace('"', '""') + '"' if database.kind == "postgresql" else f"`{role.replace('`', '``')}`"
+    table = "orders" if database.kind == "postgresql" else "shop.orders"
+    database.sql(
+        f"CREATE ROLE {quoted}", f"GRANT SELECT ON {table} TO {quoted}", f"GRANT {quoted} TO keeper WITH ADMIN OPTION"
+    )
+    person = PersonalLogin(database, new_user_name("É'\"`\\@%;--"), role).rotate()
+    with Session(database, person.login) as session:
+        person.rotate()
+        assert not session.is_open()
+
+
+def test_user_without_this_secrets_mark_is_left_alone(database: Database) -> None:
+    logins = [database.new_user(), PersonalLogin(database).rotate().login]
+    for login in logins:
+        with Session(database, login) as session:
+            for action in ("check", "set", "test"):
+                assert FOREIGN in PersonalLogin(database, login["username"]).invoke(action)
+            assert session.is_open() and database.accepts(login)
+    for name in ("keeper", "readers"):
+        assert FOREIGN in PersonalLogin(database, name).invoke("set")
+    too_long = "a" * 64 if database.kind == "postgresql" else "system user"
+    assert PersonalLogin(database, too_long).invoke("set").startswith("The secret cannot be rotated")
+
+
+def test_user_that_was_created_again_by_hand_has_no_mark(database: Database) -> None:
+    person = PersonalLogin(database).rotate()
+    database.sql(f"DROP USER {person.user}")
+    database.add(person.login)
+    assert FOREIGN in person.invoke("set", person.login.with_changes(password=new_value()))
+    assert database.accepts(person.login)
+
+
+def test_person_cannot_remove_the_mark_or_the_lock(database: Database) -> None:
+    person = PersonalLogin(database).rotate()
+    user = person.user
+    if database.kind == "postgresql":
+        statements = [f"COMMENT ON ROLE {user} IS NULL", f"ALTER ROLE {user} RENAME TO x", f"ALTER ROLE {user} LOGIN"]
+    else:
+        ((table,),) = database.sql(f"SELECT table_name FROM mysql.tables_priv WHERE user = '{user}'")
+        statements = [
+            f"RENAME USER {user} TO x",
+            f"REVOKE CREATE ON `conclave-logins`.`{table}` FROM {user}",
+            f"REVOKE ALL PRIVILEGES, GRANT OPTION FROM {user}",
+            f"GRANT CREATE ON `conclave-logins`.`{table}` TO keeper",
+            "CREATE DATABASE `conclave-logins`",
+        ]
+        for account in (user, "CURRENT_USER()", "USER()"):
+            statements += [f"ALTER USER {account} {prefix}ACCOUNT UNLOCK" for prefix in ("", "IDENTIFIED BY 'x' ")]
+    with Session(database, person.login) as session:
+        for statement in statements:
+            with pytest.raises(ERRORS):
+                session.run(statement)
+                pytest.fail(statement)
+
+
+@pytest.mark.parametrize("change", [{"username": "other"}, {"host": "localhost"}, {"port": 1}, {"ssl": "maybe"}])
+def test_edited_secret_cannot_keep_the_access_open(database: Database, change: dict) -> None:
+    person = PersonalLogin(database).rotate()
+    before = user_names(database)
+    with Session(database, person.login) as session:
+        assert person.invoke("set", person.login.with_changes(**change)).startswith("The secret cannot be rotated")
+        assert not session.is_open() and is_refused(database, person.login)
+    person.rotate()
+    assert user_names(database) == before
+
+
+def test_session_that_keeps_changing_its_password_loses(database: Database) -> None:
+    person = PersonalLogin(database).rotate()
+    with Session(database, person.login) as session:
+        own = session.change_password()
+    has_started, is_done = threading.Event(), threading.Event()
+
+    def keep_changing() -> None:
+        while not is_done.is_set():
+            with suppress(*ERRORS, AssertionError), Session(database, own) as session:
+                while not is_done.is_set():
+                    session.change_password(own["password"])
+                    has_started.set()
+
+    person.login = person.login.with_changes(password=new_value())
+    with ThreadPoolExecutor(1) as pool:
+        changer = pool.submit(keep_changing)
+        try:
+            assert has_started.wait(30)
+            # The cluster retries a step that has lost the race for the lock.
+            assert any(person.invoke("set") == SET for _ in range(10))
+            assert database.accepts(person.login) and is_refused(database, own)
+        finally:
+            is_done.set()
+        changer.result()
+
+
+def test_person_cannot_hold_the_rotation_with_a_transaction_or_a_setting(database: Database) -> None:
+    if database.kind != "postgresql":
+        pytest.skip("only PostgreSQL has transactions for roles, and settings that users store")
+    person = PersonalLogin(database).rotate()
+    with Session(database, person.login) as session:
+        session.run("ALTER ROLE CURRENT_USER SET local_preload_libraries = 'missing'")
+        session.run("BEGIN")
+        session.change_password()
+        assert person.invoke("set") == SET and not session.is_open()
+    assert "Note: the runner could not log in" in person.invoke("test")
+
+
+def test_lock_that_was_set_by_hand_stays(database: Database) -> None:
+    person = PersonalLogin(database).rotate()
+    database.sql(f"ALTER USER {person.user} {'NOLOGIN' if database.kind == 'postgresql' else 'ACCOUNT LOCK'}")
+    assert "stays locked" in person.invoke("set")
+    assert person.invoke("test").startswith("The new password is set.") and is_refused(database, person.login)
+
+
+def test_user_keeps_only_the_functions_role(database: Database) -> None:
+    person, role = PersonalLogin(database).rotate(), new_user_name()
+    database.sql(f"CREATE ROLE {role}", f"GRANT {role} TO keeper WITH ADMIN OPTION")
+    assert "has lost the roles that MEMBER_OF does not name: readers" in person.invoke("set", role=role)
+    with pytest.raises(ERRORS, match="denied"):
+        database.sql("SELECT item FROM orders", login=person.login)
+
+
+UNSAFE_ROLES = {
+    "postgresql": [
+        *(f"ALTER ROLE {{}} {power}" for power in ("LOGIN", "SUPERUSER", "CREATEROLE", "REPLICATION")),
+        *(f"GRANT {role} TO {{}}" for role in ("keeper", "pg_signal_backend", "pg_execute_server_program")),
+        "GRANT readers TO {} WITH ADMIN OPTION",
+    ],
+    "mysql": [
+        *(f"GRANT {power} TO {{}}" for power in ("CREATE USER ON *.*", "ALL ON *.*", "UPDATE ON mysql.*")),
+        "GRANT SELECT ON shop.* TO {} WITH GRANT OPTION",
+        "GRANT readers TO {} WITH ADMIN OPTION",
+    ],
+}
+
+
+def test_role_that_could_keep_the_access_is_refused(database: Database) -> None:
+    for statement in UNSAFE_ROLES[database.kind]:
+        inner, outer = new_user_name(), new_user_name()
+        database.sql(
+            f"CREATE ROLE {inner}", f"CREATE ROLE {outer}", f"GRANT {inner} TO {outer}", statement.format(inner)
+        )
+        for role, action in ((inner, "check"), (outer, "set")):
+            person = PersonalLogin(database, role=role)
+            assert "could keep their access" in person.invoke(action), statement
+            assert person.user not in user_names(database)
+    assert "has no role" in PersonalLogin(database, role="missing").invoke("check")
+    application = database.new_user()["username"]
+    refusal = "has no role" if database.engine == "mariadb" else "can log in"
+    assert refusal in PersonalLogin(database, role=application).invoke("set")
+
+
+def test_check_names_the_right_that_the_administrator_lacks(database: Database) -> None:
+    person, role = PersonalLogin(database).rotate(), new_user_name()
+    database.sql(f"CREATE ROLE {role}")
+    # Before PostgreSQL 16, CREATEROLE may grant any role.
+    if database.kind == "mysql" or int(database.sql("SHOW server_version_num")[0][0]) >= 160000:
+        assert "WITH ADMIN OPTION" in person.invoke("check", role=role)
+    if database.kind == "postgresql":
+        return
+    for privilege in ("PROCESS", "CONNECTION ADMIN" if database.engine == "mariadb" else "CONNECTION_ADMIN"):
+        with Session(database, person.login):
+            database.sql(f"REVOKE {privilege} ON *.* FROM keeper")
+            try:
+                assert f"Grant it {privilege} ON" in person.invoke("check")
+                assert person.invoke("set").startswith("Rights failed")
+            finally:
+                database.sql(f"GRANT {privilege} ON *.* TO keeper")
+        person.rotate()
+
+
+def test_password_that_the_server_does_not_ask_for_fails_the_test(database: Database) -> None:
+    if database.kind != "postgresql":
+        pytest.skip("only PostgreSQL has pg_hba.conf")
+    person = PersonalLogin(database, "trusted")
+    assert person.invoke("set") == SET and "without a password" in person.invoke("test")
