@@ -10,7 +10,6 @@ import re
 import string
 import subprocess
 import sys
-import textwrap
 import threading
 from collections import deque
 from collections.abc import Iterator
@@ -23,9 +22,9 @@ from aws_secretsmanager_caching import SecretCache, SecretCacheConfig
 from support.databases import SERVERS, Database, Login, running_database
 from support.findings import WATCHED, finding_log_lines, wait_for_finding, wait_for_no_finding
 from support.functions import command, wait_for_event, zip_archive
-from support.manual import Terminal
+from support.manual import Terminal, blocks
 from support.marks import LONG
-from support.node import REPOSITORY, Node, executable, new_name, new_value
+from support.node import Node, executable, new_name, new_value
 from support.relay import relay
 from support.runner import running_runner
 from support.transcripts import check, checks_transcripts, steps
@@ -329,8 +328,7 @@ def test_manual_commands_rotate_one_user(conclave: Node, database: Database, tmp
 
 @LONG
 def test_manual_commands_rotate_alternating_users(conclave: Node, database: Database, tmp_path: Path) -> None:
-    page = (REPOSITORY / "docs/use/databases.md").read_text()
-    (script,) = map(textwrap.dedent, re.findall(r"^    conclave secret set .*\n(?:    .*\n)+", page, flags=re.M))
+    script = blocks("docs/use/databases.md", "Alternating users")[-1]
     login = database.new_user().with_changes(masterarn="prod/dba/keeper")
     (tmp_path / "app.json").write_text(json.dumps(login))
     (tmp_path / "keeper.json").write_text(json.dumps(database.administrator))
