@@ -2,6 +2,7 @@ import ByteCodec
 import KMS
 import Keyring
 import Replicas
+import Rotation
 import Testing
 
 @testable import Crypto
@@ -24,7 +25,7 @@ struct DamagedValueTests {
         fixture = try StoreFixture(
             schema: Schema([
                 KMSState.description, SecretsState.description(observers: []),
-                ParameterState.description(observers: []), ReplicasState.description(),
+                ParameterState.description(observers: []), ReplicasState.description(), RotationState.description,
             ]))
         let store = fixture.store
         let id = ParameterID(account: StoreFixture.account, name: try ParameterName("/intact"))

@@ -131,7 +131,7 @@ struct ShippedServicesTests {
         #expect(
             operations { $0.cost != .light && !$0.isRead } == [
                 "conclave:CreateAccessRequest", "conclave:EndSignInSessions", "conclave:PutAccessGrant",
-                "lambda:CreateFunction", "lambda:UpdateFunctionCode", "ssm:PutParameter",
+                "kms:CreateKey", "lambda:CreateFunction", "lambda:UpdateFunctionCode", "ssm:PutParameter",
             ])
         #expect(operations { $0.cost != .light && $0.isRead && !$0.pausesPipeline } == ["conclave:WatchSecrets"])
     }

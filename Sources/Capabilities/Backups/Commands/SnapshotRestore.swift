@@ -239,9 +239,11 @@ extension SnapshotCommands {
 
             func text(from snapshot: SnapshotReport) -> String {
                 guard let restoredTo else { return "Restored \(snapshot.summaryText)\n" }
+                let entryCount = index - snapshot.index
                 return
                     "Restored the state of \(restoredTo): \(secrets) \(secrets == 1 ? "secret" : "secrets") of cluster "
-                    + "\(clusterId), region \(region), from '\(snapshot.file)' and \(index - snapshot.index) later log entries.\n"
+                    + "\(clusterId), region \(region), from '\(snapshot.file)' and \(entryCount) later log "
+                    + "\(entryCount == 1 ? "entry" : "entries").\n"
             }
 
             var salvageText: String {

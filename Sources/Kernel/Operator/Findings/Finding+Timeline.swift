@@ -10,7 +10,7 @@ extension Finding {
     static func doesFixReachProduction(code: String) -> Bool {
         let prefixes = [
             "region-", "replica-", "standby-", "switch-over-", "authority-rotation-stuck", "rotation-",
-            "deletions-overdue", "value-", "backup-unscheduled", "clock-jumped",
+            "deletions-overdue", "value-", "backup-unscheduled", "clock-jumped", "personal-login-",
         ]
         return prefixes.contains { code.hasPrefix($0) }
     }
