@@ -29,6 +29,11 @@ extension BackupsCapability: BackupResumer {
         try node.store.backups.scheduleBeforeRestore().map { String($0.command.drop { $0 != "-" }) }
     }
 
+    package var snapshotStoreProblem: String? {
+        do { _ = try snapshots.requireSnapshotStore() } catch { return "\(error)" }
+        return nil
+    }
+
     package func resumeSchedule(on node: NodeContext) async throws {
         guard let schedule = try node.store.backups.scheduleBeforeRestore() else { return }
         guard try await node.member.stateHandle.proposeAndWait(.backups(.setSchedule(schedule))) == .done else {

@@ -14,6 +14,9 @@ package protocol BackupResumer {
     /// The dropped schedule, as the options that would set it; nil if there is none, or another was set since.
     func droppedSchedule(on node: NodeContext) throws -> String?
 
+    /// Why this node has nowhere to save snapshots; nil if it has.
+    var snapshotStoreProblem: String? { get }
+
     /// Sets the dropped schedule again, if there is one.
     func resumeSchedule(on node: NodeContext) async throws
 }

@@ -19,6 +19,7 @@ from support.deletions import call, existing_kinds, expiration, schedule_deletio
 from support.findings import SECONDS, findings_with_code
 from support.marks import LONG, long_cases
 from support.node import Node, executable, new_value
+from support.operator import conclave
 from support.parameters import arn, get, put
 from support.release import previous_executable
 from support.waiting import wait_for
@@ -64,6 +65,16 @@ def test_an_expired_parameter_can_be_read_from_a_restored_cluster(make_node, res
     assert get(ssm, "/expired")["Value"] == value
     put(ssm, "/expired", Policies="[{}]")
     assert resume(copy) == {"done": True}
+
+
+@LONG
+def test_resume_warns_if_the_node_has_nowhere_to_save_backups(make_node, restore, tmp_path):
+    original = make_node(options=["--snapshot-directory", str(tmp_path)]).start()
+    command_output(original, "operator", "snapshot", "schedule", "--every", "6h")
+    copy = restore(original).start()
+    done = conclave("operator", "resume", "--yes", "--data-dir", copy.data)
+    assert done.returncode == 0 and "Backups are resumed" not in done.stdout
+    assert "cannot save backups: this node has no snapshot-directory" in done.stderr
 
 
 @LONG

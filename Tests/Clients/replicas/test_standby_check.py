@@ -184,6 +184,8 @@ def test_standby_needs_backups_and_an_audit_archive_if_the_primary_has_them(regi
         equip(home)
         run(home, "operator", "snapshot", "schedule", "--every", "6h")
         item = wait_for_item(home, "standby-no-backups")
+        text = conclave("region", "standby", "check", "--data-dir", home.data).stdout
+        assert text.splitlines()[1] == "To make it ready, fix: standby-no-audit-archive, standby-no-backups."
         assert [(row["severity"], row["region"]) for row in items(home, "standby-no-audit-archive")] == [
             ("warning", AWAY)
         ]

@@ -31,6 +31,8 @@ package struct ResumePlan: Codable, Sendable {
     package var regions: [PausedRegion]
     /// The options of the backup schedule that the restore has dropped.
     var backupSchedule: String?
+    /// Why this node cannot follow that schedule.
+    var backupProblem: String?
     var resumesRotations: Bool
     /// This and the next four are nil unless the cluster has a `RevertRecord`.
     var isReverted: Bool?
@@ -137,13 +139,14 @@ package struct ResumePlan: Codable, Sendable {
             text += "Region \(region.region) is resumed. Changes taken from it: \(region.taken.count).\n"
         }
         if clockJump != nil { text += "The new time is confirmed.\n" }
-        return text + (backupSchedule == nil ? "" : "Backups are resumed.\n")
+        return text + (backupSchedule == nil || backupProblem != nil ? "" : "Backups are resumed.\n")
     }
 
     /// What is left for the operator to do, as clauses.
     var warnings: [String] {
         linkWarnings + regions.compactMap(\.takeoverWarning) + regions.compactMap(\.wideningWarning)
             + regions.compactMap(\.revocationWarning) + (newerBackup?.warnings ?? [])
+            + (backupProblem.map { ["this node cannot save backups: \($0)"] } ?? [])
     }
 
     /// One clause for each region that was not compared, or that the leader will resume later.

@@ -43,6 +43,7 @@ struct ResumeRequest: AdminRequest {
         result.plan = result.id
         if confirmsClockJump != true { result.clockJump = nil }
         result.backupSchedule = try backups.droppedSchedule(on: node)
+        if result.backupSchedule != nil { result.backupProblem = backups.snapshotStoreProblem }
         if plan != nil {
             try await result.clockJump?.confirm(on: node)
             try await backups.resumeSchedule(on: node)

@@ -48,7 +48,9 @@ package struct StandbyReport: Codable, Sendable {
     package var text: ColouredText {
         let verdict: ColouredText = isReady ? "\("ready", .good)" : "\("not ready", .warning)"
         let caveat = warnings?.isEmpty == false ? "A takeover may affect some clients; see the warnings below.\n" : ""
-        return "Region \(standby) is \(verdict) to take over from \(primary).\n\(caveat)\(details)"
+        let gaps = Set(items.filter { $0.severity != .advice }.map(\.code.asOneLine)).sorted()
+        let cause = gaps.isEmpty ? "" : "To make it ready, fix: \(gaps.joined(separator: ", ")).\n"
+        return "Region \(standby) is \(verdict) to take over from \(primary).\n\(cause)\(caveat)\(details)"
     }
 
     package var details: ColouredText {

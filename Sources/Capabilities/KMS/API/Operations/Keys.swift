@@ -118,7 +118,10 @@ extension KMS {
                     .validation,
                     "You must specify a KeyUsage value for all KMS keys except for symmetric encryption keys.")
             }
-            guard let spec else { throw .unsupportedByKMS("the KeySpec \(input.specName)") }
+            guard let spec else {
+                let names = KeySpec.allCases.map(\.name).joined(separator: ", ")
+                throw .unsupportedByKMS("the KeySpec \(input.specName). Choose one of \(names)")
+            }
             switch (spec.material, usage) {
             case (_, spec.usage.rawValue): return spec
             // AWS has these combinations.
