@@ -41,7 +41,8 @@ package struct ExposureCapability: SimpleCapability {
     package func makeComponents() -> [any Component] {
         let codes = ExposureFindingCode.allCases
         return [
-            ResourceFindings<Self>(codes: codes) { [store = node.store] in try UnrotatedValue.findings($0, in: store) }
+            ResourceFindings<Self>(codes: codes) { [store = node.store] in try UnrotatedValue.findings($0, in: store) },
+            PersonalLoginGuard(),
         ]
     }
 

@@ -45,15 +45,19 @@ struct SecretDelete: AsyncParsableCommand {
             try RawSetting(text: $0, origin: "--recovery-days").parse(SettingParser.days(in: 7...30))
         }
         var secret = try SingleSecretClient(self.secret, options)
-        // A denied lookup is ignored, since permission to delete must be enough.
-        let description = try await secret.send("DescribeSecret")
-        await warnOfRemainingUser(description, secret.client)
+        // The lookup is optional, since permission to delete must be enough.
+        let mayDescribe = try await !secret.client.lacksPermission("secretsmanager:DescribeSecret", on: secret.id)
+        let description = mayDescribe ? try await secret.send("DescribeSecret") : nil
+        let isPersonal = try await Self.isPersonalLogin(description, secret.client)
         if force || confirmation.isDryRun {
             // A forced deletion succeeds even for a mistyped name.
-            if description.code != SingleSecretClient.accessDeniedCode {
+            if let description, description.code != SingleSecretClient.accessDeniedCode {
                 secret.id = SecretOutcome(try await secret.checkResponse(description)).arn
             }
             let plan = Plan(secret: secret.id, recoveryDays: force ? 0 : Int(days ?? 30))
+            if isPersonal, confirmation.isDryRun || !confirmation.isConfirmed {
+                warnOfRemainingUser(advice: "To end them, rotate the secret before you delete it.")
+            }
             if confirmation.isDryRun {
                 let note = "Dry run: nothing was changed, and your right to delete was not checked."
                 options.printResult(plan, "\(plan.text)\n\(note)\n")
@@ -72,17 +76,26 @@ struct SecretDelete: AsyncParsableCommand {
         let outcome = SecretOutcome(answer)
         let recovery = ". Until \(outcome.deletionDate ?? ""), 'conclave secret restore \(outcome.name)' brings it back"
         options.printResult(outcome, "Deleted \(outcome.name)\(force ? " permanently" : recovery).\n")
+        guard isPersonal else { return }
+        let remedy =
+            force
+            ? "end the user's sessions in the database, and drop the user."
+            : "run 'conclave secret restore \(outcome.name)' and 'conclave secret rotate \(outcome.name)', and delete it again."
+        warnOfRemainingUser(advice: "Unless you have just rotated the secret, \(remedy)")
     }
 
-    /// A caller who may not see the rotation is told that the secret may be a personal login.
-    private func warnOfRemainingUser(_ description: SecretsAnswer, _ client: APIClient) async {
-        guard description.json?["RotationLambdaARN"] != nil, let arn = description.json?["ARN"]?.text else { return }
-        let rotation = try? await client.callConclave("DescribeRotation", ["SecretId": arn])
-        guard rotation == nil || rotation?["PersonalLogin"] != nil else { return }
+    /// Returns false if the caller may not find out.
+    private static func isPersonalLogin(_ description: SecretsAnswer?, _ client: APIClient) async throws -> Bool {
+        guard let json = description?.json, json["RotationLambdaARN"] != nil, let arn = json["ARN"]?.text,
+            try await !client.lacksPermission("conclave:DescribeRotation", on: arn)
+        else { return false }
+        return (try? await client.callConclave("DescribeRotation", ["SecretId": arn]))?["PersonalLogin"] != nil
+    }
+
+    private func warnOfRemainingUser(advice: String) {
         FileHandles.printToStandardError(
-            "Warning: \(rotation == nil ? "if this is a personal login," : "this is a personal login, and") its database "
-                + "user remains, with its password and its open sessions. Rotate the secret before you delete it, or "
-                + "end the sessions and drop the user in the database.")
+            "Warning: this is a personal login, and its database user remains, with its password and its open "
+                + "sessions. \(advice)")
     }
 }
 

@@ -41,6 +41,7 @@ struct RotationAfterAccess: LeaderTask {
         var unreadableSince: [String: Timestamp] = [:]
         /// The names of the shared logins, whose sessions no rotation ends.
         var sharedLogins: Set<String> = []
+        var deletedSecrets: Set<String> = []
         /// Since when each personal login waits for its rotation, and the cause that its finding names, by ARN.
         var waitingLogins: [String: (since: Timestamp, reportedReason: String?)] = [:]
 
@@ -165,6 +166,7 @@ struct RotationAfterAccess: LeaderTask {
             progress.sharedLogins.insert(key.name.rawValue)
         }
         guard let value = exposed else {
+            if let name = try state.store.exposure.nameIfDeleted(arn) { progress.deletedSecrets.insert(name) }
             if try state.store.level() >= .v0_11, progress.replacedCount < Self.unrotatedPerRequestMax {
                 try await recordReplaced(arn, accessed, after: request, with: state)
                 progress.replacedCount += 1
@@ -256,6 +258,9 @@ struct RotationAfterAccess: LeaderTask {
         }
         if !progress.partlyRotated.isEmpty {
             sentences.append("Partly rotated: \(progress.partlyRotated.sorted().joined(separator: ", ")).")
+        }
+        if !progress.deletedSecrets.isEmpty {
+            sentences.append(ExposureQueries.deletedSecretsText(progress.deletedSecrets))
         }
         if !progress.sharedLogins.isEmpty { sentences.append(LoginKind.remainingSessionsText(progress.sharedLogins)) }
         return sentences.joined(separator: " ")

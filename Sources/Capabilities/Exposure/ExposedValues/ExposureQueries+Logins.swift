@@ -20,6 +20,20 @@ extension ExposureQueries {
         return (kind, record, rotation.lastRotatedAt)
     }
 
+    /// Returns the name of a secret that is gone, so that nothing shows whether its value still works on some server.
+    /// A personal login with the same name has taken over its user, and is checked instead.
+    func nameIfDeleted(_ arn: String) throws -> String? {
+        guard let key = secretKey(of: arn), try loginKind(of: arn) != .personal else { return nil }
+        let record = try store.environment.read { txn in try store.secrets.record(key, in: txn) }
+        return record.map { store.secrets.arn(of: $0).description } == arn ? nil : key.name.rawValue
+    }
+
+    /// The sentence for the reports that name deleted secrets.
+    static func deletedSecretsText(_ names: some Sequence<String>) -> String {
+        "Deleted secrets cannot be checked, and their passwords and sessions may still work: "
+            + "\(names.sorted().joined(separator: ", "))."
+    }
+
     /// Returns a personal login as exposed, unless a rotation has ended it since the access. A value that was written
     /// by hand ends neither the password in the database nor a session.
     func openPersonalLogin(_ arn: String, _ accessed: AccessedVersions) throws -> ExposedValue? {

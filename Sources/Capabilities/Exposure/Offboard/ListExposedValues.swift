@@ -46,6 +46,8 @@ struct ListExposedValues: AdminQuery {
         var possibleValues: [Value]?
         /// The names of the shared logins that the person knew, rotated or not. Their sessions may still be open.
         var sharedLogins: [String]?
+        /// The names of the secrets that the person knew, and that are gone. Their values may still work elsewhere.
+        var deletedSecrets: [String]?
         var accessKeys: [Key] = []
         /// The grants that the person gave or changed. Nil from a node of release 0.10.0.
         var givenGrants: [PersonAccess.Grant]?
@@ -138,7 +140,12 @@ struct ListExposedValues: AdminQuery {
             if loginKind == .shared, let key = store.exposure.secretKey(of: arn) {
                 page.sharedLogins = (page.sharedLogins ?? []) + [key.name.rawValue]
             }
-            guard let value = values.removeValue(forKey: arn) else { continue }
+            guard let value = values.removeValue(forKey: arn) else {
+                if let name = try? store.exposure.nameIfDeleted(arn) {
+                    page.deletedSecrets = (page.deletedSecrets ?? []) + [name]
+                }
+                continue
+            }
             guard let rotatability = try? Rotatability(of: value.arn, services) else {
                 unreadableARNs.append(arn)
                 continue

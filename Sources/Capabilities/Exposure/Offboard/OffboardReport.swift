@@ -18,8 +18,8 @@ struct OffboardReport: Encodable {
     func text(isRotating: Bool) -> String {
         let rotatedList = rotatedNames.isEmpty ? "" : "Rotated:\n" + rotatedNames.map { "  \($0)\n" }.joined()
         let sections = [
-            endedText, rotatedList, valuesText(isRotating: isRotating), possibleValuesText, sessionsText, keysText,
-            possibleKeysText, givenGrantsText, approverText, remainingText, scopeText,
+            endedText, rotatedList, valuesText(isRotating: isRotating), possibleValuesText, deletedText, sessionsText,
+            keysText, possibleKeysText, givenGrantsText, approverText, remainingText, scopeText,
         ]
         return sections.filter { !$0.isEmpty }.joined(separator: "\n")
     }
@@ -55,7 +55,9 @@ struct OffboardReport: Encodable {
                 return "The records are incomplete. Those that exist show no working value that they read or wrote. "
                     + reach
             }
-            return "No value that they read or wrote \(isPaired ? "in this region " : "")still works. " + reach
+            let exception = exposure.deletedSecrets == nil ? "No" : "Apart from the deleted secrets below, no"
+            return "\(exception) value that they read or wrote \(isPaired ? "in this region " : "")still works. "
+                + reach
         }
         let rows = exposure.values.map { value in
             [
@@ -92,6 +94,11 @@ struct OffboardReport: Encodable {
         }
         if rotated.contains(value.arn) { return "change by hand: its rotation has not replaced it" }
         return isRotating && isDryRun ? "would be rotated" : "rotate, or add \(flag)"
+    }
+
+    private var deletedText: String {
+        guard let names = exposure?.deletedSecrets else { return "" }
+        return ExposureQueries.deletedSecretsText(names) + " Revoke them at their source.\n"
     }
 
     private var sessionsText: String {

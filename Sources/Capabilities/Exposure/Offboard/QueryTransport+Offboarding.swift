@@ -63,6 +63,9 @@ extension QueryTransport {
                 !total.accessKeys.contains { $0.accessKeyId == key.accessKeyId }
             }
             total.addSharedLogins(of: page)
+            if let names = page.deletedSecrets {
+                total.deletedSecrets = Set((total.deletedSecrets ?? []) + names).sorted()
+            }
             total.trailStart = total.trailStart ?? page.trailStart
             for warning in page.warnings where !total.warnings.contains(warning) { total.warnings.append(warning) }
             total.isIncomplete = total.isIncomplete || page.isIncomplete

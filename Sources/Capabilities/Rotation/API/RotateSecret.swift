@@ -47,8 +47,8 @@ package enum RotateSecret: SecretOperation {
                 {
                     throw APIError(
                         .invalidParameter,
-                        "A personal login needs a schedule, which also ends an access that the cluster has forgotten. "
-                            + "Give RotationRules, or --every.")
+                        "A personal login needs a schedule. Add --every 1d to 'conclave secret rotate', or RotationRules "
+                            + "to RotateSecret.")
                 }
                 let start: Reply<RotationCommand.Start> =
                     input.rotatesImmediately == false

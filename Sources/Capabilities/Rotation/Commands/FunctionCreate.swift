@@ -19,7 +19,8 @@ struct FunctionCreate: AsyncParsableCommand {
             existing JSON member to replace instead of the whole value.
 
             The kinds for personal logins need --env MEMBER_OF=ROLE, and the administrator's secret as their only \
-            --read-secret or as --env ADMIN_SECRET=NAME.
+            --read-secret or as --env ADMIN_SECRET=NAME. Each person's secret holds JSON like {"username": "alice"}, \
+            and needs a schedule: 'conclave secret rotate SECRET --function NAME --every 1d'.
 
             Example:
               conclave function create shop-db --kind postgresql-single-user --secret 'prod/shop/*'
@@ -60,6 +61,13 @@ struct FunctionCreate: AsyncParsableCommand {
         return variables
     }
 
+    /// The administrator's secret of a personal kind, if the new role needs it and no --read-secret names it.
+    private var unlistedAdministrator: String? {
+        guard builtIn?.isPersonal == true, role == nil, let name = variables[BuiltInFunction.administratorVariable]
+        else { return nil }
+        return readSecret.contains(name) ? nil : name
+    }
+
     func validate() throws {
         guard (kind == nil) != (zipFile == nil) else { throw ValidationError("give either --kind or --zip-file") }
         guard kind == nil || builtIn != nil else { throw ValidationError("--kind is one of \(Self.kinds)") }
@@ -82,6 +90,14 @@ struct FunctionCreate: AsyncParsableCommand {
                 "--kind \(builtIn.rawValue) needs --env MEMBER_OF=ROLE, and the administrator's secret as the only "
                     + "--read-secret or as --env ADMIN_SECRET=NAME")
         }
+        if let name = unlistedAdministrator {
+            guard !name.contains(where: "*?$".contains) else {
+                throw ValidationError("ADMIN_SECRET must name one secret, not a pattern")
+            }
+            guard !name.hasPrefix("arn:") || !readSecret.isEmpty else {
+                throw ValidationError("the function could not read ADMIN_SECRET: add --read-secret with its name")
+            }
+        }
         guard env.allSatisfy({ $0.contains("=") }) else { throw ValidationError("write --env as NAME=VALUE") }
         for name in secret + readSecret { try NameSelection(name).requireSecrets(advice: "give your own --role") }
     }
@@ -91,10 +107,11 @@ struct FunctionCreate: AsyncParsableCommand {
             SettingParser.seconds(in: 1...900))
         let code = try zipFile.map(Self.base64)
         let client = try options.client()
+        var readable = try await Self.patterns(for: readSecret, using: client)
+        if let name = unlistedAdministrator, !name.hasPrefix("arn:") { readable.append(name) }
         var function = NewFunction(
             name: name, handler: builtIn?.handler ?? handler ?? "bootstrap",
-            rotating: try await Self.patterns(for: secret, using: client),
-            reading: try await Self.patterns(for: readSecret, using: client))
+            rotating: try await Self.patterns(for: secret, using: client), reading: readable)
         if handler != nil { function.runtime = "python3.11" }
         function.code = code
         function.role = role

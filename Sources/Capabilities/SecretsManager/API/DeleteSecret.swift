@@ -1,5 +1,6 @@
 internal import API
 internal import JSON
+internal import API
 internal import Policies
 internal import Secrets
 internal import State
@@ -44,9 +45,23 @@ enum DeleteSecret: SecretOperation {
 
     static func run(_ input: Input, on secret: SecretTarget, _ call: Call) throws(APIError) -> Reply<Output> {
         let mode = try deletionMode(input)
-        guard !input.isForced else { return try forceDelete(secret, call) }
-        return try call.change(secret) { secret in .deleteSecret(secret, mode) }.map { outcome throws(APIError) in
-            try output(outcome)
+        return try checkGuards(of: secret, call).flatMap { _ throws(APIError) in
+            guard !input.isForced else { return try forceDelete(secret, call) }
+            return try call.change(secret) { secret in .deleteSecret(secret, mode) }.map { outcome throws(APIError) in
+                try output(outcome)
+            }
+        }
+    }
+
+    /// Fails if a ``DeletionGuard`` refuses the deletion.
+    private static func checkGuards(of target: SecretTarget, _ call: Call) throws(APIError) -> Reply<Void> {
+        let guards = call.services.state.components(of: (any DeletionGuard).self)
+        guard !guards.isEmpty, let address = target.address else { return .now(()) }
+        return try call.read { store -> String? in
+            guard let record = try store.secrets.record(at: address) else { return nil }
+            return try guards.compactMap { try $0.refusal(toDelete: record, in: store) }.first
+        }.map { refusal throws(APIError) in
+            if let refusal { throw APIError(.invalidRequest, refusal) }
         }
     }
 

@@ -11,7 +11,7 @@ internal import SecretReader
 struct FirstRotationCheck {
     enum Outcome: Equatable {
         case passed
-        case failed(cause: String)
+        case failed(cause: String, kind: BuiltInFunction)
         /// The check does not apply, or the caller may not run it.
         case skipped
         /// No runner has answered in time.
@@ -25,7 +25,9 @@ struct FirstRotationCheck {
     let client: APIClient
 
     func run(function: String, until deadline: ContinuousClock.Instant) async throws -> Outcome {
-        guard secret.json["RotationLambdaARN"] == nil, try await isDatabaseFunction(function) else { return .skipped }
+        guard secret.json["RotationLambdaARN"] == nil, let kind = try await databaseKind(of: function) else {
+            return .skipped
+        }
         for action in ["conclave:TestRotation", "conclave:DescribeRotation"]
         where try await client.lacksPermission(action, on: secret.arn) {
             FileHandles.printToStandardError("Warning: the login is not checked first, since that needs \(action).")
@@ -45,12 +47,12 @@ struct FirstRotationCheck {
         let event = test.lastEvent(in: status)
         let detail = event?["Detail"]?.text ?? "the check has no result"
         return event?["Kind"]?.text == "testSucceeded" || detail.contains(Self.repairablePhrase)
-            ? .passed : .failed(cause: detail.asOneLine)
+            ? .passed : .failed(cause: detail.asOneLine, kind: kind)
     }
 
-    private func isDatabaseFunction(_ function: String) async throws -> Bool {
-        guard try await !client.lacksPermission("lambda:GetFunctionConfiguration", on: function) else { return false }
+    private func databaseKind(of function: String) async throws -> BuiltInFunction? {
+        guard try await !client.lacksPermission("lambda:GetFunctionConfiguration", on: function) else { return nil }
         let handler = try await client.lambda(.GET, "/\(function.percentEncoded)/configuration").json?["Handler"]?.text
-        return BuiltInFunction.allCases.contains { $0.handler == handler && $0 != .generated && $0 != .url }
+        return BuiltInFunction.allCases.first { $0.handler == handler && $0 != .generated && $0 != .url }
     }
 }

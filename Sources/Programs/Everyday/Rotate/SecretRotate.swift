@@ -19,6 +19,8 @@ struct SecretRotate: AsyncParsableCommand {
             if it has a 'masterarn'. Before its first rotation, the login is checked, and nothing changes if that fails. \
             If a rotation is unfinished, this command retries and finishes that one.
 
+            A personal login holds JSON like {"username": "alice"}. Its first rotation needs both --function and --every.
+
             The exit status is 0 once the new value is current. Once the rotation has begun, the cluster keeps trying \
             after a failure, a timeout or Ctrl-C.
 
@@ -42,6 +44,10 @@ struct SecretRotate: AsyncParsableCommand {
 
     /// Leaves room in the name of the function's role, which adds the region and has at most 64 characters.
     private static let functionNamePrefixMax = 28
+
+    private static let personalLoginAdvice =
+        "For a personal login, add --every 1d, and --function with a function of the kind postgresql-personal-user or "
+        + "mysql-personal-user; see 'conclave function create --help'."
 
     @Argument(help: "Name or ARN of the secret.", completion: .secretName)
     var secret: String
@@ -105,13 +111,18 @@ struct SecretRotate: AsyncParsableCommand {
     ) async throws -> FirstRotationCheck.Outcome {
         let outcome = try await FirstRotationCheck(secret: secret, client: client).run(
             function: function.arn, until: .now + .seconds(timeoutSeconds))
-        guard case .failed(let cause) = outcome else { return outcome }
+        guard case .failed(let cause, let kind) = outcome else { return outcome }
         // The corrected login may need another kind of function under the same name.
         let isRemoved = (try? await function.registration?.remove(using: client)) != nil
+        let hint =
+            kind.isPersonal
+            ? "The secret gives only the user's name. The function gives the role and the administrator's secret, which "
+                + "names the server; 'aws lambda update-function-configuration' changes its variables."
+            : "'conclave secret edit \(secret.name)' changes the login."
         throw CommandFailure(
             "\(secret.name) is not rotated, since the check of its login failed: \(cause)\n"
                 + "No password has changed\(isRemoved ? ", and the function is removed" : ""). Fix the cause, and run this command again. "
-                + "'conclave secret edit \(secret.name)' changes the login.")
+                + hint)
     }
 
     /// Returns the rotation's token.
@@ -165,6 +176,7 @@ struct SecretRotate: AsyncParsableCommand {
         guard metadata.json["RotationLambdaARN"] == nil, !metadata.isDeleted, !metadata.isReplica else { return nil }
         let login = try await secret.read(ValueReference(id: secret.id))
         let administratorID = try? login.member("masterarn").unwipedString
+        let mayBePersonal = (try? login.member("username")) != nil && (try? login.member("password")) == nil
         guard let engine = try? login.member("engine").unwipedString,
             let kind = Self.builtInFunction(engine: engine, hasAdministrator: administratorID != nil)
         else {
@@ -182,7 +194,13 @@ struct SecretRotate: AsyncParsableCommand {
                 loginName == advice.preferredLoginName || !advice.hasSteps
                 ? ""
                 : "\nIf \(advice.preferredLoginName) is that login already, use that name instead, and skip step 1."
-            throw CommandFailure(advice.text(loginName: loginName) + reuse)
+            throw CommandFailure(
+                advice.text(loginName: loginName) + reuse + (mayBePersonal ? "\n" + Self.personalLoginAdvice : ""))
+        }
+        if mayBePersonal, kind != .valkey {
+            throw CommandFailure(
+                "'\(metadata.name)' has no 'password'. For an application's login, add the current one with "
+                    + "'conclave secret edit \(metadata.name)'.\n\(Self.personalLoginAdvice)")
         }
         var administrator: String?
         if let administratorID {

@@ -23,6 +23,11 @@ struct PersonalUserStrategy: RotationStrategy {
         return Self.areEqual(expected.text, pending) ? nil : try await newValue(for: secret)
     }
 
+    /// Ends the access anyway, since the person may have damaged or filled the secret.
+    func handleFailedCreation(of secret: RotatingSecret) async -> String? {
+        (try? await runHelper("revoke", secret, pending: nil)) ?? "The user could not be locked either."
+    }
+
     func set(_ secret: RotatingSecret) async throws -> String {
         try await runHelper("set", secret, pending: try await secret.pendingValue().flatMap(SecretObject.init))
     }
@@ -47,8 +52,6 @@ struct PersonalUserStrategy: RotationStrategy {
         guard var value = SecretObject(try await secret.currentBytes().withoutByteOrderMark),
             value.secret("username") != nil
         else {
-            // A damaged secret must not keep the access open.
-            if !secret.invocation.isDryRun { _ = try await runHelper("revoke", secret, pending: nil) }
             throw FunctionFailure.configuration(#"The secret must be a JSON object like {"username": "alice"}."#)
         }
         let administrator = try await administrator(for: secret).json
@@ -61,9 +64,8 @@ struct PersonalUserStrategy: RotationStrategy {
     }
 
     private func administrator(for secret: RotatingSecret) async throws -> SecretObject {
-        let variable = BuiltInFunction.administratorVariable
-        return try await secret.secrets.currentObject(
-            of: try Self.variable(variable, of: secret.invocation), called: "The secret that \(variable) names")
+        let name = try Self.variable(BuiltInFunction.administratorVariable, of: secret.invocation)
+        return try await secret.secrets.currentObject(of: name, called: "The administrator's secret '\(name)'")
     }
 
     private static func variable(_ name: String, of invocation: ClaimedInvocation) throws(FunctionFailure) -> String {

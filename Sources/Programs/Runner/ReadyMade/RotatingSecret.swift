@@ -17,12 +17,16 @@ protocol RotationStrategy: Sendable {
     var alternatesUsers: Bool { get }
     /// Returns the value that must replace the pending one after an edit, or nil if that still fits the current value.
     func revision(for secret: RotatingSecret) async throws -> SecretBytes?
+    /// Called when the createSecret step of a real rotation has failed. Returns a sentence to add to the error.
+    func handleFailedCreation(of secret: RotatingSecret) async -> String?
 }
 
 extension RotationStrategy {
     var alternatesUsers: Bool { false }
 
     func revision(for secret: RotatingSecret) async throws -> SecretBytes? { nil }
+
+    func handleFailedCreation(of secret: RotatingSecret) async -> String? { nil }
 }
 
 /// The secret named in a rotation event, and the four rotation steps on its versions. Every step is idempotent.
@@ -132,6 +136,15 @@ struct RotatingSecret: Sendable {
     }
 
     func perform(_ strategy: any RotationStrategy) async throws -> String {
+        do { return try await performStep(strategy) } catch {
+            guard step == .createSecret, !invocation.isDryRun,
+                let consequence = await strategy.handleFailedCreation(of: self), let failure = error as? FunctionFailure
+            else { throw error }
+            throw FunctionFailure(failure.type, "\(failure.message) \(consequence)")
+        }
+    }
+
+    private func performStep(_ strategy: any RotationStrategy) async throws -> String {
         let versionIDs = try await versionsByLabel()
         if invocation.isDryRun {
             // The value is discarded; generating it proves that the password rules can be met.

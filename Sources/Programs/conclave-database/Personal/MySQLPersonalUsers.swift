@@ -32,6 +32,8 @@ struct MySQLPersonalUsers: PersonalUsers {
         try administrator.checkNotExpired()
         connection = administrator.connection
         try connection.checkWritable()
+        // A statement that the person blocks must fail before the connection times out, so that it can be retried.
+        try connection.run("SET SESSION lock_wait_timeout = 1")
         let hash = try connection.run("SELECT SHA2(\(connection.literal(owner)), 256)").joined()
         guard hash.utf8.count == 64, hash.allSatisfy(\.isHexDigit) else {
             throw Failure(.permissions, "the server has no function SHA2")
@@ -47,6 +49,9 @@ struct MySQLPersonalUsers: PersonalUsers {
             "SELECT user, host FROM mysql.tables_priv WHERE db = '\(Self.markDatabase)' AND table_name = '\(markTable)'"
         return try connection.rows(query).filter { $0[0] != newUser }.map { User(name: $0[0], hostPattern: $0[1]) }
     }
+
+    /// MySQL's protocol does not reveal a proxy.
+    func checkDirectConnection() {}
 
     /// Sessions are found by the user's name, so no other account and none of the server's own threads may have it.
     func checkName(_ name: String) throws(Failure) {
@@ -136,7 +141,10 @@ struct MySQLPersonalUsers: PersonalUsers {
         }
         try connection.run("GRANT \(quoted(role: role)) TO \(account)")
         try connection.run("SET DEFAULT ROLE \(quoted(role: role)) \(connection.isMariaDB ? "FOR" : "TO") \(account)")
-        try connection.runWithPassword("ALTER USER \(account)", by: login.password, methods: [try passwordMethod()])
+        // Without this option, an event or a routine that runs as the user could set a password that the person knows.
+        try connection.runWithPassword(
+            "ALTER USER \(account)", by: login.password, methods: [try passwordMethod()],
+            connection.isMariaDB ? "" : "PASSWORD REQUIRE CURRENT")
         if !connection.isMariaDB { try connection.run("ALTER USER \(account) DISCARD OLD PASSWORD") }
         let warnings = Warnings.removedRoles(formerRoles.map(\.name), of: user.name)
         guard try exists(role: lockRole) else { return warnings + .lockedByHand(user.name) }

@@ -34,18 +34,33 @@ struct PersonalSteps<Users: PersonalUsers> {
         case .test: return try testPassword()
         case .check, .login: return try dryRun()
         case .revoke:
-            _ = try revokeAccess()
-            return "The user is locked."
+            return try revokeAccess().first.map { "The user \(Self.lockedText($0))." } ?? "The user does not exist yet."
         }
     }
 
     /// Ends the access first, so that any later failure leaves the user locked.
     private func setPassword() throws(Failure) -> String {
         let markedUsers = try revokeAccess()
-        let login = try validLogin(request.pending, named: "AWSPENDING", markedUsers)
-        let user = if let user = markedUsers.first { user } else { try users.createUser(login.user) }
-        let warnings = try users.activate(user, with: login, memberOf: role) + replicaWarnings()
-        return "The new password is set, and the user's sessions are ended." + warnings.asNotes
+        let warnings: Warnings
+        do throws(Failure) {
+            let login = try validLogin(request.pending, named: "AWSPENDING", markedUsers)
+            let user = if let user = markedUsers.first { user } else { try users.createUser(login.user) }
+            warnings = try users.activate(user, with: login, memberOf: role)
+        } catch {
+            throw markedUsers.first.map { Self.failure(error, afterLocking: $0) } ?? error
+        }
+        return try "The new password is set, and the user's sessions are ended."
+            + (warnings + replicaWarnings()).asNotes
+    }
+
+    private static func lockedText(_ user: Users.User) -> String {
+        "'\(user.name)' is locked until a rotation succeeds"
+    }
+
+    /// Adds that the user is locked, unless a lost connection leaves that unknown.
+    private static func failure(_ failure: Failure, afterLocking user: Users.User) -> Failure {
+        failure.stage == .connection
+            ? failure : Failure(failure.stage, "\(failure.reason)\nThe user \(lockedText(user))")
     }
 
     /// Locks the secret's user, and ends its sessions. Without the lock, a session could change the new password just
@@ -54,13 +69,17 @@ struct PersonalSteps<Users: PersonalUsers> {
         let markedUsers = try users.markedUsers()
         for user in markedUsers {
             try lock(user)
-            try endSessions(of: user)
+            do throws(Failure) { try endSessions(of: user) } catch { throw Self.failure(error, afterLocking: user) }
         }
         return markedUsers
     }
 
-    /// A session blocks the lock while it has an uncommitted change of its own password.
+    /// A session blocks the lock while it has an uncommitted change of its own password, or reads the table of accounts.
     private func lock(_ user: Users.User) throws(Failure) {
+        // An administrator who may not end sessions must still lock the user.
+        do throws(Failure) { _ = try users.terminateSessions(of: user) } catch {
+            guard error.stage == .permissions else { throw error }
+        }
         for _ in 1..<Self.lockAttemptsMax {
             do throws(Failure) { return try users.lock(user) } catch {
                 guard error.stage == .permissions else { throw error }
@@ -122,6 +141,7 @@ struct PersonalSteps<Users: PersonalUsers> {
     private func validLogin(_ value: DatabaseSecret?, named name: String, _ markedUsers: [Users.User]) throws(Failure)
         -> Login
     {
+        try users.checkDirectConnection()
         let login = try Login(value, named: name, for: request.engine)
         guard isOnServer(login) else {
             throw Failure(.secret, "\(name) names another host or port than the administrator's secret")

@@ -12,6 +12,9 @@ protocol PersonalUsers {
     /// Returns the users that have this secret's mark. There is at most one, unless an administrator has copied it.
     func markedUsers() throws(Failure) -> [User]
 
+    /// Fails if the connection passes through a pooler, whose clients outlast their sessions on the server.
+    func checkDirectConnection() throws(Failure)
+
     /// Fails if the name is not usable, or if a user without this secret's mark has it.
     func checkName(_ name: String) throws(Failure)
 

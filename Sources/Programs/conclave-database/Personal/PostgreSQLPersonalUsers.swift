@@ -24,6 +24,14 @@ struct PostgreSQLPersonalUsers: PersonalUsers {
         try transaction { () throws(Failure) in try roles(markedWith: [mark, lockedMark]).map(User.init) }
     }
 
+    func checkDirectConnection() throws(Failure) {
+        guard try session.isBehindPooler() else { return }
+        throw Failure(
+            .secret,
+            "the administrator's secret names a pooler, whose connections no rotation can end. Give it the database's "
+                + "own host and port, and let people connect there")
+    }
+
     func checkName(_ name: String) throws(Failure) {
         try PostgreSQLSession.checkLength(of: name)
         try transaction { () throws(Failure) in

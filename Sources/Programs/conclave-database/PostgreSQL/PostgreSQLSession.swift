@@ -156,7 +156,7 @@ struct PostgreSQLSession: DatabaseSession {
     private static let poolerAdvice =
         "The pooler must ask the database for passwords (PgBouncer: auth_query, and the user not in auth_file)"
 
-    private func isBehindPooler() throws(Failure) -> Bool {
+    func isBehindPooler() throws(Failure) -> Bool {
         try connection.run("SELECT pg_catalog.pg_backend_pid()") != [[String(connection.backendPID)]]
     }
 

@@ -1,0 +1,40 @@
+internal import AccessRequests
+internal import API
+internal import Identities
+internal import Rotation
+internal import Secrets
+internal import State
+
+/// Keeps a personal login from being deleted while an approved access to it may be open. Only the secret's rotation
+/// can end that access, and only the secret shows that it has not.
+final class PersonalLoginGuard: DeletionGuard {
+    func refusal(toDelete record: SecretRecord, in store: StateStore) throws -> String? {
+        let arn = store.secrets.arn(of: record).description
+        guard try store.exposure.loginKind(of: arn) == .personal,
+            let obstacle = try obstacle(to: record, arn: arn, in: store)
+        else { return nil }
+        return "The personal login is not deleted, because its database user would keep the password and the open "
+            + "sessions. \(obstacle) If the database is gone for good, first run 'conclave function delete NAME --force'."
+    }
+
+    /// Checks the stages of an access in their order, so that one which advances meanwhile is still found.
+    private func obstacle(to record: SecretRecord, arn: String, in store: StateStore) throws -> String? {
+        // An administrator's approval covers every secret, and may be the only way to delete one.
+        let approval = try store.accessRequests.open(in: record.account).first {
+            $0.approvedAt != nil && $0.covers(arn) && ($0.right != .admin || $0.rotatesAfter)
+        }
+        if let approval { return "An approval covers it: run 'conclave access end \(approval.id)' first." }
+        if let ended = try store.accessRequests.awaitingRotation().first(where: { $0.covers(arn) }) {
+            return "The request \(ended.id) has ended: wait until 'conclave access requests \(ended.id)' no longer "
+                + "shows its rotation as pending."
+        }
+        guard let row = try store.get(UnrotatedValue.key(of: arn)), row.replacedAt == nil,
+            try store.exposure.openPersonalLogin(arn, row.accessed) != nil
+        else { return nil }
+        return "No rotation has ended the request \(row.requestID): "
+            + (record.deletion == nil ? "" : "restore the secret, and ")
+            + "run 'conclave secret rotate \(record.name.rawValue)' first."
+    }
+
+    func everySecond() {}
+}
