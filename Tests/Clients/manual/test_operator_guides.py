@@ -55,7 +55,7 @@ def terminal(server, tmp_path):
     return made
 
 
-@checks_transcripts("docs/run/offboard.md", "docs/run/sign-in.md", "docs/run/audit.md")
+@checks_transcripts("docs/run/offboard.md", "docs/run/sign-in.md#end-sessions", "docs/run/audit.md")
 def test_a_person_is_found_in_the_trail_and_offboarded(server, provider, terminal, tmp_path):
     access(server, "grant", "--person", "alice@example.org", "--write", "dev/shop/*")
     alice, _ = (Person(server, provider, "shop", email=f"{name}@example.org") for name in ("alice", "bob"))
@@ -72,8 +72,22 @@ def test_a_person_is_found_in_the_trail_and_offboarded(server, provider, termina
     prune_trail(server)
     check(terminal, search_with_gap, status=2, retry_seconds=SECONDS)
     check(terminal, offboard_with_gap, status=2, retry_seconds=SECONDS)
-    for step in steps("docs/run/sign-in.md"):
+    for step in steps("docs/run/sign-in.md#end-sessions"):
         check(terminal, step)
+
+
+@checks_transcripts("docs/run/sign-in.md#sign-in-and-identity-providers")
+def test_sign_in_is_enabled(server, terminal, tmp_path):
+    (step,) = steps("docs/run/sign-in.md#sign-in-and-identity-providers")
+    with ScriptedProvider(tmp_path) as provider:
+
+        def local(text: str) -> str:
+            text = text.replace("https://login.example.org", f"{provider.url} --ca-file {provider.ca_file}")
+            text = text.replace("--client-id conclave", f"--client-id {provider.client_id}")
+            text = text.replace("secret.txt", str(provider.secret_file))
+            return text.replace("https://conclave.example.org:8443", server.endpoint)
+
+        check(terminal, step.rewritten(local))
 
 
 @checks_transcripts("docs/run/access-review.md")

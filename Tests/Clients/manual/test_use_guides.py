@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+import json
 import re
 import subprocess
 from collections.abc import Iterator
@@ -24,7 +25,7 @@ from support.transcripts import Step, check, checks_transcripts, steps
 from support.waiting import wait_for
 
 pytestmark = [
-    pytest.mark.about("everyday", "launcher", "agent", "explain", "import", "watch", "rotation"),
+    pytest.mark.about("everyday", "launcher", "agent", "explain", "import", "watch", "rotation", "kms"),
     LONG,
 ]
 
@@ -201,3 +202,18 @@ def test_rotation(own_node, terminal, tmp_path):
     with running_runner(own_node, tmp_path, uses_test_python=False):
         for step in steps("docs/use/rotation.md"):
             check(terminal, step)
+
+
+@checks_transcripts("docs/use/functions.md")
+def test_functions(own_node, terminal, tmp_path):
+    store(own_node, {"prod/shop/api": '{"user":"shop","token":"first"}'})
+    with running_runner(own_node, tmp_path, uses_test_python=False):
+        outputs = [check(terminal, step) for step in steps("docs/use/functions.md")]
+    assert len(json.loads(outputs[-1])["token"]) == 48
+
+
+@checks_transcripts("docs/use/kms.md")
+def test_kms(terminal):
+    (terminal.directory / "password").write_text("s3cret")
+    for step in steps("docs/use/kms.md"):
+        check(terminal, step, status=255 if "An error occurred" in step.printed else 0)

@@ -19,6 +19,7 @@ from support.findings import findings_with_code, wait_for_finding
 from support.functions import call, policy
 from support.keys import outcome
 from support.laptop import Laptop
+from support.manual import commands_of
 from support.node import ACCOUNT, REPOSITORY, Node, executable, new_name
 from support.operator import conclave, refusal
 from support.release import previous_executable
@@ -54,8 +55,10 @@ def test_manual_quick_start_grants_access_to_one_folder(first_node, provider, tm
     """
     screen = (REPOSITORY / "docs/run/sign-in.md").read_text().split("\n- [")[0].replace("sudo ", "")
     on_node, as_administrator, as_person = map(textwrap.dedent, re.findall(r"(?:^    .*\n)+", screen, flags=re.M))
-    on_node = on_node.replace("https://login.example.org", provider.url).replace(
-        "https://conclave.example.org:8443", first_node.endpoint
+    on_node = (
+        commands_of(on_node)
+        .replace("https://login.example.org", provider.url)
+        .replace("https://conclave.example.org:8443", first_node.endpoint)
     )
     on_node = on_node.replace(
         "secret.txt", f"- --ca-file {provider.ca_file} --mfa-amr otp --data-dir {first_node.data}"
