@@ -128,9 +128,19 @@ def test_gaps_in_production_get_new_credentials_and_copied_settings(window, sm):
     console.press(f"Fill 4 gaps… in {prod}", "Stage")
     expect(fields).to_have_text(list(table))
     console.assert_text("Nothing is filled")
+    expect(console.active_area.get_by_role("button", name="Generate")).to_have_count(0)
     assert read_count(console) == 0
 
-    console.press("Cancel", "Compare values")
+    console.enter("SMTP_PASSWORD", "kept")
+    console.press("Compare first LOG_LEVEL", "Compare first db", "Compare first SMTP_PASSWORD")
+    expect(fields).to_have_text(["API_KEY", "SMTP_PASSWORD", "db#password"])
+    expect(console.control("SMTP_PASSWORD", "textbox")).to_have_value("kept")
+    expect(console.active_area.get_by_role("button", name="Generate")).to_have_accessible_name("Generate db#password")
+    console.assert_text("Copy 2 settings from stagingLOG_LEVEL, db#port")
+    console.press("Stage")
+    console.assert_text("3 changes staged")
+
+    console.press("Discard all changes", "Discard", "Compare values")
     for name, warnings in ("LOG_LEVEL", 0), ("db", 1):
         console.press(f"Copy to… {name}")
         console.tick("prod")
@@ -149,3 +159,35 @@ def test_gaps_in_production_get_new_credentials_and_copied_settings(window, sm):
     assert_row(console, "SMTP_PASSWORD", "A", "A", "Missing")
     assert (len(value_of(sm, f"{prod}API_KEY")), value_of(sm, f"{prod}LOG_LEVEL")) == (32, "info")
     assert json.loads(value_of(sm, f"{prod}db")) == {"password": "typed", "port": 5432}
+
+
+def test_credentials_are_not_copied_unasked_between_folders_of_unknown_names(window, sm, name):
+    blue, green = f"{name}/blue/", f"{name}/green/"
+    for secret in f"{blue}API_KEY", f"{blue}LOG_LEVEL", f"{green}DB_PASSWORD":
+        sm.create_secret(Name=secret, SecretString="of-one-folder")
+    console = show(window(), [blue, green])
+    console.press("Compare values")
+    warning = console.active_area.get_by_text("These folders may share a credential")
+    for variable, warnings in ("LOG_LEVEL", 0), ("API_KEY", 1):
+        console.press(f"Copy to… {variable}")
+        console.tick("green")
+        expect(warning).to_have_count(warnings)
+        console.press("Cancel")
+    for label, source in (f"Fill 2 gaps… in {green}", "blue"), (f"Fill 1 gap… in {blue}", "green"):
+        console.press(label)
+        console.assert_text("cannot tell whether one of these folders is production")
+        console.tick(f"Copy from {source} where I enter no value")
+        expect(warning).to_be_visible()
+        console.press("Cancel")
+
+
+def test_column_is_partly_locked_only_once_a_readable_row_is_seen(window, user, sm):
+    dev, staging, _ = create(sm, {**{f"V{index:03}": [None, "x"] for index in range(100)}, "z": ["x", "x"]})
+    deny = {"Effect": "Deny", "Action": "secretsmanager:GetSecretValue"}
+    for pattern, later in ("*", "Locked"), ("V*", "Partly locked"):
+        refused = {**deny, "Resource": f"arn:aws:secretsmanager:*:*:secret:{staging}{pattern}"}
+        console = show(window(), [dev, staging], user(policy(ALLOW_ALL, refused)))
+        expect(console.active_area.locator(".column-lock")).to_have_text("Locked")
+        console.control("Next page").first.click()
+        console.assert_text("Rows 101 to 101")
+        expect(console.active_area.locator(".column-lock")).to_have_text(later)

@@ -156,6 +156,68 @@ def test_expiry_and_recent_changes_load_without_scanning_secrets(window):
 
 
 @LONG
+@pytest.mark.parametrize(
+    ("layout", "searches"), [("{stage}/{app}/KEY", 4), ("{app}/{stage}/KEY", 20), ("acme/{stage}/{app}/KEY", 5)]
+)
+def test_usual_installation_is_listed_completely(window, fresh_node, layout, searches):
+    sm = fresh_node.client()
+    for number in range(15):
+        for stage in "dev", "staging", "prod":
+            sm.create_secret(Name=layout.format(stage=stage, app=f"app-{number}"), SecretString="x")
+    console = window(fresh_node).load().sign_in()
+    console.assert_text("All 15 applications")
+    console.assert_no_text("may be missing")
+    expect(console.active_area.locator(".application .environment")).to_have_text(["dev", "staging", "prod"] * 9)
+    assert calls(console).count("SearchSecrets") == searches
+
+
+@LONG
+def test_unfinished_search_says_that_applications_may_be_missing(window, fresh_node):
+    sm = fresh_node.client()
+    for name in [*(f"folder-{number}/KEY" for number in range(25)), "shop/dev/KEY"]:
+        sm.create_secret(Name=name, SecretString="x")
+    console = window(fresh_node).load().sign_in()
+    console.assert_text("No applications found so far", "Applications may be missing")
+    sm.create_secret(Name="dev/blog/KEY", SecretString="x")
+    console.go("overview")
+    expect(console.active_area.locator(".application h3")).to_have_text(["blog"])
+    console.assert_text("Applications may be missing")
+    console.page.locator("main").get_by_role("link", name="Environments").click()
+    expect(console.active_area.locator(".application h2")).to_have_text(["blog", "shop"])
+
+
+@LONG
+def test_status_does_not_wait_for_the_applications(window):
+    console, held = window().load(), []
+
+    def hold_first_search(route):
+        if not held and route.request.headers.get("x-amz-target", "").endswith("SearchSecrets"):
+            return held.append(route)
+        return route.continue_()
+
+    console.page.route("**/*", hold_first_search)
+    console.sign_in()
+    expect(console.page.locator("main")).to_contain_text("1 of 1 answer")
+    expect(console.page.locator(".application")).to_have_count(0)
+    held[0].continue_()
+    console.assert_text("All 10 applications")
+
+
+@LONG
+def test_other_pages_wait_for_stylesheets_that_the_home_page_does_not_load(window):
+    console, held = window().load().sign_in(), []
+    console.assert_text("Recent changes")
+    assert not [each.url for each in console.requests if each.url.endswith(("list.css", "policy-text.js"))]
+    console.page.route("**/list.css", lambda route: held.append(route))
+    with console.page.expect_response("**/secrets/list.js"):
+        console.control("Secrets", "link").click()
+    console.page.wait_for_timeout(500)
+    expect(console.page.locator("h1")).to_have_text("Home")
+    held[0].continue_()
+    expect(console.active_area.locator(".secret-search")).to_have_css("align-items", "end")
+
+
+@LONG
 def test_folder_reader_sees_findings_and_changes_for_that_folder(console, reader):
     console.load("overview").sign_in(reader("prod/shop/")).assert_text("your 5 secrets")
     expect(card(console, "Needs attention")).to_contain_text("Nodes, backups and regions: not checked.")

@@ -35,6 +35,11 @@ const PAGES = new Map([
   ["cluster", ["cluster", "cluster/cluster.js", "clusterPage"]],
 ]);
 
+/** The modules that the home page loads. It needs only the stylesheets in index.html. */
+const HOME_MODULES = ["overview/overview.js", "audit/recent.js", "requests/names.js"];
+/** The other pages use each other's components, so their stylesheets load together. */
+const STYLESHEETS = ["access/access", "audit/audit", "cluster/cluster", "environments/environments", "parameters/parameters", "rotation/rotation", "secrets/list", "secrets/secret"];
+
 const main = h("main.stack");
 const outage = h("aside.outage", { "aria-label": "State of the cluster", "aria-live": "polite" });
 const menuEntry = (title, area, iconName) => link([icon(iconName), title], area);
@@ -60,6 +65,7 @@ const menuToggle = button("Menu", () => foldMenu(menuToggle.ariaExpanded === "tr
 const foldMenu = (isFolded) => (menuToggle.ariaExpanded = String(!isFolded));
 const modules = new Map();
 let lastRequest = 0;
+let stylesLoaded;
 
 export function open() {
   const who = h("div", callerName(session.arn), h("small", `Account ${ownAccount()}`, !isShared && " · only until you reload"));
@@ -89,12 +95,19 @@ export function close(keepsInput) {
   return isKept;
 }
 
-/** Imports a module. Browsers never retry a failed import, so this first checks that the node is reachable. */
+const loadStylesheet = (name) => new Promise((onload, onerror) => document.head.append(h("link", { rel: "stylesheet", href: `/console/${name}.css`, onload, onerror })));
+
+/**
+ * Imports a module and waits for its stylesheets. Browsers never retry a failed import, so this first checks that the
+ * node is reachable.
+ */
 export async function load(file) {
   if (modules.has(file)) return modules.get(file);
   await reachNode();
   try {
-    return modules.set(file, await import(`./${file}`)).get(file);
+    const styles = !HOME_MODULES.includes(file) && (stylesLoaded ??= Promise.all(STYLESHEETS.map(loadStylesheet)));
+    const [module] = await Promise.all([import(`./${file}`), styles]);
+    return modules.set(file, module).get(file);
   } catch (cause) {
     throw new Error("A part of the console did not load. The node may have been upgraded. Reload the page.", { cause });
   }

@@ -1,8 +1,8 @@
 // Builds a grant's policy for previews and the policy editor, and recognizes it. SecretGrant.swift explains the design.
 
 import { ownARN } from "../api/session.js";
-import { VERSION } from "./policy-text.js";
 
+export const VERSION = "2012-10-17";
 const VARIABLE = /\$\{([^}]*)\}/g;
 /**
  * The policy variables allowed in a pattern: only those that identify the caller. A variable set by the request would

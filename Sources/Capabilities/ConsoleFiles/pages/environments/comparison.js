@@ -118,9 +118,10 @@ export async function loadEntries(folders, stagedNames) {
 export const writeNeeds = ({ name, secret }) =>
   secret ? needs(secret, "PutSecretValue", "UpdateSecretVersionStage") : [["secretsmanager:CreateSecret", arnFor(name)]];
 
-/** Sets `deniedRight` if the caller may not read the slot's value. */
+/** Sets `isChecked`, and `deniedRight` if the caller may not read the slot's value. */
 export async function checkReading(slot) {
   if (slot.state === "present") slot.deniedRight ??= await missingRight(needs(slot.secret, "GetSecretValue"));
+  slot.isChecked = true;
 }
 
 /** Also sets `whyReadOnly` if the slot cannot be changed. */

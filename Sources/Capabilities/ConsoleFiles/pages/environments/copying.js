@@ -6,7 +6,7 @@ import { checkbox, checkField, field, select } from "../ui/forms.js";
 import { originOf, stage } from "./changes.js";
 import { checkReading, checkRights, hasValue, isAbsent } from "./comparison.js";
 import { beginChange, cellName, readParts, reportSkipped, stagingDialog } from "./editing.js";
-import { entersProduction, leavesProduction } from "./stages.js";
+import { isProduction, leavesProduction, mayEnterProduction } from "./stages.js";
 import { partsOf, WHOLE } from "./values.js";
 
 /** Whether a staged part came from production, so that a copy of the copy gets the warning too. */
@@ -39,8 +39,10 @@ export const sourcesOf = (row) => [...row.cells.keys()].filter((from) => targets
 /** Whether a cell's value, or one of its members, is a credential. A value that was not read may be one. */
 export const mayBeCredential = (row, column) => [row, ...(row.members ?? [])].some(({ cells }) => cells[column].isCredential || cells[column].state === "unread");
 
-export function sharingNotice(folder) {
-  return notice("warn", "Production may share a credential.", h("p", `Everybody who can read ${folder} would know it. A new value is safer.`));
+/** Warns about a credential that is copied from the folder `from` to the folders `targets`. */
+export function sharingNotice(from, targets) {
+  if (targets.some(isProduction)) return notice("warn", "Production may share a credential.", h("p", `Everybody who can read ${from} would know it. A new value is safer.`));
+  return notice("warn", "These folders may share a credential.", h("p", "The console cannot tell whether one of them is production. A new value is safer."));
 }
 
 /** Opens the dialog that copies one row's value. No target is chosen in advance. */
@@ -65,8 +67,8 @@ export function copyTo(board, row, name) {
   function drawWarning() {
     const outside = chosen().map((to) => board.folders[to]).filter((folder) => leavesProduction(board.folders[source.value], folder));
     const leaving = outside.length > 0 && notice("warn", "This value would leave production.", h("p", `Everybody who can read ${outside.join(" or ")} could read it.`));
-    const isShared = mayBeCredential(row, source.value) && chosen().some((to) => entersProduction(board.folders[source.value], board.folders[to]));
-    fill(warning, leaving, isShared && sharingNotice(board.folders[source.value]));
+    const sharing = chosen().map((to) => board.folders[to]).filter((folder) => mayEnterProduction(board.folders[source.value], folder));
+    fill(warning, leaving, sharing.length > 0 && mayBeCredential(row, source.value) && sharingNotice(board.folders[source.value], sharing));
   }
 
   async function submit() {

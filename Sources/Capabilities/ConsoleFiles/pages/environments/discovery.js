@@ -1,10 +1,11 @@
 // Finds applications and their environments from the names of folders and secrets. It reads no value.
 
 import { conclave } from "../api/services.js";
-import { requestable } from "../requests/names.js";
-import { FOLDERS_MAX } from "./folders.js";
+import { session } from "../api/session.js";
+import { load } from "../frame.js";
 import { isApplicationSecret, stageOf } from "./stages.js";
 
+export const FOLDERS_MAX = 5;
 const SEARCH_CALLS_MAX = 40;
 const SEARCH_DEPTH = 3;
 
@@ -13,32 +14,52 @@ const isInsideEnvironment = (folder) => (stageOf(folder)?.root ?? folder) !== fo
 const byRank = (one, other) => one.rank - other.rank;
 const columnsOf = (stages) => stages.slice(-FOLDERS_MAX).map(({ folder }) => folder);
 
-/** Lists folders and secrets below `root`, breadth first and down to applications, with a bounded number of calls. */
-async function listNames(root) {
-  const found = { folders: [], secrets: [], isComplete: true };
-  let [waiting, callsLeft] = [[{ Prefix: root, depth: 1 }], SEARCH_CALLS_MAX];
+/** Returns the pattern of an environment below the top level, such as shop/dev/. */
+function nestedPattern(folder) {
+  const stage = stageOf(folder);
+  return stage?.isSegment && stage.pattern !== "*/" ? stage.pattern : undefined;
+}
 
-  async function list({ Prefix, depth, NextToken }) {
+/**
+ * Lists folders and secrets below `root`, down to applications, with at most `callsLeft` calls.
+ *
+ * A nested environment is an application (shop/dev/) or holds applications (acme/dev/). One listing for each pattern
+ * tells which, and only the second kind needs more. A pattern without a listing counts as an application.
+ */
+async function listNames(root, callsLeft) {
+  const [folders, secrets, hasVariables] = [[], [], new Map()];
+  let waiting = [{ Prefix: root, depth: 1 }];
+  const isRequired = ({ pattern }) => !pattern || hasVariables.has(pattern);
+
+  async function list(search) {
+    const { Prefix, depth, pattern, NextToken } = search;
     const page = await conclave("SearchSecrets", { Prefix, Folders: true, Counts: true, NextToken });
-    found.folders.push(...page.Folders);
-    found.secrets.push(...page.SecretList);
+    folders.push(...page.Folders);
+    secrets.push(...page.SecretList);
+    if (pattern) hasVariables.set(pattern, hasVariables.get(pattern) || page.SecretList.length > 0);
     const deeper = page.Folders.filter(({ Name }) => depth < SEARCH_DEPTH && !isInsideEnvironment(Name));
-    const next = deeper.map(({ Name }) => ({ Prefix: Name, depth: depth + 1 }));
-    return page.NextToken ? [{ Prefix, depth, NextToken: page.NextToken }, ...next] : next;
+    const next = deeper.map(({ Name, SecretCount }) => ({ Prefix: Name, depth: depth + 1, pattern: nestedPattern(Name), size: SecretCount }));
+    return page.NextToken ? [{ ...search, NextToken: page.NextToken }, ...next] : next;
   }
 
-  while (waiting.length) {
-    const batch = waiting.sort((one, other) => Boolean(stageOf(other.Prefix)) - Boolean(stageOf(one.Prefix))).slice(0, callsLeft);
-    found.isComplete &&= batch.length === waiting.length;
+  while (waiting.length && callsLeft) {
+    // The largest environments are the most likely to hold applications.
+    const optional = waiting.filter((each) => !isRequired(each)).sort((one, other) => other.size - one.size);
+    const samples = [...Map.groupBy(optional, ({ pattern }) => pattern).values()].map(([largest]) => largest);
+    const environments = [...waiting.filter((each) => isRequired(each) && stageOf(each.Prefix)), ...samples];
+    const batch = (environments.length ? environments : waiting).slice(0, callsLeft);
     callsLeft -= batch.length;
-    waiting = (await Promise.all(batch.map(list))).flat();
+    const next = (await Promise.all(batch.map(list))).flat();
+    waiting = [...waiting.filter((each) => !batch.includes(each)), ...next].filter(({ pattern }) => !hasVariables.get(pattern));
   }
-  return found;
+  return { folders, secrets, isComplete: !waiting.some(isRequired) };
 }
 
 /** Returns the `folders` and `secrets` of the patterns and the first names that the caller can request. */
 async function requestableNames() {
-  const { Names = [], Patterns = [] } = await requestable({}).catch(() => ({}));
+  // Only people can request access, so other callers need not load the module.
+  const offers = session.isPerson && load("requests/names.js").then(({ requestable }) => requestable({})).catch(() => ({}));
+  const { Names = [], Patterns = [] } = (await offers) || {};
   const names = [...Names, ...Patterns];
   const folders = names.map((name) => name.replace(/[*?].*/, "")).flatMap((start) => [...start.matchAll(/\//g)].map(({ index }) => start.slice(0, index + 1)));
   const entry = (Name) => ({ Name, isOnRequest: true });
@@ -81,8 +102,8 @@ export function applicationName(folders) {
  * Returns the `applications` below `root`, the `known` folders, and whether the search `isComplete`. An application has
  * a `name`, its `environments` in the order of promotion, and the `folders` to show as columns.
  */
-export async function findApplications(root = "") {
-  const [listed, offered] = await Promise.all([listNames(root), requestableNames()]);
+export async function findApplications(root = "", callsMax = SEARCH_CALLS_MAX) {
+  const [listed, offered] = await Promise.all([listNames(root, callsMax), requestableNames()]);
   const folders = [...offered.folders, ...listed.folders];
   const environments = environmentsIn(folders, [...offered.secrets, ...listed.secrets]).sort(byRank);
   const groups = [...Map.groupBy(environments, ({ pattern }) => pattern)];

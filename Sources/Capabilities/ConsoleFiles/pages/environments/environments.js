@@ -1,13 +1,37 @@
 // Routes the URLs of the Environments area: the list of applications, or folders side by side.
 
+import { matches, searchable } from "../access/search.js";
 import { draftAddress } from "../drafts.js";
-import { say } from "../ui/actions.js";
+import { button, say } from "../ui/actions.js";
+import { h } from "../ui/dom.js";
 import { asFolder } from "../ui/folders.js";
-import { address, asked } from "../ui/layout.js";
-import { applicationsPage } from "./applications.js";
+import { address, asked, count, heading, link, quiet } from "../ui/layout.js";
+import { applicationCard, noApplicationsCard, queryOf } from "./applications.js";
 import { boardPage } from "./board.js";
-import { foldersNear } from "./discovery.js";
-import { queryOf } from "./folders.js";
+import { findApplications, foldersNear } from "./discovery.js";
+import { chooseFolders } from "./folders.js";
+
+const PAGE_SIZE = 60;
+
+function applicationList(applications) {
+  return searchable("Search applications", {
+    find: (text) => applications.filter(({ name }) => matches(text, name)),
+    draw: (some) => (some.length ? h(".applications", some.map((each) => applicationCard(each, "h2"))) : quiet("No application matches.")),
+    total: (rows) => count(rows.length, "application"),
+    pageSize: PAGE_SIZE,
+  });
+}
+
+async function applicationsPage() {
+  const { applications, known, isComplete } = await findApplications();
+  const show = (folders) => (location.hash = address("environments", queryOf(folders)));
+  const actions = button("Choose folders", () => chooseFolders([], Promise.resolve(known), show));
+  return [
+    heading("Environments", { below: "Open an application to see its environments side by side.", actions }),
+    applications.length ? await applicationList(applications) : noApplicationsCard(isComplete),
+    h("small", !isComplete && "There are too many folders to search them all, so applications may be missing. ", link("Browse all secrets", "secrets")),
+  ];
+}
 
 /** Replaces the URL, and waits until the router has begun to show it, which discards the current request. */
 function redirectTo(target) {

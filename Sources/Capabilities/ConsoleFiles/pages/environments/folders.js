@@ -1,20 +1,14 @@
-// Chooses and labels the folders that are shown as columns.
+// Chooses and names the folders that are shown as columns.
 
 import { button, openDialog } from "../ui/actions.js";
 import { h } from "../ui/dom.js";
 import { asFolder } from "../ui/folders.js";
 import { field, form, input, submitButton, suggestions } from "../ui/forms.js";
 import { quiet } from "../ui/layout.js";
-import { isProduction } from "./stages.js";
+import { FOLDERS_MAX } from "./discovery.js";
 
-export const FOLDERS_MAX = 5;
 const EXAMPLES = ["dev/shop/", "staging/shop/", "prod/shop/"];
 const ORDINALS = ["First", "Second", "Third", "Fourth", "Fifth"];
-
-export const queryOf = (folders) => ({ folders: folders.join(" ") });
-
-/** Renders an environment's name. Production stands out by contrast, since colour is reserved for faults. */
-export const environmentLabel = (folder, text) => h(`span.environment.${isProduction(folder) ? "production" : ""}`, text);
 
 /** Returns the folders with trailing slashes, or throws if they cannot be shown. */
 export function checkedFolders(texts) {

@@ -1,4 +1,5 @@
-// Fills the gaps of a column from its neighbour. For production it offers new values before the neighbour's credentials.
+// Fills the gaps of a column from its neighbour. Where the column may be production, it offers new values before the
+// neighbour's credentials.
 
 import { generator } from "../secrets/generator.js";
 import { button } from "../ui/actions.js";
@@ -7,22 +8,51 @@ import { checkbox, checkField, field, textarea, typeInto } from "../ui/forms.js"
 import { count, quiet } from "../ui/layout.js";
 import { submitByEnter } from "../ui/pairs.js";
 import { stage } from "./changes.js";
-import { hasValue } from "./comparison.js";
+import { buildRows, hasValue } from "./comparison.js";
 import { fillMissing, mayBeCredential, sharingNotice } from "./copying.js";
 import { beginChange, stagingDialog } from "./editing.js";
-import { entersProduction, leavesProduction } from "./stages.js";
+import { isProduction, leavesProduction, mayEnterProduction } from "./stages.js";
 import { WHOLE } from "./values.js";
 
 /**
  * @typedef {{ name: string, state: string, whyReadOnly?: string }} Slot
  * @typedef {{ entry: { name: string }, key: string, cells: { state: string, slot: Slot }[], members?: Row[] }} Row
- * @typedef {{ folders: string[], labels: string[], changes: Map<string, object>, afterStaging: () => Promise<void> }} Board
+ * @typedef {object} Board
+ * @property {string[]} folders
+ * @property {string[]} labels
+ * @property {Map<string, object>} changes
+ * @property {() => Promise<void>} afterStaging
+ * @property {(entries: object[]) => Promise<void>} compare
  */
 
 const SETTINGS_NAMED = 5;
 
 /** @param {Row} row */
 const nameOf = ({ entry, key }) => (key === WHOLE ? entry.name : `${entry.name}#${key}`);
+
+/**
+ * Splits a JSON secret with a credential into its members, so that its settings can still be copied.
+ * @param {Row} row
+ * @param {number} from
+ */
+function variablesOf(row, from) {
+  const members = (row.members ?? []).filter(({ cells }) => hasValue(cells[from]));
+  return members.length && mayBeCredential(row, from) ? members : [row];
+}
+
+/**
+ * Reads a row's values, and returns the row as it is now known.
+ * @param {Board} board
+ * @param {Row} row
+ * @param {number} from
+ * @returns {Promise<Row>}
+ */
+async function comparedRow(board, { entry }, from) {
+  await board.compare([entry]);
+  const [row] = buildRows(new Map([[entry.name, entry]]), board.changes);
+  if (row.cells[from].state === "known") return row;
+  throw new Error(`${row.cells[from].slot.name} could not be read. Enter a value, or try again.`);
+}
 
 /**
  * Opens the dialog that asks for a new value for each credential, and copies the settings.
@@ -32,23 +62,56 @@ const nameOf = ({ entry, key }) => (key === WHOLE ? entry.name : `${entry.name}#
  * @param {number} to
  */
 function askForValues(board, gaps, from, to) {
-  // A JSON secret with a credential is filled member by member, so that its settings can still be copied.
-  const variables = gaps.flatMap((row) => {
-    const members = (row.members ?? []).filter(({ cells }) => hasValue(cells[from]));
-    return members.length && mayBeCredential(row, from) ? members : [row];
-  });
-  const settings = variables.filter((row) => !mayBeCredential(row, from));
-  const credentials = variables
-    .filter((row) => mayBeCredential(row, from))
-    .map((row) => ({
-      row,
-      area: /** @type {HTMLTextAreaElement} */ (textarea({ rows: 1, onkeydown: submitByEnter })),
-    }));
+  const target = board.folders[to];
+  /** @type {Row[]} */
+  const settings = [];
+  /** @type {{ row: Row, area: HTMLTextAreaElement }[]} */
+  let credentials = [];
   const passwords = generator();
   const warning = h("div", { role: "alert" });
+  const settingsLabel = h("span");
   const copiesSettings = /** @type {HTMLInputElement} */ (checkbox({ checked: true }));
   const copiesRest = /** @type {HTMLInputElement} */ (checkbox({}));
-  copiesRest.onchange = () => fill(warning, copiesRest.checked && sharingNotice(board.folders[from]));
+  const settingsChoice = checkField(settingsLabel, copiesSettings);
+  copiesRest.onchange = () => fill(warning, copiesRest.checked && sharingNotice(board.folders[from], [target]));
+
+  /**
+   * Adds the variables of `rows` to the settings or the credentials, and returns the fields of the credentials.
+   * @param {Row[]} rows
+   * @returns {HTMLElement[]}
+   */
+  function addVariables(rows) {
+    const variables = rows.flatMap((row) => variablesOf(row, from));
+    settings.push(...variables.filter((row) => !mayBeCredential(row, from)));
+    const names = settings.slice(0, SETTINGS_NAMED).map(nameOf).join(", ") + (settings[SETTINGS_NAMED] ? ", …" : "");
+    fill(settingsLabel, `Copy ${count(settings.length, "setting")} from ${board.labels[from]}`, h("small", names));
+    settingsChoice.hidden = !settings.length;
+    return variables.filter((row) => mayBeCredential(row, from)).map(addCredential);
+  }
+
+  /** @param {Row} row */
+  function addCredential(row) {
+    const area = /** @type {HTMLTextAreaElement} */ (textarea({ rows: 1, onkeydown: submitByEnter }));
+    credentials.push({ row, area });
+
+    async function compare() {
+      const compared = await comparedRow(board, row, from);
+      // Comparing replaces the field, so a field with input stays.
+      if (area.value) return comparer.remove();
+      credentials = credentials.filter((each) => each.row !== row);
+      const lines = addVariables([compared]);
+      line.replaceWith(...lines);
+      (lines[0]?.querySelector("button") ?? copiesSettings).focus();
+    }
+
+    const options = { tone: "", of: nameOf(row) };
+    // An unread value may be a setting or a whole JSON application, which a password must not replace.
+    const comparer = button("Compare first", compare, options);
+    const generate = passwords.button((/** @type {string} */ text) => typeInto(area, text), nameOf(row));
+    const isUnread = row.cells[from].state === "unread";
+    const line = h(".new-value", field(breakable(nameOf(row)), area, undefined), isUnread ? comparer : generate);
+    return line;
+  }
 
   async function submit() {
     const typed = credentials.filter(({ area }) => area.value);
@@ -68,27 +131,16 @@ function askForValues(board, gaps, from, to) {
     return () => fillMissing(board, copied, from, to);
   }
 
-  const fields = credentials.map(({ row, area }) => {
-    const generate = passwords.button((/** @type {string} */ text) => typeInto(area, text), nameOf(row));
-    return h(".new-value", field(breakable(nameOf(row)), area, undefined), generate);
-  });
+  const fields = addVariables(gaps);
   const isUnread = credentials.some(({ row }) => row.cells[from].state === "unread");
   const about = quiet(
+    !isProduction(target) && "The console cannot tell whether one of these folders is production. ",
     "Production needs credentials of its own. Enter or generate a new value for each.",
-    isUnread && " Values that you have not compared count as credentials.",
+    isUnread && " A value counts as a credential until you compare it, which counts as reading.",
   );
-  const names = settings.slice(0, SETTINGS_NAMED).map(nameOf).join(", ") + (settings[SETTINGS_NAMED] ? ", …" : "");
-  const source = board.labels[from];
-  const choices = h(
-    ".stack.copy-targets",
-    settings.length > 0 &&
-      checkField(
-        h("span", `Copy ${count(settings.length, "setting")} from ${source}`, h("small", names)),
-        copiesSettings,
-      ),
-    checkField(`Copy from ${source} where I enter no value`, copiesRest),
-  );
-  const title = `Fill ${count(gaps.length, "gap")} in ${board.folders[to]}`;
+  const restChoice = checkField(`Copy from ${board.labels[from]} where I enter no value`, copiesRest);
+  const choices = h(".stack.copy-targets", settingsChoice, restChoice);
+  const title = `Fill ${count(gaps.length, "gap")} in ${target}`;
   stagingDialog(board, title, [about, fields, passwords.element, choices, warning], submit);
 }
 
@@ -110,7 +162,7 @@ export function fillButton(board, to, rows) {
   });
   if (!gaps.length) return undefined;
   const label = `Fill ${count(gaps.length, "gap")}`;
-  const needsValues = entersProduction(source, target) && gaps.some((row) => mayBeCredential(row, from));
+  const needsValues = mayEnterProduction(source, target) && gaps.some((row) => mayBeCredential(row, from));
   const options = { tone: "plain", of: `${needsValues ? "in" : "into"} ${target}` };
   if (needsValues) return button(`${label}…`, () => askForValues(board, gaps, from, to), options);
   return button(`${label} from ${board.labels[from]}`, () => fillMissing(board, gaps, from, to), options);

@@ -9,13 +9,19 @@ import { hasValue } from "./comparison.js";
 import { WHOLE } from "./values.js";
 
 /**
- * @typedef {{ state: string, key: string, slot: { name: string } }} Cell
+ * @typedef {{ state: string, key: string, slot: { name: string, isChecked?: boolean } }} Cell
  * @typedef {{ RequestId: string, Pattern?: string }} Request
  * @typedef {{ folders: string[], patterns: string[], requests: Request[] }} Board
  */
 
 /** @param {Cell} cell */
 export const isLocked = ({ state }) => state === "hidden" || state === "denied";
+
+/**
+ * Whether the caller is known to be able to read a cell. Rights are checked only for rows that have been on display.
+ * @param {Cell} cell
+ */
+const isReadable = (cell) => hasValue(cell) && cell.slot.isChecked;
 
 /** @type {(request: Request, name: string) => boolean} */
 const covers = ({ Pattern }, name) => Pattern !== undefined && matchesPattern(Pattern, name);
@@ -56,7 +62,7 @@ export function lockNotice(board, column, rows) {
   const options = { tone: "plain", of: `to ${folder}` };
   return h(
     ".column-lock",
-    h("span.locked", icon("lock"), cells.some(hasValue) ? "Partly locked" : "Locked"),
+    h("span.locked", icon("lock"), cells.some(isReadable) ? "Partly locked" : "Locked"),
     waiting.length === 1 && link("Your request waits", "requests", waiting[0].RequestId),
     waiting.length > 1 && link(`Your ${waiting.length} requests wait`, "requests"),
     requestable.length > 0 && button(waiting.length ? "Request more" : "Request access", request, options),

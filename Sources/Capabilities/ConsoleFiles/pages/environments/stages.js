@@ -27,7 +27,12 @@ export function stageOf(folder) {
 
 export const isProduction = (folder) => stageOf(folder)?.rank === STAGES.length - 1;
 export const leavesProduction = (from, to) => isProduction(from) && !isProduction(to);
-export const entersProduction = (from, to) => leavesProduction(to, from);
+
+/** Whether a copy enters production, or may do so because the folders are not known environments of one application. */
+export function mayEnterProduction(from, to) {
+  const areKnown = stageOf(from) && stageOf(from).pattern === stageOf(to)?.pattern;
+  return !isProduction(from) && (isProduction(to) || !areKnown);
+}
 
 /** Whether a secret directly in `folder` is a whole application, like dev/shop, and no variable, like dev/DB_HOST. */
 export const isApplicationSecret = (folder, name) => stageOf(folder)?.pattern === "*/" && /[a-z]/.test(name);

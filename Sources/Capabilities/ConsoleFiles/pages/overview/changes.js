@@ -2,7 +2,7 @@
 
 import { missingRight } from "../api/rights.js";
 import { secrets } from "../api/services.js";
-import { recentChanges } from "../audit/recent.js";
+import { load } from "../frame.js";
 import { isOffered } from "../navigation.js";
 import { fill, h } from "../ui/dom.js";
 import { ago, card, link, quiet } from "../ui/layout.js";
@@ -37,6 +37,7 @@ export function changesCard(listed, own) {
   async function content() {
     if (await missingRight(["cloudtrail:LookupEvents", "*"])) return byDates();
     try {
+      const { recentChanges } = await load("audit/recent.js");
       const changes = await recentChanges(SHOWN, byDates);
       fill(actions, (await isOffered("audit")) && link("Audit trail", "audit"));
       return changes;

@@ -11,19 +11,24 @@ import { findApplications } from "../environments/discovery.js";
 import { isOffered } from "../navigation.js";
 import { waitingCard, waitingRequests } from "../requests/waiting.js";
 import { button, copyable, tell } from "../ui/actions.js";
-import { h, notice } from "../ui/dom.js";
+import { fill, h, notice } from "../ui/dom.js";
 import { address, ago, badge, card, heading, link, live, quiet } from "../ui/layout.js";
 import { problem } from "../ui/problem.js";
 import { changesCard, firstSteps, lastChanged } from "./changes.js";
 import { foldersCard, ownSecrets, statusOf } from "./own.js";
 
 const REFRESH_MILLISECONDS = 15_000;
+/** Enough for 15 applications that are named app/env/VARIABLE. The audit trail records each call. */
+const SEARCH_CALLS_MAX = 20;
+const SEARCH_WAIT_MILLISECONDS = 300;
 const EXPIRING_SHOWN = 6;
 const WEEK_MILLISECONDS = 7 * 86_400_000;
 
 export async function overviewPage() {
-  const finding = findApplications().catch((error) => ({ applications: [], error }));
-  let [first, listed, hasClusterPage, found] = await Promise.all([load(), lastChanged(), isOffered("cluster"), finding]);
+  const finding = findApplications("", SEARCH_CALLS_MAX).catch((error) => ({ applications: [], error }));
+  // The page waits briefly for the search, so that it usually appears in its final layout.
+  const briefly = Promise.race([finding, new Promise((resolve) => setTimeout(resolve, SEARCH_WAIT_MILLISECONDS))]);
+  let [first, listed, hasClusterPage] = await Promise.all([load(), lastChanged(), isOffered("cluster"), briefly]);
   const own = first.status.isRefused || !listed ? await ownSecrets() : { secrets: [] };
   const isEmpty = listed?.length === 0;
   const side = h(".stack", changesCard(listed, own));
@@ -40,15 +45,23 @@ export async function overviewPage() {
   const terminal = session.isPerson && button("Use in a terminal", showLoginCommand);
   const below = `Account ${ownAccount()} in ${session.region}.`;
   const status = h(".stack.home-part", h("h2", "Status"), h(".overview", state, side));
-  return [heading("Home", { below, actions: [terminal, create] }), applicationsPart(found, listed, own), status];
+  const applications = h(".stack.home-part.loading", { "aria-busy": "true" }, h("h2", "Applications"), quiet("Loading…"));
+  finding.then((found) => {
+    fill(applications, applicationsPart(found, listed, own), !found.error && !found.isComplete && incompleteNote());
+    applications.classList.remove("loading");
+    applications.ariaBusy = null;
+  });
+  return [heading("Home", { below, actions: [terminal, create] }), applications, status];
 }
+
+const incompleteNote = () => h("small", "Applications may be missing, because there are too many names to search here. Look under ", link("Environments", "environments"), ".");
 
 /** Renders the applications or, without any, the best other way to the caller's secrets. */
 function applicationsPart(found, listed, own) {
   if (found.applications.length) return applicationsSection(found);
   if (!listed) return foldersCard(own);
   if (found.error) return card("Applications", [], problem(found.error));
-  return listed.length ? noApplicationsCard() : firstSteps();
+  return listed.length ? noApplicationsCard(found.isComplete) : firstSteps();
 }
 
 async function showLoginCommand() {
