@@ -116,8 +116,10 @@ struct MySQLPersonalUsers: PersonalUsers {
 
     func lock(_ user: User) throws(Failure) {
         guard try !isLocked(quoted(user)) else { return }
-        try connection.run("CREATE ROLE IF NOT EXISTS \(quoted(role: lockRole))")
-        try connection.run("ALTER USER \(quoted(user)) ACCOUNT LOCK")
+        // MariaDB ignores lock_wait_timeout for its tables of accounts.
+        let timeout = connection.isMariaDB ? "SET STATEMENT max_statement_time = 1 FOR " : ""
+        try connection.run("\(timeout)CREATE ROLE IF NOT EXISTS \(quoted(role: lockRole))")
+        try connection.run("\(timeout)ALTER USER \(quoted(user)) ACCOUNT LOCK")
     }
 
     func terminateSessions(of user: User) throws(Failure) -> Int {
