@@ -5,6 +5,7 @@
 from __future__ import annotations
 
 import json
+import re
 from collections.abc import Iterator
 from contextlib import AbstractContextManager
 
@@ -167,13 +168,17 @@ def test_no_edit_by_the_person_keeps_the_access_open(server, provider, database)
         )
         first = read_login(server.client(), scene.secret)
         redirected = first.with_changes(host="localhost", port=1, ssl=False, masterarn=scene.db, password=new_value())
-        for value, is_repaired in ((redirected, True), (first.with_changes(username="keeper"), False), ([], False)):
+        # The padding leaves no room for a password.
+        padded = {"username": first["username"], "padding": "x" * 65_480}
+        for value in (redirected, first.with_changes(username="keeper"), [], padded):
             with scene.connect(Right="write") as session:
                 scene.person.sm.put_secret_value(SecretId=scene.secret, SecretString=json.dumps(value))
                 end(server, scene.request)
                 wait_for(lambda session=session: not session.is_open(), SECONDS, "the session's end", every=0.3)
-            if not is_repaired:
+            if value is not redirected:
                 wait_for_finding(server, OVERDUE, scene.arn, "its rotation fails")
+                failures = [each for each in rotation(server, scene.secret)["Events"] if each["Kind"] == "stepFailed"]
+                assert f"The user '{first['username']}' is locked" in failures[-1]["Detail"]
                 assert is_refused(database, session.login)
                 server.client().put_secret_value(SecretId=scene.secret, SecretString=json.dumps(first))
                 assert command(server, "secret", "rotate", scene.secret).returncode == 0
@@ -220,7 +225,7 @@ def test_schedule_is_required_and_deletion_leaves_the_user(server, provider, dat
         rotate_other = ("secret", "rotate", other, "--function", scene.function)
         assert "this function manages 127.0.0.1" in command(server, *rotate_other).stderr
         client.put_secret_value(SecretId=other, SecretString='{"username": "other"}')
-        assert "needs a schedule" in command(server, *rotate_other).stderr
+        assert "needs a schedule. Add --every" in command(server, *rotate_other).stderr
 
         with scene.connect() as session:
             client.cancel_rotate_secret(SecretId=scene.secret)
@@ -233,19 +238,109 @@ def test_schedule_is_required_and_deletion_leaves_the_user(server, provider, dat
             wait_for_no_finding(server, code, scene.arn)
 
         assert command(server, "secret", "delete", other).stderr == ""
-        writer = GrantedUser(server, scene.pattern, right="write")
-        environment = {**server.client_environment(), **writer.variables}
-        assert "user remains" in conclave("secret", "delete", scene.secret, **environment).stderr
-        client.restore_secret(SecretId=scene.secret)
+        with Session(database, read_login(client, scene.secret)) as session:
+            restore, rotate = re.findall("'conclave ([^']*)'", command(server, "secret", "delete", scene.secret).stderr)
+            assert command(server, *restore.split()).returncode == 0
+            wait_for_finding(server, UNSCHEDULED, scene.arn)
+            assert command(server, *rotate.split()).returncode == 0 and not session.is_open()
+        client.cancel_rotate_secret(SecretId=scene.secret)
         wait_for_finding(server, UNSCHEDULED, scene.arn)
         login = read_login(client, scene.secret)
         done = command(server, "secret", "delete", scene.secret, "--force", "--accept-data-loss")
         assert "Warning: this is a personal login, and its database user remains" in done.stderr
+        assert "end the user's sessions in the database" in done.stderr
         wait_for_no_finding(server, UNSCHEDULED, scene.arn)
         # A secret of the same name gets its user back.
         with Session(database, login) as session:
             assert database.accepts(add_person(server, scene.function, scene.secret, login["username"]))
             assert not session.is_open()
+
+
+def assert_deletion_is_refused(node: Node, secret: str, words: str) -> None:
+    for mode in ({}, {"ForceDeleteWithoutRecovery": True}):
+        with pytest.raises(ClientError, match=f"InvalidRequestException.*{words}.*gone for good"):
+            node.client().delete_secret(SecretId=secret, **mode)
+
+
+@LONG
+@ONLY_POSTGRESQL
+def test_deletion_is_refused_until_the_access_has_ended(server, provider, database):
+    with runner_for(server, database):
+        scene = Scene(server, provider, database)
+    with scene.connect() as session:
+        assert_deletion_is_refused(server, scene.secret, f"conclave access end {scene.request}")
+        end(server, scene.request)
+        assert_deletion_is_refused(server, scene.secret, f"conclave access requests {scene.request}")
+        server.client().cancel_rotate_secret(SecretId=scene.secret)
+        assert wait_for_result(server, scene.request).startswith("failed")
+        assert_deletion_is_refused(server, scene.secret, f"conclave secret rotate {scene.secret}")
+        with runner_for(server, database):
+            assert command(server, "secret", "rotate", scene.secret).returncode == 0
+        assert not session.is_open()
+    server.client().delete_secret(SecretId=scene.secret)
+
+
+@LONG
+@ONLY_POSTGRESQL
+def test_login_of_a_lost_database_can_be_deleted_and_gets_no_all_clear(server, provider, database):
+    with runner_for(server, database):
+        scene = Scene(server, provider, database)
+    with scene.connect():
+        assert command(server, "function", "delete", scene.function, "--force").returncode == 0
+        server.client().delete_secret(SecretId=scene.secret, ForceDeleteWithoutRecovery=True)
+        end(server, scene.request)
+    warning = f"Deleted secrets cannot be checked, and their passwords and sessions may still work: {scene.secret}."
+    assert warning in wait_for_result(server, scene.request)
+    output = " ".join(offboard(server, scene.person.email, "--rotate", place="node").stdout.split())
+    assert warning in output and "No value" not in output
+
+
+@LONG
+@ONLY_POSTGRESQL
+def test_deleting_a_shared_login_causes_no_warning_and_no_denial(server, database):
+    secret = f"{new_name('folder')}/shared"
+    with runner_for(server, database):
+        store_login(server, database, secret, "single-user")
+    for user in (GrantedUser(server, secret, right="write"), GrantedUser(server, "other")):
+        done = conclave("secret", "delete", secret, **{**server.client_environment(), **user.variables})
+        assert "Warning" not in done.stderr
+
+    def denials() -> list[str]:
+        lines = command(server, "audit", "search", "--since", "5m", "--format", "json").stdout.splitlines()
+        return [line for line in lines if secret in line and "AccessDenied" in line]
+
+    wait_for(lambda: any("DeleteSecret" in line for line in denials()), SECONDS, "the last record", every=0.5)
+    assert len(denials()) == 1
+
+
+@LONG
+@ONLY_POSTGRESQL
+def test_mistakes_in_the_setup_name_their_fix(server, database):
+    folder = new_name("folder")
+    secret, keeper = f"{folder}/person", f"{folder}-keeper"
+    client = server.client()
+    client.create_secret(Name=secret, SecretString='{"username": "newcomer"}')
+    client.create_secret(Name=f"{secret}2", SecretString='{"username": "a", "engine": "postgres", "host": "localhost"}')
+    for name in (secret, f"{secret}2"):
+        assert (
+            "For a personal login, add --every 1d, and --function" in command(server, "secret", "rotate", name).stderr
+        )
+
+    def rotate(role: str) -> str:
+        function = new_name("people")
+        options = ["--kind", "postgresql-personal-user", "--secret", f"{folder}/*", "--env", f"MEMBER_OF={role}"]
+        made = command(server, "function", "create", function, *options, "--env", f"ADMIN_SECRET={keeper}")
+        assert made.returncode == 0, made.stderr
+        return command(server, "secret", "rotate", secret, "--function", function, "--every", "1d").stderr
+
+    with runner_for(server, database):
+        error = rotate("readers")
+        assert f"The administrator's secret '{keeper}' is not there" in error and "secret edit" not in error
+        client.create_secret(Name=keeper, SecretString=json.dumps(database.administrator))
+        error = rotate("missing")
+        assert "no role 'missing'" in error and "update-function-configuration" in error and "secret edit" not in error
+        assert rotate("readers") == ""
+    assert database.accepts(read_login(client, secret))
 
 
 @LONG
@@ -352,3 +447,5 @@ def test_function_needs_its_role_and_its_administrator(server):
     create = ("function", "create", new_name("f"), "--kind", "postgresql-personal-user", "--secret", "db/*")
     for options in (["--read-secret", "a"], ["--env", "MEMBER_OF=r", "--read-secret", "a", "--read-secret", "b"]):
         assert "needs --env MEMBER_OF=ROLE" in command(server, *create, *options).stderr
+    for name, words in (("*", "not a pattern"), ("arn:aws:secretsmanager:r:1:secret:a", "add --read-secret")):
+        assert words in command(server, *create, "--env", "MEMBER_OF=r", "--env", f"ADMIN_SECRET={name}").stderr

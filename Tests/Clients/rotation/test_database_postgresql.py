@@ -2,19 +2,14 @@
 
 from __future__ import annotations
 
-import socket
-import subprocess
 from collections.abc import Iterator
-from contextlib import contextmanager
 
 import pytest
 
-from harness.network import free_ports
 from support.database_program import CHECKED, SET, assert_fails, invoke_action, next_login, rotate
-from support.databases import AS_USER, Database, Login, PostgreSQL, PostgreSQL18, running_database, servers
-from support.debian import unpack_packages
+from support.databases import Database, Login, PostgreSQL, PostgreSQL18, running_database, servers
 from support.marks import LONG
-from support.waiting import wait_for
+from support.pgbouncer import pgbouncer
 
 pytestmark = [pytest.mark.about("rotation", "runner"), LONG]
 
@@ -235,37 +230,6 @@ def test_scram_is_written_unless_the_secret_asks_for_md5(database: Database) -> 
     assert database.sql(f"SELECT left(rolpassword, 3) FROM pg_authid WHERE rolname = '{current['username']}'") == [
         ("md5",)
     ]
-
-
-@contextmanager
-def pgbouncer(database: Database, superuser: Login, listed: Login) -> Iterator[int]:
-    """Runs a PgBouncer whose auth_file has the passwords of `superuser` and `listed`. It looks up other users in the
-    database.
-    """
-    root = unpack_packages("pgbouncer", "libc-ares2", "libevent-2.1-7")
-    (port,) = free_ports(1)
-    users = database.folder / "users.txt"
-    settings = database.folder / "pgbouncer.ini"
-    users.write_text("".join(f'"{login["username"]}" "{login["password"]}"\n' for login in (superuser, listed)))
-    settings.write_text(
-        f"[databases]\nshop = host=127.0.0.1 port={database.port}\n[pgbouncer]\nlisten_addr = "
-        f"127.0.0.1\nlisten_port = {port}\nunix_socket_dir =\n"
-        f"auth_type = scram-sha-256\nauth_file = {users}\nauth_user = "
-        f"{superuser['username']}\npool_mode = transaction\n"
-    )
-    environment = {"LD_LIBRARY_PATH": ":".join(map(str, root.glob("usr/lib/*-linux-gnu")))}
-    process = subprocess.Popen([root / "usr/sbin/pgbouncer", "--quiet", settings], env=environment, **AS_USER)
-
-    def listens() -> bool:
-        with socket.socket() as probe:
-            return probe.connect_ex(("127.0.0.1", port)) == 0
-
-    try:
-        wait_for(listens, 30, "PgBouncer to start")
-        yield port
-    finally:
-        process.kill()
-        process.wait()
 
 
 @pytest.mark.real

@@ -18,7 +18,9 @@ from support.databases import ERRORS, SERVERS, Database, Login
 from support.marks import LONG
 from support.node import MARKER, executable, new_name, new_value
 from support.personal_logins import Session, is_refused, new_user_name, prepared_database
+from support.pgbouncer import pgbouncer
 from support.relay import relay
+from support.waiting import wait_for
 
 pytestmark = [pytest.mark.about("rotation", "runner"), LONG]
 
@@ -173,7 +175,9 @@ def test_edited_secret_cannot_keep_the_access_open(database: Database, change: d
     person = PersonalLogin(database).rotate()
     before = user_names(database)
     with Session(database, person.login) as session:
-        assert person.invoke("set", person.login.with_changes(**change)).startswith("The secret cannot be rotated")
+        message = person.invoke("set", person.login.with_changes(**change))
+        assert message.startswith("The secret cannot be rotated")
+        assert message.endswith(f". The user '{person.user}' is locked until a rotation succeeds.")
         assert not session.is_open() and is_refused(database, person.login)
     person.rotate()
     assert user_names(database) == before
@@ -215,6 +219,72 @@ def test_person_cannot_hold_the_rotation_with_a_transaction_or_a_setting(databas
         session.change_password()
         assert person.invoke("set") == SET and not session.is_open()
     assert "Note: the runner could not log in" in person.invoke("test")
+
+
+def new_role(database: Database, privileges: str) -> str:
+    """Creates a role of MySQL or MariaDB that the administrator may grant."""
+    role = new_user_name()
+    database.sql(f"CREATE ROLE {role}", f"GRANT {privileges} TO {role}", f"GRANT {role} TO keeper WITH ADMIN OPTION")
+    return role
+
+
+def test_query_on_the_table_of_accounts_cannot_hold_the_rotation(database: Database) -> None:
+    if database.kind != "mysql":
+        pytest.skip("a query blocks no change of a role in PostgreSQL")
+    role = new_role(database, "SELECT ON *.*")
+    person, colleague = (PersonalLogin(database, role=role).rotate() for _ in range(2))
+    query = f"SELECT SLEEP(100) FROM mysql.{'global_priv' if database.engine == 'mariadb' else 'user'}"
+    for holder in (person, colleague):
+        with ThreadPoolExecutor(1) as pool, Session(database, holder.login) as session:
+            sleeper = pool.submit(session.run, query)
+            running = f"SELECT id FROM information_schema.processlist WHERE info = '{query}' AND state = 'User sleep'"
+            ((thread,),) = wait_for(lambda running=running: database.sql(running), 30, "the query")
+            message = person.invoke("set")
+            if holder is colleague:
+                database.sql(f"KILL {thread}")
+            assert isinstance(sleeper.exception(30), ERRORS)
+        # On MariaDB, somebody else's query fails the step, which the cluster retries.
+        assert message == SET or (holder is colleague and message.startswith("Rights failed"))
+
+
+def test_event_cannot_bring_back_a_password(database: Database) -> None:
+    if database.kind != "mysql":
+        pytest.skip("PostgreSQL has no events")
+    database.sql("SET GLOBAL event_scheduler = ON")
+    person = PersonalLogin(database, role=new_role(database, "ALL ON shop.*")).rotate()
+    own = person.login.with_changes(password="Mine-12345")
+    password = "PASSWORD('Mine-12345')" if database.engine == "mariadb" else "'Mine-12345'"
+    with Session(database, person.login) as session:
+        session.run(f"CREATE EVENT {person.user} ON SCHEDULE EVERY 1 SECOND DO SET PASSWORD = {password}")
+    runs: set[str] = set()
+
+    def has_run_again() -> bool:
+        query = f"SELECT last_executed FROM information_schema.events WHERE event_name = '{person.user}'"
+        runs.add(str(database.sql(query)))
+        return len(runs) > 2
+
+    try:
+        person.rotate()
+        wait_for(has_run_again, 60, "the event", every=0.2)
+        assert is_refused(database, own) and database.accepts(person.login)
+    finally:
+        database.sql(f"DROP EVENT shop.{person.user}")
+
+
+@pytest.mark.real
+def test_pooler_is_refused(database: Database) -> None:
+    if database.kind != "postgresql":
+        pytest.skip("PgBouncer serves only PostgreSQL")
+    person, superuser = PersonalLogin(database).rotate(), database.new_user()
+    database.sql(f"ALTER ROLE {superuser['username']} SUPERUSER")
+    with pgbouncer(database, superuser, database.new_user()) as port:
+        pending, administrator = (
+            login.with_changes(port=port, ssl=False) for login in (person.login, database.administrator)
+        )
+        for action in ("check", "set", "test"):
+            assert "names a pooler" in person.invoke(action, pending, administrator=administrator)
+    assert is_refused(database, person.login)
+    person.rotate()
 
 
 def test_lock_that_was_set_by_hand_stays(database: Database) -> None:

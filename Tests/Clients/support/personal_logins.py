@@ -101,5 +101,6 @@ class Session:
     def change_password(self, password: str | None = None) -> Login:
         login = self.login.with_changes(password=password or new_value())
         templates = {"postgres": "ALTER ROLE CURRENT_USER PASSWORD '{}'", "mariadb": "SET PASSWORD = PASSWORD('{}')"}
-        self.run(templates.get(self.database.engine, "SET PASSWORD = '{}'").format(login["password"]))
+        template = templates.get(self.database.engine, "SET PASSWORD = '{}' REPLACE '{}'")
+        self.run(template.format(login["password"], self.login["password"]))
         return login
