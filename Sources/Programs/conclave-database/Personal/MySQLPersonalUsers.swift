@@ -34,6 +34,9 @@ struct MySQLPersonalUsers: PersonalUsers {
         try connection.checkWritable()
         // A statement that the person blocks must fail before the connection times out, so that it can be retried.
         try connection.run("SET SESSION lock_wait_timeout = 1")
+        // Without an active role, MySQL's KILL waits for the cache of privileges while it holds its target. That
+        // deadlocks the server if the target is changing a password.
+        if !connection.isMariaDB { try connection.run("SET ROLE ALL") }
         let hash = try connection.run("SELECT SHA2(\(connection.literal(owner)), 256)").joined()
         guard hash.utf8.count == 64, hash.allSatisfy(\.isHexDigit) else {
             throw Failure(.permissions, "the server has no function SHA2")
