@@ -8,10 +8,13 @@ internal import State
 /// Keeps a personal login from being deleted while an approved access to it may be open. Only the secret's rotation
 /// can end that access, and only the secret shows that it has not.
 final class PersonalLoginGuard: DeletionGuard {
+    func applies(to record: SecretRecord, in store: StateStore) throws -> Bool {
+        try store.exposure.loginKind(of: store.secrets.arn(of: record).description) == .personal
+    }
+
     func refusal(toDelete record: SecretRecord, in store: StateStore) throws -> String? {
         let arn = store.secrets.arn(of: record).description
-        guard try store.exposure.loginKind(of: arn) == .personal,
-            let obstacle = try obstacle(to: record, arn: arn, in: store)
+        guard try applies(to: record, in: store), let obstacle = try obstacle(to: record, arn: arn, in: store)
         else { return nil }
         return "The personal login is not deleted, because its database user would keep the password and the open "
             + "sessions. \(obstacle) If the database is gone for good, first run 'conclave function delete NAME --force'."

@@ -1,6 +1,5 @@
 internal import API
 internal import JSON
-internal import API
 internal import Policies
 internal import Secrets
 internal import State
@@ -57,9 +56,17 @@ enum DeleteSecret: SecretOperation {
     private static func checkGuards(of target: SecretTarget, _ call: Call) throws(APIError) -> Reply<Void> {
         let guards = call.services.state.components(of: (any DeletionGuard).self)
         guard !guards.isEmpty, let address = target.address else { return .now(()) }
-        return try call.read { store -> String? in
-            guard let record = try store.secrets.record(at: address) else { return nil }
-            return try guards.compactMap { try $0.refusal(toDelete: record, in: store) }.first
+        // Only a guarded secret waits for the changes of all others.
+        return try call.waitUntilVisible(address.key.resource).flatMap { _ throws(APIError) -> Reply<String?> in
+            let isGuarded = try call.store.runQuery { store in
+                guard let record = try store.secrets.record(at: address) else { return false }
+                return try guards.contains { try $0.applies(to: record, in: store) }
+            }
+            guard isGuarded else { return .now(nil) }
+            return try call.read { store in
+                guard let record = try store.secrets.record(at: address) else { return nil }
+                return try guards.compactMap { try $0.refusal(toDelete: record, in: store) }.first
+            }
         }.map { refusal throws(APIError) in
             if let refusal { throw APIError(.invalidRequest, refusal) }
         }
