@@ -253,6 +253,8 @@ def test_path_writer_can_edit_without_list_permission(console, node, ssm, path, 
     )
     console.assert_text("ssm:DescribeParameters", "You can open a parameter")
     console.press("Store a new parameter")
+    # The list's page has a field "Name" too.
+    console.control("Store parameter").wait_for()
     console.enter("Name", name)
     console.enter("Value", "one")
     console.press("Store parameter", "Edit value")
