@@ -225,7 +225,7 @@ def test_the_advice_fits_a_revert_and_recovers_one_value(start: Start) -> None:
 
     snapshot = shlex.split(newer_backup(node)["restore_command"])[4]
     words = {"NAME": "lost", "NEW_NAME": "found", "SNAPSHOT": snapshot, "DIRECTORY": node.data}
-    [command] = [line.split()[1:] for line in plan.splitlines() if "restore-secret" in line]
+    [command] = [shlex.split(line)[1:] for line in plan.splitlines() if "restore-secret" in line]
     seals.stdout_of(conclave(*(words.get(word, word) for word in command)))
     assert contents(node)["found"] == "lost"
 

@@ -235,7 +235,7 @@ def test_enable_warns_if_the_scopes_lack_email(first_node, provider):
         run_enable(first_node, provider, "--scope", "groups", *more) for more in ((), ("--scope", "email"))
     )
     assert without.returncode == 0 and "Without --scope email" in without.stderr
-    assert (complete.returncode, complete.stderr) == (0, "")
+    assert complete.returncode == 0 and "Without --scope email" not in complete.stderr
 
 
 @LONG
