@@ -88,7 +88,9 @@ def test_recovery_from_a_damaged_audit_file_and_a_lost_majority(make_cluster: Ca
     cluster = make_cluster(3)
     survivor, *lost = cluster.nodes
 
-    verify, repair, verify_again = (step.varying(POSITION) for step in steps(f"{PAGE}#an-audit-file-is-damaged"))
+    # The node may pack the file at any moment, which changes its extension.
+    varying = (POSITION, r"\.(records|packed)\b")
+    verify, repair, verify_again = (step.varying(*varying) for step in steps(f"{PAGE}#an-audit-file-is-damaged"))
     client_for(survivor).create_secret(Name="evidence", SecretString="x")
     survivor.wait_until_succeeds(verify.command)
     wait_for(
