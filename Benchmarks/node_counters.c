@@ -15,9 +15,17 @@
 #include <time.h>
 #include <unistd.h>
 
+enum { DESTINATIONS_MAX = 128 };
+
 /* Must match `SharedCounters` in measure/preload.py. */
 struct counters {
     _Atomic uint64_t allocations, syncs, bytes_written, own_system_calls, sync_nanoseconds_min;
+    _Atomic uint64_t counts_destinations, is_locked;
+    /* The bytes written to each kind of file and to each table, while `counts_destinations` is set. */
+    struct destination {
+        char name[56];
+        uint64_t bytes;
+    } destinations[DESTINATIONS_MAX];
 };
 
 /* Other libraries allocate before this one's constructor runs. */
@@ -25,6 +33,7 @@ static struct counters early, *counters = &early;
 
 #define COUNT_ALLOCATION() counters->allocations++
 #include "malloc_count.c"
+#include "written_bytes.c"
 
 __attribute__((constructor)) static void map_counters(void) {
     const char *path = getenv("NODE_COUNTERS_FILE");
@@ -54,28 +63,30 @@ int fsync(int file) { return count_sync(SYS_fsync, file); }
 int fdatasync(int file) { return count_sync(SYS_fdatasync, file); }
 
 /* Counts only regular files, since sockets are written with the same calls. */
-static ssize_t count_write(int file, ssize_t written) {
+static ssize_t count_write(int file, off_t offset, ssize_t written) {
     struct stat status;
     if (written <= 0) return written;
     counters->own_system_calls++;
-    if (fstat(file, &status) == 0 && S_ISREG(status.st_mode)) counters->bytes_written += written;
+    if (fstat(file, &status) != 0 || !S_ISREG(status.st_mode)) return written;
+    counters->bytes_written += written;
+    if (counters->counts_destinations) count_by_destination(file, offset, written);
     return written;
 }
 
 ssize_t write(int file, const void *bytes, size_t count) {
-    return count_write(file, syscall(SYS_write, file, bytes, count));
+    return count_write(file, -1, syscall(SYS_write, file, bytes, count));
 }
 
 ssize_t writev(int file, const struct iovec *parts, int count) {
-    return count_write(file, syscall(SYS_writev, file, parts, count));
+    return count_write(file, -1, syscall(SYS_writev, file, parts, count));
 }
 
 ssize_t pwrite(int file, const void *bytes, size_t count, off_t offset) {
-    return count_write(file, syscall(SYS_pwrite64, file, bytes, count, offset));
+    return count_write(file, offset, syscall(SYS_pwrite64, file, bytes, count, offset));
 }
 
 ssize_t pwritev(int file, const struct iovec *parts, int count, off_t offset) {
-    return count_write(file, syscall(SYS_pwritev, file, parts, count, offset, 0L));
+    return count_write(file, offset, syscall(SYS_pwritev, file, parts, count, offset, 0L));
 }
 
 ssize_t pwrite64(int, const void *, size_t, off_t) __attribute__((alias("pwrite")));

@@ -62,15 +62,21 @@ def add_ratio(
 
 
 def add_beside(
-    table: Table, what: str, results: Sequence[Sequence[float]], goal: float | None = None, floor: float | None = None
+    table: Table,
+    what: str,
+    results: Sequence[Sequence[float]],
+    goal: float | None = None,
+    floor: float | None = None,
+    release: str = "0.10.0",
 ) -> None:
-    """`results` has the rounds of the executable under test, and then those of --beside, if it is given."""
+    """`results` has the rounds of the executable under test, and then those of --beside, if it is given. The goal and
+    the floor apply beside `release`.
+    """
     if len(results) == 1 or not all(results[1]):
         table.add(what, figure(results[0]), figure(results[1]) if results[1:] else "")
         return
-    add_ratio(table, f"{what}; peer {OTHER}", results[0], results[1], goal, floor)
-    if floor is not None:
-        table.note(f"The floors and their goals apply if {OTHER} is release 0.10.0.")
+    condition = "" if floor is None else f" (the goal applies beside {release})"
+    add_ratio(table, f"{what}; peer {OTHER}{condition}", results[0], results[1], goal, floor)
 
 
 def figure(rounds: Sequence[float]) -> str:

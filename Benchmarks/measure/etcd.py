@@ -5,7 +5,6 @@ audit trail.
 from __future__ import annotations
 
 import functools
-import os
 import shutil
 import struct
 import subprocess
@@ -18,8 +17,7 @@ from pathlib import Path
 from harness.network import free_ports
 from harness.proxy import LinkProxies
 from harness.system import HarnessError, run
-from support.node import REPOSITORY
-from support.programs import install_packages, programs_folder
+from support.programs import programs_folder
 from support.waiting import wait_for
 from support.wire import Answer, Connection
 
@@ -76,18 +74,6 @@ def find_etcd() -> str | None:
     return None
 
 
-@functools.cache
-def build_load_generator() -> Path | None:
-    """Builds grpc_load.go. Returns None if Go is needed and cannot be installed."""
-    if not (prefix := install_packages("go-nocgo=1.26")):
-        return None
-    program: Path = programs_folder() / "grpc_load"
-    command = [str(prefix / "bin/go"), "build", "-o", str(program), str(REPOSITORY / "Benchmarks/grpc_load.go")]
-    settings = {"CGO_ENABLED": "0", "GOTOOLCHAIN": "local", "GOPROXY": "off", "GOCACHE": str(prefix / "cache")}
-    run(command, seconds=600, environment={**os.environ, **settings})
-    return program
-
-
 class Etcd(Peer):
     name = "etcd"
 
@@ -121,7 +107,7 @@ class Etcd(Peer):
                 f"--key-file={self._key}",
                 f"--peer-cert-file={self._certificate}",
                 f"--peer-key-file={self._key}",
-                f"--peer-trusted-ca-file={self._ca_file}",
+                f"--peer-trusted-ca-file={self.ca_file}",
             ]
             self._start(node, command)
         self._wait_until_healthy()

@@ -18,6 +18,7 @@ from typing import Any
 import boto3
 from botocore.config import Config
 
+from support.identity_provider import IdentityProvider
 from support.signing import Signer
 from support.wire import Connection
 
@@ -26,6 +27,7 @@ from .load import load_all, token, value, wait_until_quiet, wrk_command
 from .table import say
 
 TEAMS = 200
+AUDIENCE = "sts.amazonaws.com"
 # A node tracks the day's first read for at most this many secrets at a time.
 FIRST_READS_MAX = 10_000
 # The number of requests prepared at a time while filling a cluster.
@@ -34,6 +36,11 @@ BATCH = 20_000
 
 def folder(team: int) -> str:
     return f"team-{team:03d}"
+
+
+def subject(team: int) -> str:
+    """Returns the subject of the team's web identity tokens."""
+    return f"system:serviceaccount:{folder(team)}:app"
 
 
 def path(secret: int) -> str:
@@ -99,6 +106,7 @@ class Fleet(ReplicatedStore):
         self.pids = self.conclave.pids
         self.doors = [self.conclave.door_of(node) for node in self.nodes]
         self._root = self.conclave.door(LEADER)
+        self.ca_file = self._root.ca_file
         self._value = value()
         self._iam = self._client("iam", self._root.signer)
         self._secrets = self._client("secretsmanager", self._root.signer)
@@ -113,7 +121,8 @@ class Fleet(ReplicatedStore):
             ]
             load_all(self._root, "CreateSecret", members)
         wait_until_quiet(self.pids)
-        self.bytes_per_secret = next(self.nodes[0].data.rglob("data.mdb")).stat().st_blocks * 512 / secrets
+        self.database_bytes = next(self.nodes[0].data.rglob("data.mdb")).stat().st_blocks * 512
+        self.bytes_per_secret = self.database_bytes / secrets
 
     def connect(self, node: int, *, timeout: float = 20) -> Connection:
         return self.doors[node].connect(timeout=timeout)
@@ -127,6 +136,27 @@ class Fleet(ReplicatedStore):
         self.pids[node] = self.nodes[node].pid
         self.nodes[node].wait_until_serving()
         self.conclave.cluster.wait_until_healthy()
+
+    def restart_all(self) -> None:
+        """Kills all nodes, and starts them again. Returns as soon as each of them serves."""
+        for node in self.nodes:
+            node.kill()
+        for node in self.nodes:
+            node.start()
+        self.pids[:] = [node.pid for node in self.nodes]
+        for node in self.nodes:
+            node.wait_until_serving()
+
+    def trust(self, provider: IdentityProvider) -> list[str]:
+        """Lets each team assume its role with a token of the provider, and in no other way. Returns the roles."""
+        created = self._iam.create_open_id_connect_provider(Url=provider.url, ClientIDList=[AUDIENCE])
+        arn = created["OpenIDConnectProviderArn"]
+        self.conclave.cluster.program.register_keys(self.nodes[0].data, arn, provider.key_set)
+        for team in range(TEAMS):
+            condition = {"StringEquals": {f"{provider.host}:sub": subject(team)}}
+            trust = {"Principal": {"Federated": arn}, "Action": "sts:AssumeRoleWithWebIdentity", "Condition": condition}
+            self._iam.update_assume_role_policy(RoleName=folder(team), PolicyDocument=policy(trust))
+        return self._roles
 
     def _client(self, service: str, signer: Signer) -> Any:
         return boto3.client(
@@ -183,6 +213,15 @@ class Fleet(ReplicatedStore):
             members = {**members, "ClientRequestToken": str(uuid.uuid4()), "SecretString": self._value}
         return bytes(replace(self._root, signer=signer).sign(operation, members, signed=headers).render())
 
+    def watch_request(self, secret: int, **members: Any) -> bytes:
+        """Builds a call of the secret's team that waits for a change."""
+        signer, session_token = self._sessions[secret % len(self._sessions)]
+        headers = [("X-Amz-Security-Token", session_token), ("X-Amz-Target", "Conclave.WatchSecrets")]
+        body = json.dumps({"SecretIds": [path(secret)], **members}).encode()
+        return bytes(
+            replace(signer, service="conclave").sign(None, body, host=self._root.host, signed=headers).render()
+        )
+
     def signing_requests(self, digests: Sequence[str]) -> list[bytes]:
         """Creates a P-256 key that the teams may use, and returns a request of one team for each digest in Base64."""
         document = policy({"Principal": {"AWS": self._roles}, "Action": "kms:Sign", "Resource": "*"})
@@ -215,17 +254,20 @@ class Fleet(ReplicatedStore):
             self._secrets.describe_secret(SecretId=path(secrets[first]))
             wait_until_quiet(self.pids)
 
-    def metric(self, name: str) -> float:
-        """Returns the sum of a metric over all nodes."""
-        total = 0.0
+    def metrics(self, name: str) -> list[float]:
+        """Returns the value of a metric on each node."""
+        values = []
         for node in self.nodes:
             with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(
                 f"http://{node.addresses.ops}/metrics", timeout=30
             ) as page:
-                total += next(
-                    float(line.split()[1]) for line in page.read().decode().splitlines() if line.startswith(f"{name} ")
-                )
-        return total
+                lines = page.read().decode().splitlines()
+            values.append(next(float(line.split()[1]) for line in lines if line.startswith(f"{name} ")))
+        return values
+
+    def metric(self, name: str) -> float:
+        """Returns the sum of a metric over all nodes."""
+        return sum(self.metrics(name))
 
 
 def policy(statement: dict[str, Any]) -> str:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import functools
 import json
 import os
+import signal
 import urllib.request
 import uuid
 from abc import abstractmethod
@@ -16,11 +17,12 @@ from typing import Any
 from harness.network import free_ports
 from harness.system import run
 from support.certificates import Authority
+from support.identity_provider import IdentityProvider
 from support.waiting import wait_for
 from support.wire import Connection, tls_context
 
 from .clusters import NODES, START_SECONDS
-from .fleet import TEAMS, ReplicatedStore, Store, folder, path
+from .fleet import AUDIENCE, TEAMS, ReplicatedStore, Store, folder, path, subject
 from .load import send_all, value
 from .peers import nginx, process
 from .table import say
@@ -50,8 +52,8 @@ class Peer(ReplicatedStore):
         self._stack = stack
         authority = Authority(place)
         self._certificate, self._key = map(str, authority.issue())
-        self._ca_file = str(authority.file)
-        self._context = tls_context(self._ca_file)
+        self.ca_file = str(authority.file)
+        self._context = tls_context(self.ca_file)
         self._value = value()
         self._commands: dict[int, list[str]] = {}
         self.hosts = [f"127.0.0.1:{port}" for port in free_ports(NODES)]
@@ -91,7 +93,7 @@ class Vault(Peer):
         self._unseal_key = keys["keys"][0]
         for host in self.hosts:
             if host != first:
-                join = {"leader_api_addr": f"https://{first}", "leader_ca_cert": Path(self._ca_file).read_text()}
+                join = {"leader_api_addr": f"https://{first}", "leader_ca_cert": Path(self.ca_file).read_text()}
                 self._call_until_accepted(host, "/v1/sys/storage/raft/join", join)
             self._unseal(host)
         self._operate("sys/audit/file", {"type": "file", "options": {"file_path": str(place / "audit.log")}})
@@ -173,6 +175,29 @@ class Vault(Peer):
             "a node of Vault to catch up",
             every=0.2,
         )
+
+    def restart_all(self) -> None:
+        """Kills all nodes, and starts them again. Returns as soon as each of them serves."""
+        for pid in self.pids:
+            os.kill(pid, signal.SIGKILL)
+            os.waitid(os.P_PID, pid, os.WEXITED | os.WNOWAIT)
+        for node in range(NODES):
+            self._start(node, self._commands[node])
+        for host in self.hosts:
+            self._call_until_accepted(host, "/v1/sys/unseal", {"key": self._unseal_key})
+        for host in self.hosts:
+            self._call_until_accepted(host, f"/v1/kv/data/{path(0)}", None, {"X-Vault-Token": self._root})
+
+    def trust(self, provider: IdentityProvider) -> list[str]:
+        """Lets each team log in with a token of the provider. Returns the roles."""
+        self._operate("sys/auth/jwt", {"type": "jwt"})
+        self._operate("auth/jwt/config", {"jwt_validation_pubkeys": [provider.public_key()]})
+        for team in range(TEAMS):
+            role = {"role_type": "jwt", "user_claim": "sub", "bound_subject": subject(team), "token_ttl": "1h"}
+            self._operate(
+                f"auth/jwt/role/{folder(team)}", {**role, "bound_audiences": [AUDIENCE], "policies": [folder(team)]}
+            )
+        return [folder(team) for team in range(TEAMS)]
 
     def connect(self, node: int, *, timeout: float = 20) -> Connection:
         return Connection(self._address(node), self._context, timeout=timeout)

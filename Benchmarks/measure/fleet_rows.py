@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import random
-import resource
 import socket
 import statistics
 import threading
@@ -21,11 +20,12 @@ from support.wire import Connection, tls_context
 
 from .clusters import NODES
 from .compare import OTHER, OURS, add_beside, add_ratio, alternate, ratio
-from .etcd import Etcd, build_load_generator, find_etcd
+from .etcd import Etcd, find_etcd
 from .fleet import TEAMS, Fleet, Store
 from .fleet_peers import Nginx, Peer, Vault
 from .fleet_turn import LoadRunner, Turn, typical
-from .load import LoadFailed, cpu_seconds
+from .go import build_go_program
+from .load import LoadFailed, cpu_seconds, raise_file_limit
 from .rows import ROWS, Workload
 from .sizing import Footprint, sizing
 from .table import Table, markdown, say
@@ -41,10 +41,6 @@ SIGNATURE_RENEWAL_SECONDS = 120
 # times the previous turn's rate.
 INITIAL_RATE = 6_000
 HEADROOM = 1.6
-# How many of a million secrets are read: far more than fit in the CPU caches.
-SAMPLE_SIZE = 60_000
-# The maximum CPU time of a read among many secrets, as a ratio to one among few.
-MANY_RATIO = 1.2
 
 
 class Comparison:
@@ -193,7 +189,7 @@ def start_peers(
         else:
             table.note("Vault is left out: there is no micromamba here, which would install it from conda-forge.")
     if "etcd" in names:
-        if not (generator := build_load_generator()):
+        if not (generator := build_go_program("grpc_load")):
             table.note("etcd is left out: there is no micromamba here, which would install Go for its load.")
         elif not (program := find_etcd()):
             table.note("etcd is left out: put etcd 3.5 or later on the PATH.")
@@ -215,8 +211,7 @@ def measure_fleet(
     beside: Path | None,
     no_peers: bool,
 ) -> None:
-    # Raise the open-file limit for the idle connections.
-    resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
+    raise_file_limit()
     loader = LoadRunner(place, seconds)
     comparisons = []
     bytes_per_connection = 0.0
@@ -330,20 +325,3 @@ def round_trip() -> float:
             client.recv(1)
             times.append(time.monotonic() - began)
     return statistics.median(times)
-
-
-def measure_many(table: Table, place: Path, *, sizes: list[int], rounds: int, seconds: int) -> None:
-    """Compares the cost of the fleet's reads in a store with many secrets and in one with few."""
-    many, few = max(sizes), min(sizes)
-    row = Workload("many", f"the fleet reads among {many:,} secrets")
-    with ExitStack() as stack:
-        fleets = [Fleet(name, place / name, stack, None, size) for name, size in ((OURS, many), ("few", few))]
-        secrets = [random.sample(range(size), min(size, SAMPLE_SIZE)) for size in (many, few)]
-        for fleet, sample in zip(fleets, secrets):
-            fleet.read_all(sample)
-        comparison = Comparison(row, fleets, secrets, LoadRunner(place, seconds), rounds)
-    what = f"{row.description}: processor time, µs; peer among {few:,}"
-    add_ratio(table, what, comparison.costs(), comparison.costs("few"), MANY_RATIO)
-    table.add(
-        "… peak memory of a node, apart from the page cache, MiB", f"{peak_memory([comparison], OURS) / 2**20:.0f}"
-    )

@@ -45,6 +45,11 @@ def value() -> str:
     return "".join(letters[byte % len(letters)] for byte in os.urandom(VALUE_BYTES))
 
 
+def raise_file_limit() -> None:
+    """Lets this process, and those that it starts later, open thousands of connections."""
+    resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
+
+
 def token(number: int) -> str:
     return f"{number:032d}"
 

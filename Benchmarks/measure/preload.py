@@ -18,12 +18,19 @@ def build_library(name: str, place: Path) -> Path:
     return library
 
 
+class Destination(ctypes.Structure):
+    """`struct destination` of node_counters.c."""
+
+    _fields_ = [("name", ctypes.c_char * 56), ("bytes", ctypes.c_uint64)]
+
+
 class SharedCounters(ctypes.Structure):
     """`struct counters` of node_counters.c. `own_system_calls` are those that the library adds."""
 
     _fields_ = [
-        (name, ctypes.c_uint64)
-        for name in ("allocations", "syncs", "bytes_written", "own_system_calls", "sync_nanoseconds_min")
+        *((name, ctypes.c_uint64) for name in ("allocations", "syncs", "bytes_written", "own_system_calls")),
+        *((name, ctypes.c_uint64) for name in ("sync_nanoseconds_min", "counts_destinations", "is_locked")),
+        ("destinations", Destination * 128),
     ]
 
 

@@ -148,6 +148,9 @@ class Program:
         target = [] if to is None else ["--to", str(to)]
         self._run("cluster", "transfer-leader", *target, "--data-dir", str(data), "--format", "json", seconds=COMMAND_SECONDS)
 
+    def register_keys(self, data: Path, provider_arn: str, key_set: Path) -> None:
+        self._run("access", "provider-keys", provider_arn, str(key_set), "--data-dir", str(data), seconds=60)
+
     def rotate_keys(self, data: Path) -> None:
         """Does not wait for the end."""
         self._run("operator", "rotate-keys", "--data-dir", str(data), "--no-wait", seconds=COMMAND_SECONDS)

@@ -32,6 +32,10 @@ class IdentityProvider:
         self.key_set = folder / f"{host}.jwks"
         self.key_set.write_text(json.dumps({"keys": [key]}, indent=2))
 
+    def public_key(self) -> str:
+        """Returns the key in PEM."""
+        return subprocess.check_output(["openssl", "pkey", "-in", str(self._key), "-pubout"], text=True)
+
     def token(self, **claims: object) -> str:
         now = int(time.time())
         usual = {

@@ -122,11 +122,12 @@ class Connection:
     def read_answer(self) -> Answer:
         """The next answer, skipping interim (1xx) ones."""
         while True:
-            answer = self._read_one()
+            answer = self.read_any_answer()
             if answer.status >= 200:
                 return answer
 
-    def _read_one(self) -> Answer:
+    def read_any_answer(self) -> Answer:
+        """The next answer, which may be an interim one."""
         while b"\r\n\r\n" not in self.buffer:
             self._more()
         head, _, self.buffer = self.buffer.partition(b"\r\n\r\n")
