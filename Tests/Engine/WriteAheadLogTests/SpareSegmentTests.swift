@@ -37,4 +37,31 @@ struct SpareSegmentTests {
         #expect((zeroed.last ?? 0) >= settings.segmentByteCount - 256 << 10)
         #expect(log.spare == nil, "it has become the segment")
     }
+
+    @Test(arguments: [1, 3, 6, 9, 14] as [UInt64])
+    func `a log in steady use zeroes no file, however late it is cut`(trailingCount: UInt64) throws {
+        var settings = LogSettings()
+        settings.segmentByteCount = 128 << 10
+        var nonces = SplitMix(seed: 1)
+        let (log, _) = try WriteAheadLog.open(
+            SimulatedDisk().open(), identity: LogIdentity(cluster: 1, node: 2), settings: settings,
+            nonces: { nonces.next() })
+        var hardState: HardState? = HardState(term: Term(1), vote: nil)
+        // A segment holds eleven entries.
+        for index in UInt64(1)...120 {
+            let entry = Entry(
+                id: EntryID(term: Term(1), index: LogIndex(index)),
+                body: .command(Command([UInt8](repeating: 7, count: 10_000))))
+            try log.append([
+                LogWrite(
+                    sequence: WriteSequence(index), hardState: hardState.take(), reset: nil, truncateFrom: nil,
+                    entries: [entry], commit: LogIndex(index), endsRecovery: false)
+            ])
+            _ = try log.sync()
+            if index > trailingCount { try log.recycle(before: LogIndex(index - trailingCount)) }
+            #expect(index < 50 || log.hasRoom, "entry \(index) needs zeros")
+            if !log.hasRoom { try log.prepare() }
+            #expect(log.segments.count <= 2 + trailingCount / 11)
+        }
+    }
 }

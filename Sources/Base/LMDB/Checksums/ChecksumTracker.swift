@@ -35,6 +35,9 @@ final class ChecksumTracker: @unchecked Sendable {
     /// meanwhile.
     var changes: Set<Change>?
 
+    /// Of the open transaction.
+    private(set) var rewrittenPages = RewrittenPages()
+
     /// The table that stores the checksums.
     private(set) var storageTable: MDB_dbi = 0
     /// Whether the next commit must store the checksums.
@@ -53,6 +56,7 @@ final class ChecksumTracker: @unchecked Sendable {
             setKnownEmpty(isCurrent && checksum.count == 0, table.database)
         }
         committedChecksums = currentChecksums
+        rewrittenPages = RewrittenPages(handleCount: currentChecksums.count)
         self.isDirty = isChanged
         self.isCurrent.store(isCurrent, ordering: .relaxed)
         committedChecksum.store(contentChecksum, ordering: .relaxed)
@@ -75,6 +79,7 @@ final class ChecksumTracker: @unchecked Sendable {
         if isKnownEmpty(database) { setKnownEmpty(false, database) }
         currentChecksums[Int(database)].replace(old, with: new)
         isDirty = true
+        rewrittenPages.recordChange(key, in: database)
         changes?.insert(Change(database: database, key: [UInt8](key)))
     }
 
@@ -116,6 +121,7 @@ final class ChecksumTracker: @unchecked Sendable {
     func endTransaction(isCommitted: Bool) {
         guard isDirty else { return }
         isDirty = false
+        rewrittenPages.removeAll()
         if isCommitted { committedChecksums = currentChecksums } else { currentChecksums = committedChecksums }
         committedChecksum.store(contentChecksum, ordering: .relaxed)
     }

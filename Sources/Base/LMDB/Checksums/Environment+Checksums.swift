@@ -112,6 +112,11 @@ extension Environment {
     /// The content checksum including the changes of an open transaction.
     public func contentChecksum(in txn: borrowing WriteTransaction) -> UInt64 { ledger.contentChecksum }
 
+    /// Estimates the bytes of existing pages that an open transaction has changed in the checksummed tables.
+    public func rewrittenByteCount(in txn: borrowing WriteTransaction) -> Int {
+        ledger.rewrittenPages.byteCount(in: txn.handle.pointer)
+    }
+
     /// Whether a read or write has encountered damage. Stays set until the caller resets it after a successful
     /// verification.
     public var hasSeenDamage: Bool {

@@ -224,7 +224,7 @@ package final class LogThread<Directory: LogDirectory>: @unchecked Sendable {
         if let index = work.prefetchFrom {
             report((try? log.prefetch(from: index)) == nil ? .unreadable(index) : .fetched)
         }
-        if let index = work.compactBefore { try log.compact(before: index, keeping: extraSegmentCount.load(ordering: .relaxed)) }
+        if let index = work.compactBefore { try log.recycle(before: index, keeping: extraSegmentCount.load(ordering: .relaxed)) }
         // Behind everything that somebody waits for, and in good time: half a segment before it is needed.
         if !log.hasRoom { try log.prepare() }
     }

@@ -229,6 +229,12 @@ package final class WriteAheadLog<Directory: LogDirectory>: LogView {
         }
     }
 
+    /// Like ``compact(before:keeping:)``, but keeps one more segment while there is a spare. A later call makes it the next spare, which
+    /// then needs no zeros. Otherwise a log that is cut late in each segment would write every byte twice.
+    func recycle(before index: LogIndex, keeping extraSegmentCount: Int = 0) throws(LogFault) {
+        try compact(before: index, keeping: extraSegmentCount + (spare == nil ? 0 : 1))
+    }
+
     /// The last entry that is kept in a segment before this one.
     private func lastIndex(before segment: Segment) -> LogIndex {
         state.base.index + places.prefixCount { $0.segment < segment.sequence }

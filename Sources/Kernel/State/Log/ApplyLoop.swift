@@ -4,20 +4,9 @@ internal import Requests
 
 /// The main loop of the apply thread. No other thread accesses its state.
 struct ApplyLoop: ~Copyable {
-    /// Limits on a transaction's size, in entries and in bytes of entries. Entries in one transaction share the pages
-    /// that they change, but nothing is answered during the commit.
-    private static let entriesPerCommitMax = 2_048
-    private static let bytesPerCommitMax = 8 << 20
-    /// The maximum age of a transaction. Findings and metrics do not request a commit, so they lag by up to this much.
-    private static let transactionAgeMax = Duration.seconds(1)
-    /// The same for a transaction that has only ``CommandEffects/CommitMode/deferred`` commands.
-    private static let deferredAgeMax = Duration.seconds(10)
     /// Entries applied between two progress notifications, unless someone waits for the end of the batch. Each
     /// notification wakes a thread.
     private static let entriesPerNotification = 32
-    /// How long an idle thread waits for more entries before it commits, in milliseconds. Each uncommitted entry adds
-    /// one millisecond, since a pause in a stream of writes is more likely a slow sync than the stream's end.
-    private static let idleMilliseconds = (min: 20, max: 200)
     /// The delay before retrying a commit that failed on a full disk, in milliseconds.
     private static let retryMilliseconds = 100
     /// Busy nodes commit at different entries, so they also compare checksums at the first mutation in each period of
@@ -78,13 +67,11 @@ struct ApplyLoop: ~Copyable {
                     entriesSinceNotification = 0
                     applier.notifyProgress()
                 }
-                if uncommittedEntries.count >= Self.entriesPerCommitMax
-                    || uncommittedByteCount >= Self.bytesPerCommitMax
-                {
-                    try commit()
-                }
+                if isTransactionFull { try commit() }
             }
-            let ageMax = isCommitDeferred ? Self.deferredAgeMax : Self.transactionAgeMax
+            let ageMax =
+                isCommitDeferred
+                ? CommitLimits.deferredAgeMax : CommitLimits.ageMax(entryCount: uncommittedEntries.count)
             if workItems.isEmpty || applier.isCommitRequested || .now - uncommittedSince >= ageMax { try commit() }
             if isClosed && workItems.isEmpty { return }
         }
@@ -97,8 +84,17 @@ struct ApplyLoop: ~Copyable {
 
     /// How long to wait for more entries before a commit, in milliseconds.
     private var idleTimeout: Int {
-        if isCommitDeferred { return max(0, Int((uncommittedSince + Self.deferredAgeMax - .now) / .milliseconds(1))) }
-        return min(Self.idleMilliseconds.min + uncommittedEntries.count, Self.idleMilliseconds.max)
+        guard isCommitDeferred else { return CommitLimits.idleMilliseconds(entryCount: uncommittedEntries.count) }
+        return max(0, Int((uncommittedSince + CommitLimits.deferredAgeMax - .now) / .milliseconds(1)))
+    }
+
+    private var isTransactionFull: Bool {
+        CommitLimits.isFull(entryCount: uncommittedEntries.count, entryByteCount: uncommittedByteCount) {
+            switch transaction {
+            case .some(let txn): stateMachine.environment.rewrittenByteCount(in: txn)
+            case .none: 0
+            }
+        }
     }
 
     private mutating func apply(_ sealedEntry: Applier.Entry) throws {
