@@ -1,6 +1,4 @@
-internal import Glibc
 internal import Logging
-internal import NIOCore
 internal import Telemetry
 
 /// Bounds how long requests have waited in the sockets of one event loop, without a system call per request. Confined
@@ -61,15 +59,5 @@ final class ArrivalMonitor {
         }
         backlogged = backlogged.filter { $0.value.measureBacklog() }
         (earliestArrival, lastTick) = (isLate ? time : lastTick, time)
-    }
-
-    /// Returns the number of bytes in a channel's receive buffer.
-    func unreadByteCount(of channel: any Channel) -> Int {
-        var count: CInt = 0
-        // This fails only for a closed socket, from which nothing more is read.
-        _ = try? channel.pipeline.syncOperations.withUnsafeTransportIfAvailable(of: NIOBSDSocket.Handle.self) {
-            ioctl($0, UInt(FIONREAD), &count)
-        }
-        return Int(count)
     }
 }

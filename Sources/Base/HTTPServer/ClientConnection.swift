@@ -13,8 +13,13 @@ package final class ClientConnection: @unchecked Sendable {
     /// Whether the server has no room to keep the connection after its next response. It may be evicted sooner, so
     /// no write may start on it.
     @exclusivity(unchecked) package internal(set) var isOverLimit = false
+    /// Whether the latest request has asked for heartbeats.
+    @exclusivity(unchecked) package internal(set) var acceptsHeartbeats = false
     /// The earliest time at which the current request may have been complete.
     @exclusivity(unchecked) var receivedAt: UInt64 = 0
+
+    /// Nil once the connection has closed.
+    var handler: HTTPConnectionHandler?
 
     private let stalls: StallDetector?
     private let registration: (registry: ConnectionRegistry, number: ConnectionRegistry.Number)?
@@ -32,6 +37,14 @@ package final class ClientConnection: @unchecked Sendable {
     func markDrained() {
         if let (registry, number) = registration { registry.markDrained(number) }
     }
+
+    /// Sends `102 Processing`, which shows the client of a waiting request that the server still runs.
+    ///
+    /// The request must have asked for it with `Connection: conclave-heartbeat`. A proxy removes such an option
+    /// (RFC 9110, section 7.6.1), so no client relies on interim responses that might not reach it.
+    ///
+    /// - Returns: False if nothing was sent: the request has not asked, is not the only one, or should end soon.
+    package func sendHeartbeat() -> Bool { handler?.sendHeartbeat() ?? false }
 
     /// Delays further requests until the current one is answered. For requests whose responses may be large.
     package func pausePipeline() { isPipelinePaused = true }

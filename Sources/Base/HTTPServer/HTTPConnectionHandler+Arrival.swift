@@ -1,23 +1,35 @@
 internal import NIOCore
+internal import Telemetry
 
 /// Determines when each request arrived; see ``ArrivalMonitor``.
 extension HTTPConnectionHandler {
     /// A read of this size may have left more bytes in the socket.
     static let largeReadByteCountMin = 8_192
+    /// How long a request must have waited before its client is suspected of having left. Below the timeouts of AWS's
+    /// SDKs, and above the error of ``ArrivalMonitor``.
+    private static let patienceNanoseconds: UInt64 = 2_000_000_000
 
     /// Whether any part of a request waits here or in the socket.
     var hasUnhandledInput: Bool { isParsing || !input.isEmpty || upload != nil || unreadByteCount > 0 }
 
-    private var unreadByteCount: Int { context.flatMap { arrivals?.unreadByteCount(of: $0.channel) } ?? 0 }
+    private var unreadByteCount: Int { context?.channel.unreadByteCount ?? 0 }
 
     /// Dates the request that is about to be handled.
     ///
     /// - Parameter followingByteCount: How many bytes have been received after its end.
     func recordArrival(followingByteCount: Int) {
+        if followingByteCount > 0 || !slots.isEmpty { hasPipelined = true }
         guard let arrivals else { return }
         arrivals.heartbeat()
         let end = backlog.receivedByteCount - followingByteCount
         connection.receivedAt = backlog.arrival(ofRequestEndingAt: end) ?? arrivals.earliestArrival
+    }
+
+    /// Whether the client has given up on that request while it waited for this node. A client that pipelines causes
+    /// its own wait, and may have closed only its direction.
+    var isRequestAbandoned: Bool {
+        guard let arrivals, let context, !hasPipelined else { return false }
+        return arrivals.stalls.now() > connection.receivedAt + Self.patienceNanoseconds && context.channel.hasPeerClosed
     }
 
     func watchBacklog() {

@@ -36,8 +36,7 @@ extension HTTPConnectionHandler {
         if unflushedByteCount >= Self.unflushedByteCountMax { flush() }
     }
 
-    func writeContinue() {
-        let text = HTTPResponseEncoder.interimContinue
+    func writeInterim(_ text: StaticString) {
         append(text.utf8CodeUnitCount) { output in
             var cursor = ByteCursor(output)
             cursor.append(text)

@@ -62,9 +62,13 @@ extension HTTPConnectionHandler {
     func refuseAsOverloaded() {
         input.removeAll()
         upload = nil
-        guard phase == .open else { return }
+        if phase == .open { refuse(.overloaded) }
+    }
+
+    /// Answers in place of the responder, and takes no further request.
+    private func refuse(_ failure: HTTPFailure) {
         phase = .lastAnswers
-        enqueue(Slot(id: ids.next(), closes: true, isHead: false), .now(responder.response(to: .overloaded)))
+        enqueue(Slot(id: ids.next(), closes: true, isHead: false), .now(responder.response(to: failure)))
     }
 
     /// Goes on with bytes that were left because there was no room, or with a request that was not complete.
@@ -112,11 +116,13 @@ extension HTTPConnectionHandler {
                 if waitsForPacer(byteCount: byteCount, isComplete: true) { return consumed }
                 isMoreOutputLikely = byteCount < rest.count
                 recordArrival(followingByteCount: rest.count - byteCount)
+                guard !isRequestAbandoned else {
+                    refuse(.overloaded)
+                    return consumed
+                }
                 paced(byteCount: byteCount) { answer(UnsafeMutableRawBufferPointer(rebasing: rest[..<byteCount])) }
                 consumed += byteCount
-            case .refused(let refusal):
-                phase = .lastAnswers
-                enqueue(Slot(id: ids.next(), closes: true, isHead: false), .now(responder.response(to: .refused(refusal))))
+            case .refused(let refusal): refuse(.refused(refusal))
             }
         }
         return consumed
@@ -137,6 +143,7 @@ extension HTTPConnectionHandler {
         requestCount += 1
         connection.isPipelined = !slots.isEmpty
         connection.isPipelinePaused = false
+        connection.acceptsHeartbeats = parser.acceptsHeartbeats
         let slot = Slot(id: request.id, closes: !request.isKeepAlive || backlog.isStuckAfterStall, isHead: request.methodIs("HEAD"))
         if slot.closes { phase = .lastAnswers }
         let answer = responder.respond(to: request, on: context.eventLoop)
@@ -232,7 +239,15 @@ extension HTTPConnectionHandler {
     private func sendContinueIfDue() {
         guard phase == .open, parser.awaitsContinue, !isContinueSent, slots.isEmpty else { return }
         isContinueSent = true
-        writeContinue()
+        writeInterim(HTTPResponseEncoder.interimContinue)
+    }
+
+    /// See ``ClientConnection/sendHeartbeat()``.
+    func sendHeartbeat() -> Bool {
+        guard connection.acceptsHeartbeats, phase == .open, slots.count == 1, !isParsing, !isRetiring, outstandingFlushCount == 0 else { return false }
+        writeInterim(HTTPResponseEncoder.interimProcessing)
+        settle()
+        return true
     }
 
     /// Goes on where there was no room before.
@@ -268,6 +283,7 @@ extension HTTPConnectionHandler {
     /// Forgets everything that waits. Answers that come later find no place and are wiped.
     func release() {
         phase = .closed
+        connection.handler = nil
         arrivals?.remove(self)
         timer?.cancel()
         timer = nil

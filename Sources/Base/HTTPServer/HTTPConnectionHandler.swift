@@ -75,6 +75,7 @@ final class HTTPConnectionHandler: ChannelDuplexHandler {
     var requestCount: UInt64 = 0
     var ids = RequestIDGenerator()
     var isContinueSent = false
+    var hasPipelined = false
     var discardedByteCount = 0
 
     let arrivals: ArrivalMonitor?
@@ -89,7 +90,7 @@ final class HTTPConnectionHandler: ChannelDuplexHandler {
     /// Whether the pacer has used up some of the current request's timeout.
     var hasWaitedForPacer = false
 
-    var slots = CircularBuffer<Slot>()
+    var slots = CircularBuffer<Slot>(initialCapacity: 2)
     var firstSlotNumber: UInt64 = 0
     let waitingResponses: WaitingResponses
 
@@ -153,6 +154,7 @@ final class HTTPConnectionHandler: ChannelDuplexHandler {
 
     func handlerAdded(context: ChannelHandlerContext) {
         self.context = context
+        connection.handler = self
         arrivals?.add(self)
         input.share.onEviction = { [channel = context.channel] in channel.pipeline.fireUserInboundEventTriggered(EvictionEvent()) }
         anonymousOutput.onEviction = input.share.onEviction

@@ -82,7 +82,7 @@ extension HTTPRequestParser {
         return length
     }
 
-    /// `Connection` is a list; of its options only `close` means something here. An option of another name is no reason to refuse.
+    /// `Connection` is a list; of its options only `close` and `conclave-heartbeat` mean something here. An option of another name is no reason to refuse.
     private mutating func readConnectionOptions(_ bytes: UnsafePointer<UInt8>, _ value: Range<Int>) {
         var start = value.lowerBound
         while start < value.upperBound {
@@ -92,6 +92,7 @@ extension HTTPRequestParser {
             while first < last, HTTPCharacters.isBlank(bytes[first]) { first += 1 }
             while first < last, HTTPCharacters.isBlank(bytes[last - 1]) { last -= 1 }
             if (bytes + first).equalsIgnoringCase("close", count: last - first) { asksToClose = true }
+            if (bytes + first).equalsIgnoringCase("conclave-heartbeat", count: last - first) { asksForHeartbeats = true }
             start = end + 1
         }
     }

@@ -35,6 +35,8 @@ struct HTTPRequestParser: Sendable {
     private(set) var layout = RequestLayout(method: 0..<0, path: 0..<0, query: 0..<0, fields: [], body: 0..<0)
     /// Whether the client would like to send more requests on the connection.
     var isKeepAlive: Bool { isVersion1_1 && !asksToClose }
+    /// Whether the client has asked for interim responses while it waits; see ``ClientConnection/sendHeartbeat()``.
+    var acceptsHeartbeats: Bool { asksForHeartbeats && isVersion1_1 }
     /// Whether the client waits for `100 Continue` before it sends the body.
     var awaitsContinue: Bool { expectsContinue && isVersion1_1 && isInBody }
     /// Whether the head is complete and the body is not.
@@ -61,6 +63,7 @@ struct HTTPRequestParser: Sendable {
     private var headersStart = 0
     var isVersion1_1 = false
     var asksToClose = false
+    var asksForHeartbeats = false
     var expectsContinue = false
     var expectsOther = false
     var seen: OnceOnly = []

@@ -5,6 +5,8 @@ internal import NIOCore
 struct HTTPResponseEncoder {
     /// The answer that asks a client to send its body (RFC 9110, section 15.2.1).
     static let interimContinue: StaticString = "HTTP/1.1 100 Continue\r\n\r\n"
+    /// The answer that tells a client to go on waiting (RFC 2518, section 10.1).
+    static let interimProcessing: StaticString = "HTTP/1.1 102 Processing\r\n\r\n"
     /// Room for everything of a head but the content type and the further headers, in bytes: fixed texts, the longest reason, a date, an
     /// id, and a length of 20 digits.
     private static let fixedHeadByteCountMax = 320

@@ -13,8 +13,9 @@ package final class HTTPServer: Sendable {
         package var host = "127.0.0.1"
         /// Port to listen on; 0 lets the system choose one.
         package var port = 0
-        /// Length of the system's queue of connections that are not accepted yet.
-        package var backlog: Int32 = 1_024
+        /// Length of the system's queue of connections that are not accepted yet. A client that finds it full tries again only after a second
+        /// or more. This is the default of `net.core.somaxconn`, to which Linux limits it.
+        package var backlog: Int32 = 4_096
         /// Number of event loops, each on a thread of its own, when the server makes them itself.
         package var eventLoopCount = System.coreCount
         /// Most connections that are kept open. The process needs as many file descriptors, and up to 256 more for new clients.
@@ -82,11 +83,7 @@ package final class HTTPServer: Sendable {
         let anonymousOutputBudget = InputBudget(byteCountMax: configuration.anonymousOutputBytesMax)
         let ownGroup = group == nil ? MultiThreadedEventLoopGroup(numberOfThreads: configuration.eventLoopCount) : nil
         let loops = group ?? ownGroup ?? MultiThreadedEventLoopGroup.singleton
-        let sharedByLoop = loops.makeIterator().map {
-            NIOLoopBoundBox.makeBoxSendingValue(
-                (ConnectionTimers(stallCheckInterval: .seconds(1)), LargeRequestPacer(), ArrivalMonitor(logger: logger), WaitingResponses()),
-                eventLoop: $0)
-        }
+        let sharedByLoop = loops.makeIterator().map { NIOLoopBoundBox.makeBoxSendingValue(SharedByLoop(logger: logger), eventLoop: $0) }
         let bootstrap = ServerBootstrap(group: loops)
             .serverChannelOption(.backlog, value: configuration.backlog)
             .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
@@ -104,17 +101,16 @@ package final class HTTPServer: Sendable {
             .childChannelOption(.allowRemoteHalfClosure, value: true)
             .childChannelInitializer { channel in
                 channel.eventLoop.makeCompletedFuture {
-                    guard let (timers, pacer, arrivals, waiting) = sharedByLoop.first(where: { $0.eventLoop === channel.eventLoop })?.value else {
+                    guard let shared = sharedByLoop.first(where: { $0.eventLoop === channel.eventLoop })?.value else {
                         preconditionFailure("a connection runs on one of the server's event loops")
                     }
                     if configuration.skipsProxyHeader { try channel.pipeline.syncOperations.addHandler(ProxyHeaderHandler()) }
-                    try connect(
-                        channel, registry: registry, tls: tls, timers: timers, stalls: arrivals.stalls, isTrustedProxy: configuration.isTrustedProxy
-                    ) { client, connection, handshakeCompleted in
+                    try connect(channel, registry: registry, tls: tls, shared: shared, isTrustedProxy: configuration.isTrustedProxy) {
+                        client, connection, handshakeCompleted in
                         HTTPConnectionHandler(
                             configuration: configuration.connection, responder: responder, budget: budget, uploadBudget: uploadBudget,
-                            isSecured: tls != nil, client: client, timers: timers, pacer: pacer, arrivals: arrivals,
-                            waitingResponses: waiting, connection: connection,
+                            isSecured: tls != nil, client: client, timers: shared.timers, pacer: shared.pacer, arrivals: shared.arrivals,
+                            waitingResponses: shared.waitingResponses, connection: connection,
                             memory: .shared, anonymousOutputBudget: anonymousOutputBudget, handshakeCompleted: handshakeCompleted)
                     }
                 }
@@ -125,8 +121,7 @@ package final class HTTPServer: Sendable {
             logger.info("listening", metadata: ["address": .stringConvertible(address), "tls": "\(tls != nil)"])
             let tickers = sharedByLoop.map { shared in
                 shared.eventLoop.scheduleRepeatedTask(initialDelay: .zero, delay: .nanoseconds(StallDetector.heartbeatIntervalNanoseconds)) { _ in
-                    let (_, _, arrivals, _) = shared.value
-                    arrivals.tick()
+                    shared.value.arrivals.tick()
                 }
             }
             return HTTPServer(address: address, channel: channel, registry: registry, tickers: tickers, ownGroup: ownGroup, logger: logger)
@@ -141,7 +136,7 @@ package final class HTTPServer: Sendable {
     ///
     /// - Parameter makeHandler: Given the client, and what to call at the end of the TLS handshake.
     private static func connect(
-        _ channel: any Channel, registry: ConnectionRegistry, tls: TLSContextBox?, timers: ConnectionTimers, stalls: StallDetector,
+        _ channel: any Channel, registry: ConnectionRegistry, tls: TLSContextBox?, shared: SharedByLoop,
         isTrustedProxy: (@Sendable (String) -> Bool)?,
         makeHandler: (DisconnectNotifier, ClientConnection, @escaping () -> Void) -> HTTPConnectionHandler
     ) throws {
@@ -149,7 +144,7 @@ package final class HTTPServer: Sendable {
         guard let number = registry.add(channel, address: peer) else { throw HTTPServerStopping() }
         channel.closeFuture.whenComplete { _ in registry.remove(number) }
         let pipeline = channel.pipeline.syncOperations
-        let connection = ClientConnection(stalls: stalls, registration: (registry, number))
+        let connection = ClientConnection(stalls: shared.arrivals.stalls, registration: (registry, number))
         let client = DisconnectNotifier { if registry.noteLongPoll(number) { connection.isOverLimit = false } }
         let handler = makeHandler(client, connection) { registry.advance(number, to: .established) }
         let isProxied = peer.flatMap { isTrustedProxy?($0) } ?? false
@@ -161,7 +156,8 @@ package final class HTTPServer: Sendable {
                 })
         }
         if let tls {
-            let tlsHandler = try TLSHandler(session: tls.current.makeServerSession(), timers: timers)
+            let tlsHandler = try TLSHandler(session: tls.current.makeServerSession(), timers: shared.timers, recentSessions: shared.recentSessions)
+            tlsHandler.hasClientLeft = { handler.context?.channel.hasPeerClosed ?? true }
             tlsHandler.willReplyToHandshake = {
                 registry.advance(number, to: .handshaking)
                 handler.willReplyToHandshake()
@@ -214,6 +210,17 @@ package final class HTTPServer: Sendable {
         // Loops that do not end have been ended before.
         try? await ownGroup?.shutdownGracefully()
     }
+}
+
+/// What a server's connections on one event loop have in common.
+private struct SharedByLoop {
+    let timers = ConnectionTimers(stallCheckInterval: .seconds(1))
+    let pacer = LargeRequestPacer()
+    let arrivals: ArrivalMonitor
+    let waitingResponses = WaitingResponses()
+    let recentSessions = RecentSessions()
+
+    init(logger: Logger) { arrivals = ArrivalMonitor(logger: logger) }
 }
 
 /// The connection's next answer is its last.

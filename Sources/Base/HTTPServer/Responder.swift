@@ -52,7 +52,8 @@ extension Result<Void, any Error> {
 package enum HTTPFailure: Sendable {
     /// The input is not an acceptable request. The connection is closed.
     case refused(HTTPRefusal)
-    /// There is no memory to buffer a request, or a large one has timed out waiting for its turn. The connection is closed.
+    /// There is no memory to buffer a request, a large one has timed out waiting for its turn, or the client of a
+    /// delayed one has left. The connection is closed.
     case overloaded
     /// The connection has sent too many unauthenticated requests in a row. The replaced response has been wiped.
     case throttled(inPlaceOf: HTTPResponse, id: RequestID)

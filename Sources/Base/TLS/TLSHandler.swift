@@ -1,4 +1,5 @@
 internal import BufferPool
+internal import COpenSSL
 package import NIOCore
 internal import NIOTLS
 
@@ -38,10 +39,6 @@ package final class TLSHandler: ChannelDuplexHandler {
     /// asks and never reads would fill the outbound queue without sending a request; no honest one comes near.
     static let ownAnswersBytesMax = 16_384
 
-    /// How long a connection is silent before it gives libssl's buffers back; between once and twice that. To give them back after every
-    /// record, as `SSL_MODE_RELEASE_BUFFERS` does, costs a busy connection more than the decryption of a short record.
-    static let idleTime: TimeAmount = .seconds(5)
-
     private enum State { case idle, handshaking, open, outputClosed, closed }
 
     private var state = State.idle
@@ -49,10 +46,13 @@ package final class TLSHandler: ChannelDuplexHandler {
     package let session: TLSSession
     /// Called before handshake messages are sent that the other side must answer.
     package var willReplyToHandshake: (() -> Void)?
+    /// Asked once, when a ClientHello begins to arrive. If the client has left, the connection ends without the cost of an answer.
+    package var hasClientLeft: (() -> Bool)?
     /// Called with the input that made the handshake fail, and the other side's address.
     package var didRejectHandshake: ((ByteBuffer, SocketAddress?) -> Void)?
     private let handshakeTimeout: TimeAmount
     private let timers: ConnectionTimers
+    private let recentSessions: RecentSessions?
     private var handshakeDeadline: ConnectionTimers.Timer?
     private var allocator = ByteBufferAllocator()
 
@@ -68,9 +68,6 @@ package final class TLSHandler: ChannelDuplexHandler {
     private var isReadPending = false
     private var hasDelivered = false
     private var ownAnswersBytes = 0
-    /// Looks now and then whether libssl's buffers may go; nil while they are gone.
-    private var idleCheck: ConnectionTimers.Timer?
-    private var wasActive = false
     /// close_notify was received, or the transport has already said why it ends: no truncation to report.
     private var isInputClosed = false
     private var hasTransportFailed = false
@@ -78,8 +75,13 @@ package final class TLSHandler: ChannelDuplexHandler {
     /// - Parameters:
     ///   - session: A new session, from ``TLSContext/makeServerSession()`` or ``TLSContext/makeClientSession(to:resuming:)``.
     ///   - timers: A listener with many connections gives the same to all on one event loop.
-    package init(session: TLSSession, handshakeTimeout: TimeAmount = TLSHandler.handshakeTimeoutDefault, timers: ConnectionTimers = .init()) {
+    ///   - recentSessions: Likewise. Without it, the session keeps libssl's buffers.
+    package init(
+        session: TLSSession, handshakeTimeout: TimeAmount = TLSHandler.handshakeTimeoutDefault, timers: ConnectionTimers = .init(),
+        recentSessions: RecentSessions? = nil
+    ) {
         self.timers = timers
+        self.recentSessions = recentSessions
         self.session = session
         self.handshakeTimeout = handshakeTimeout
     }
@@ -143,7 +145,8 @@ package final class TLSHandler: ChannelDuplexHandler {
         handshakeDeadline = timers.schedule(at: deadline, on: context.eventLoop) {
             if self.state == .handshaking { self.fail(context, TLSError(code: .handshakeTimedOut)) }
         }
-        guard !continueHandshake(context), state == .handshaking else { return }
+        // A server has nothing to say yet, and libssl would allocate 50 KiB for a client that may stay silent.
+        guard session.isServer || !continueHandshake(context), state == .handshaking else { return }
         context.read()  // a handshake needs bytes, whether or not somebody above wants any yet
     }
 
@@ -160,6 +163,7 @@ package final class TLSHandler: ChannelDuplexHandler {
         }
         handshakeDeadline?.cancel()
         handshakeDeadline = nil
+        willReplyToHandshake = nil
         state = .open
         context.fireUserInboundEventTriggered(TLSUserEvent.handshakeCompleted(negotiatedProtocol: session.negotiatedProtocol))
         encryptMarked(context)
@@ -171,6 +175,11 @@ package final class TLSHandler: ChannelDuplexHandler {
     /// Decrypts, and delivers what that gives.
     package func channelRead(context: ChannelHandlerContext, data: NIOAny) {
         guard state != .closed, !isInputClosed else { return }
+        if state == .handshaking, let hasClientLeft = hasClientLeft.take(),
+            unwrapInboundIn(data).readableBytesView.first == UInt8(SSL3_RT_HANDSHAKE), hasClientLeft()
+        {
+            return fail(context, TLSError(code: .closedInHandshake))
+        }
         session.feed(unwrapInboundIn(data))
         if state == .handshaking, !continueHandshake(context) {
             if state == .closed { didRejectHandshake?(unwrapInboundIn(data), context.channel.remoteAddress) }
@@ -197,9 +206,8 @@ package final class TLSHandler: ChannelDuplexHandler {
     }
 
     private func deliver(_ context: ChannelHandlerContext) {
-        wasActive = true
-        if idleCheck == nil { scheduleIdleCheck(context) }
         let inbound = session.read(allocator: allocator)
+        recentSessions?.noteUse(of: session)
         if case .failed(let error) = inbound.end {
             // Nothing acts on the last words of a connection that turned out to be broken.
             inbound.plaintext?.wipe()
@@ -221,19 +229,6 @@ package final class TLSHandler: ChannelDuplexHandler {
             context.fireUserInboundEventTriggered(ChannelEvent.inputClosed)
         } else if waiting.hasMark {
             encryptMarked(context)
-        }
-    }
-
-    private func scheduleIdleCheck(_ context: ChannelHandlerContext) {
-        idleCheck = timers.schedule(at: timers.now(on: context.eventLoop) + Self.idleTime, on: context.eventLoop) {
-            self.idleCheck = nil
-            guard self.state == .open || self.state == .outputClosed else { return }
-            if self.wasActive {
-                self.wasActive = false
-                self.scheduleIdleCheck(context)
-            } else {
-                self.session.releaseBuffers()
-            }
         }
     }
 
@@ -262,6 +257,7 @@ package final class TLSHandler: ChannelDuplexHandler {
         guard state == .open else { return }
         var carrier: EventLoopPromise<Void>?  // goes with the ciphertext; the others follow it
         if waiting.hasMark {
+            recentSessions?.noteUse(of: session)
             session.reserveCapacity(plaintextBytes: waitingBytes, writes: waiting.count)
             do throws(TLSError) {
                 while waiting.hasMark, let (plaintext, promise) = waiting.first {
@@ -360,8 +356,7 @@ package final class TLSHandler: ChannelDuplexHandler {
         state = .closed
         handshakeDeadline?.cancel()
         handshakeDeadline = nil
-        idleCheck?.cancel()
-        idleCheck = nil
+        recentSessions?.remove(session)
         outputClosePromise?.fail(error)
         outputClosePromise = nil
         failWaiting(error)

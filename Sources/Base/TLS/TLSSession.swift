@@ -48,6 +48,10 @@ package final class TLSSession {
     private var recordsUnderKey = 0
     /// Whether the next write takes the connection's session ticket along.
     var owesTicket: Bool
+    /// The session's place in ``RecentSessions``.
+    var recentIndex: Int?
+
+    var isServer: Bool { SSL_is_server(ssl) == 1 }
 
     init(context: TLSContext) throws(TLSError) {
         ErrorQueue.clear()
@@ -146,6 +150,8 @@ package final class TLSSession {
 
     /// Gives libssl's buffers of one record in each direction back, about 34 KiB, as far as nothing is in them. They come back by themselves.
     package func releaseBuffers() {
+        // Before OpenSSL 3.0.14, the buffer of a record whose header had been read was freed too (CVE-2024-4741).
+        guard String(cString: SSL_rstate_string(ssl)) == "RH" else { return }
         ErrorQueue.clear()
         _ = SSL_free_buffers(ssl)
     }

@@ -62,7 +62,7 @@ struct HandlerTests {
     func silence() throws {
         let pair = try EmbeddedPair.open()
         func fallSilent() {
-            for side in [pair.client, pair.server] { side.channel.embeddedEventLoop.advanceTime(by: TLSHandler.idleTime * 3) }
+            for side in [pair.client, pair.server] { side.handler.session.releaseBuffers() }
         }
         var sent: [UInt8] = []
         for round: UInt8 in 0..<3 {

@@ -61,8 +61,8 @@ final class EmbeddedSide {
     let application = ApplicationProbe()
     let handler: TLSHandler
 
-    init(_ session: TLSSession, handshakeTimeout: TimeAmount = TLSHandler.handshakeTimeoutDefault) throws {
-        handler = TLSHandler(session: session, handshakeTimeout: handshakeTimeout)
+    init(_ session: TLSSession, handshakeTimeout: TimeAmount = TLSHandler.handshakeTimeoutDefault, recentSessions: RecentSessions? = nil) throws {
+        handler = TLSHandler(session: session, handshakeTimeout: handshakeTimeout, recentSessions: recentSessions)
         try channel.pipeline.syncOperations.addHandlers(transport, handler, application)
     }
 
@@ -89,14 +89,14 @@ struct EmbeddedPair {
     let client: EmbeddedSide
     let server: EmbeddedSide
 
-    init() throws {
+    init(recentSessions: RecentSessions? = nil) throws {
         client = try EmbeddedSide(TestCertificates.apiClientContext().makeClientSession(to: .host("localhost")))
-        server = try EmbeddedSide(TestCertificates.apiContext().makeServerSession())
+        server = try EmbeddedSide(TestCertificates.apiContext().makeServerSession(), recentSessions: recentSessions)
     }
 
     /// A pair whose handshake is done.
-    static func open() throws -> EmbeddedPair {
-        let pair = try EmbeddedPair()
+    static func open(recentSessions: RecentSessions? = nil) throws -> EmbeddedPair {
+        let pair = try EmbeddedPair(recentSessions: recentSessions)
         try pair.activate()
         try pair.exchange()
         return pair
