@@ -285,7 +285,7 @@ let package = Package(
         ]),
 
         folder("Tests/Clients", [
-            tests("HTTPClientTests", on: ["HTTPClient"]),
+            tests("HTTPClientTests", on: ["HTTPClient", nioEmbedded]),
             tests("AWSClientTests", on: ["AWSClient"]),
             tests("WebhooksTests", on: ["Webhooks"]),
             tests("S3Tests", on: ["S3"]),

@@ -60,8 +60,8 @@ enum WatchSecrets<Main: WatchKindProvider>: Operation {
                     "WatchSecrets works once every node of the cluster runs release 0.9 or later. Poll until then.")
             }
             _ = try call.watchPermissions()
-            let cursorCodec = WatchCursorCodec(
-                of: call.account, history: try call.store.runQuery(LogHistory.currentID), call.services.pageTokens)
+            let history = try call.store.runQuery(LogHistory.currentID)
+            let cursorCodec = WatchCursorCodec(of: call.account, history: history, call.services.pageTokens)
             // After the read barrier, this node has applied every index that a cursor of this history can refer to.
             let appliedIndex = call.services.state.applier.appliedIndex
             let scope = call.services.scope
@@ -73,8 +73,8 @@ enum WatchSecrets<Main: WatchKindProvider>: Operation {
             }
             // Stop waiting when the session expires; the client then calls again with its next session.
             let wait = TimeAmount.milliseconds(min(waitSeconds * 1_000, call.sessionMillisecondsLeft ?? .max))
-            return try Watcher(call, watchSet, after: position, acknowledgedIndex: appliedIndex).run(for: wait).map {
-                visibleChanges in
+            let watcher = Watcher(call, watchSet, after: position, acknowledgedIndex: appliedIndex, history: history)
+            return try watcher.run(for: wait).map { visibleChanges in
                 let call = call.withCurrentTime()
                 call.state.audit?.add { fields in
                     for change in Main.watchKinds.indices.flatMap(visibleChanges.changes) {

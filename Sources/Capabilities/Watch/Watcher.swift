@@ -20,6 +20,9 @@ final class Watcher: @unchecked Sendable {
     /// cancellation scans all timers of the event loop.
     private static let longWaitThreshold = TimeAmount.seconds(10)
 
+    /// How long heartbeats can keep a call waiting. Its client then calls again, with its current credentials.
+    static let durationMax = TimeAmount.seconds(300)
+
     /// How many changes a call's first search loads, and how many each later search does. The first loads one page,
     /// since the next call would load the rest again. Later ones skip changes that are hidden from the caller.
     private static let searchLimits = (first: VisibleChanges.changesMax, later: 16_000)
@@ -32,6 +35,8 @@ final class Watcher: @unchecked Sendable {
     /// The log index acknowledged before the call began. The response covers all changes up to it, however short the
     /// wait.
     private let acknowledgedIndex: UInt64
+    /// The ``LogHistory`` to which the call's cursor belongs.
+    private let history: [UInt8]
     private let isFinished = Atomic(false)
     /// The caller has been told of all changes up to this log index.
     private var position: UInt64
@@ -45,6 +50,8 @@ final class Watcher: @unchecked Sendable {
     /// the caller's other work instead of running on the event loop.
     private var hadHiddenChange = false
     private var deadline = NIODeadline.distantFuture
+    /// How far a heartbeat moves the deadline, and the limit for that.
+    private var renewal = (wait: TimeAmount.zero, end: NIODeadline.distantPast)
     private var searchLimit = Watcher.searchLimits.first
     /// The error to return, such as the loss of the caller's credentials. It is held until the deadline, since an
     /// immediate error would reveal the change that woke the call.
@@ -55,8 +62,9 @@ final class Watcher: @unchecked Sendable {
     private var watchers: WatcherRegistry { call.services.state.component(WatcherRegistry.self) }
 
     /// - Parameter call: A call that has passed the read barrier.
-    init(_ call: Call, _ watchSet: WatchSet, after position: UInt64, acknowledgedIndex: UInt64) {
+    init(_ call: Call, _ watchSet: WatchSet, after position: UInt64, acknowledgedIndex: UInt64, history: [UInt8]) {
         self.call = call
+        self.history = history
         self.watchSet = watchSet
         self.position = position
         self.acknowledgedIndex = acknowledgedIndex
@@ -70,6 +78,10 @@ final class Watcher: @unchecked Sendable {
         let promise = call.eventLoop.makePromise(of: VisibleChanges.self)
         activeWait = (promise, poll, subscription)
         deadline = .now() + wait
+        renewal = (
+            wait,
+            .now() + min(Self.durationMax, call.sessionMillisecondsLeft.map { .milliseconds($0) } ?? Self.durationMax)
+        )
         let isLong = wait >= Self.longWaitThreshold
         watchers.add(self, expiring: isLong ? deadline : .distantFuture)
         if !isLong { timer = call.eventLoop.scheduleTask(deadline: deadline) { self.handleTimeout() } }
@@ -85,8 +97,8 @@ final class Watcher: @unchecked Sendable {
         return .later(promise.futureResult)
     }
 
-    /// Ends the wait because its deadline has come. Callable from any thread.
-    func expire() { onEventLoop { $0.handleTimeout() } }
+    /// Ends or renews a long wait because its deadline has come. Callable from any thread.
+    func expire() { onEventLoop { if !$0.renewWait() { $0.handleTimeout() } } }
 
     /// Responds immediately, with no changes and the current position. Callable from any thread.
     func interrupt() { onEventLoop { $0.answerWithoutChanges() } }
@@ -182,6 +194,21 @@ final class Watcher: @unchecked Sendable {
         applier.whenVisibleOrStalled(through: index) { isVisible in
             self.onEventLoop { isVisible ? body($0) : $0.deferFailure(APIError(StateFailure.storageFull)) }
         }
+    }
+
+    /// Sends a heartbeat in place of an empty response, if the client's next call would only wait again.
+    private func renewWait() -> Bool {
+        let nextDeadline = .now() + renewal.wait
+        guard nextDeadline <= renewal.end, !hasTimedOut, deferredError == nil, call.acceptsHeartbeats else {
+            return false
+        }
+        let call = call.withCurrentTime()
+        guard (try? call.watchPermissions()) != nil, case .now? = try? activeWait?.poll.revalidateSession(call),
+            (try? call.store.runQuery(LogHistory.currentID)) == history, call.sendHeartbeat()
+        else { return false }
+        deadline = nextDeadline
+        watchers.add(self, expiring: deadline)
+        return true
     }
 
     /// Handles the deadline. If a search is in progress, that search ends the call instead.

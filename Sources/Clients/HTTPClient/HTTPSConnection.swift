@@ -17,6 +17,8 @@ package struct HTTPSConnection: Sendable {
     private let channel: any Channel
     /// Overrides the timeout that the connection was opened with.
     package var responseTimeout: TimeAmount?
+    /// Whether requests ask a node for heartbeats, each of which restarts the response timeout.
+    package var acceptsHeartbeats = false
 
     package var isOpen: Bool { channel.isActive }
 
@@ -94,7 +96,10 @@ package struct HTTPSConnection: Sendable {
                 host, port: address.port, through: proxy, dnsPolicy: dnsPolicy, on: loop
             ).flatMapThrowing { channel in
                 let pipeline = channel.pipeline.syncOperations
-                try pipeline.addHTTPClientHandlers()
+                try pipeline.addHandlers(
+                    HTTPRequestEncoder(),
+                    ByteToMessageHandler(HTTPResponseDecoder(informationalResponseStrategy: .forward)),
+                    NIOHTTPRequestHeadersValidator(), InterimResponseHandler())
                 try pipeline.addHandler(NIOHTTPClientResponseAggregator(maxContentLength: responseByteCountMax))
                 try pipeline.addHandler(
                     OutgoingRequestHandler(ready: handshakeDone, responseTimeout: responseTimeout))
@@ -190,9 +195,12 @@ package struct HTTPSConnection: Sendable {
         var head = HTTPRequestHead(version: .http1_1, method: method, uri: uri)
         for (name, value) in headers { head.headers.add(name: name, value: value) }
         head.headers.add(name: "content-length", value: "\(body.readableBytes)")
+        // This header is never signed, since a proxy removes it.
+        if acceptsHeartbeats { head.headers.add(name: "connection", value: "conclave-heartbeat") }
         let responsePromise = channel.eventLoop.makePromise(of: ClientResponse.self)
         let request = OutgoingRequest(
-            head: head, body: body, responsePromise: responsePromise, timeout: responseTimeout)
+            head: head, body: body, responsePromise: responsePromise, timeout: responseTimeout,
+            acceptsHeartbeats: acceptsHeartbeats)
         channel.writeAndFlush(request).whenFailure { responsePromise.fail($0) }
         do {
             return try await withTaskCancellationHandler {

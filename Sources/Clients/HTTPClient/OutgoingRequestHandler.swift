@@ -11,6 +11,8 @@ struct OutgoingRequest: Sendable {
     let responsePromise: EventLoopPromise<ClientResponse>
     /// Overrides the connection's response timeout.
     var timeout: TimeAmount?
+    /// Whether an interim response restarts the timeout.
+    var acceptsHeartbeats = false
 }
 
 /// The client side of an HTTP connection, placed after the TLS and HTTP handlers. Handles one request at a time.
@@ -30,6 +32,8 @@ final class OutgoingRequestHandler: ChannelDuplexHandler {
 
     private var state: State
     private let responseTimeout: TimeAmount
+    /// The current request's timeout, if it accepts heartbeats.
+    private var heartbeatTimeout: TimeAmount?
 
     /// - Parameter ready: Completed when the TLS handshake succeeds or fails. Nil for a connection without TLS.
     init(ready: EventLoopPromise<Void>?, responseTimeout: TimeAmount) {
@@ -41,6 +45,11 @@ final class OutgoingRequestHandler: ChannelDuplexHandler {
         if case .handshakeCompleted? = event as? TLSUserEvent, case .connecting(let ready) = state {
             state = .idle
             ready.succeed()
+        }
+        if event is InterimResponseEvent, let heartbeatTimeout, case .awaitingResponse(let answer, let deadline) = state
+        {
+            deadline.cancel()
+            awaitResponse(answer, timeout: heartbeatTimeout, context)
         }
         context.fireUserInboundEventTriggered(event)
     }
@@ -56,13 +65,21 @@ final class OutgoingRequestHandler: ChannelDuplexHandler {
             }
             return
         }
-        let deadline = context.eventLoop.assumeIsolated().scheduleTask(in: request.timeout ?? responseTimeout) {
-            self.closeWithError(context, ResponseTimeoutError())
-        }
-        state = .awaitingResponse(request.responsePromise, deadline: deadline)
+        let timeout = request.timeout ?? responseTimeout
+        heartbeatTimeout = request.acceptsHeartbeats ? timeout : nil
+        awaitResponse(request.responsePromise, timeout: timeout, context)
         context.write(wrapOutboundOut(.head(request.head)), promise: nil)
         context.write(wrapOutboundOut(.body(.byteBuffer(request.body))), promise: nil)
         context.write(wrapOutboundOut(.end(nil)), promise: promise)
+    }
+
+    private func awaitResponse(
+        _ answer: EventLoopPromise<ClientResponse>, timeout: TimeAmount, _ context: ChannelHandlerContext
+    ) {
+        let deadline = context.eventLoop.assumeIsolated().scheduleTask(in: timeout) {
+            self.closeWithError(context, ResponseTimeoutError())
+        }
+        state = .awaitingResponse(answer, deadline: deadline)
     }
 
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {

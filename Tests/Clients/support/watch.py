@@ -41,11 +41,12 @@ class Watcher:
     def poll(self, **more: Any) -> Answer:
         return self.node.send(self.request(**more))
 
-    def begin(self, seconds: int = 60) -> Any:
+    def begin(self, seconds: int = 60, *, heartbeats: bool = False) -> Any:
         """Starts a long poll, and returns its connection once the node counts the call as waiting."""
         before = watcher_count(self.node)
         connection = self.node.connect()
-        connection.send(self.request(WaitSeconds=seconds))
+        option = b"\r\nConnection: conclave-heartbeat" if heartbeats else b""
+        connection.send(self.request(WaitSeconds=seconds).replace(b"\r\n", option + b"\r\n", 1))
         wait_for(lambda: watcher_count(self.node) > before, 30, "the call to wait")
         return connection
 

@@ -44,6 +44,9 @@ def test_clients_wait_long_enough_to_need_no_timer_on_the_node() -> None:
 
     wait = constant("Clients/SecretReader/Watch/WatchClient.swift", "waitSeconds")
     assert wait >= constant("Capabilities/Watch/Watcher.swift", "longWaitThreshold")
+    assert constant("Clients/SecretReader/Watch/WatchClient.swift", "callDurationMax") == constant(
+        "Capabilities/Watch/Watcher.swift", "durationMax"
+    )
 
 
 def test_watch_quota_covers_the_idle_polls_of_watchers_max(make_node) -> None:
@@ -125,7 +128,7 @@ def test_clients_leave_a_frozen_node(release, role, watch, tmp_path, request) ->
 
 
 @LONG
-def test_idle_polls_write_no_audit_record_and_no_cursor(own_node, watch, tmp_path) -> None:
+def test_an_idle_watcher_makes_no_call_and_writes_no_audit_record_and_no_cursor(own_node, watch, tmp_path) -> None:
     own_node.stop()
     own_node.start(options=OPTIONS)
     own_node.client().create_secret(Name="prod/db", SecretString="x")
@@ -135,10 +138,13 @@ def test_idle_polls_write_no_audit_record_and_no_cursor(own_node, watch, tmp_pat
             n for name, n in metrics(own_node).items() if re.match("conclave_requests_total.*WatchSecrets", name)
         )
 
-    start = time.monotonic()
     watcher = watch(own_node, "--prefix", "prod/", "--cursor-file", tmp_path / "cursor")
     cursor = (tmp_path / "cursor").read_text()
-    wait_for(lambda: call_count() >= 3, 30, "two long polls after the first call", every=0.5)
-    assert time.monotonic() - start > 16
+    wait_for(lambda: watcher_count(own_node) == 1, 30, "the long poll")
+    # These two polls outlast the timeout of the watcher's call.
+    polling = Watcher(own_node, Prefixes=["prod/"])
+    before = call_count()
+    assert [polling.finish(polling.begin(10)) for _ in range(2)] == [[], []]
+    assert call_count() == before + 2
     assert not records(own_node, "--action", "WatchSecrets")
     assert (tmp_path / "cursor").read_text() == cursor and "warning" not in watcher.log.read_text()

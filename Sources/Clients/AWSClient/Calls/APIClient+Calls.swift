@@ -70,6 +70,8 @@ extension APIClient {
 
     /// Calls a read of the Conclave service that waits for changes. Only the first attempt waits, so that a second hung
     /// node is abandoned within seconds. An attempt that does not wait has the usual timeout, which a busy node needs.
+    ///
+    /// The node may send a heartbeat every `waitSeconds` instead of an empty response, for up to five minutes.
     package func longPoll(_ operation: String, waitSeconds: Int64, _ write: (inout JSONWriter) -> Void)
         async throws(ClientFailure) -> SecretsAnswer
     {
@@ -79,7 +81,10 @@ extension APIClient {
             connection, credentials async throws(ClientFailure) in
             defer { waitSeconds = 0 }
             var connection = connection
-            if waitSeconds > 0 { connection.responseTimeout = .seconds(waitSeconds) + gracePeriod }
+            if waitSeconds > 0 {
+                connection.responseTimeout = .seconds(waitSeconds) + gracePeriod
+                connection.acceptsHeartbeats = true
+            }
             let body = HTTPSConnection.body { json in
                 write(&json)
                 json.member("WaitSeconds", waitSeconds)

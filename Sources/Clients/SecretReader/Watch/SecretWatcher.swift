@@ -40,7 +40,9 @@ package struct SecretWatcher: Sendable {
             if Task.isCancelled { break }
             if let page, !page.changes.isEmpty, !page.mustReadAgain { return .changed(page.changes) }
             if page?.mustReadAgain == true || pollSchedule.nextRunAt <= .now {
-                let pause = lastFailure == nil ? max(pollInterval, Self.pollIntervalWhileWatching) : pollInterval
+                // While watching, a poll that is due waits for the end of the current call.
+                let pauseWhileWatching = max(pollInterval, Self.pollIntervalWhileWatching) - WatchClient.callDurationMax
+                let pause = lastFailure == nil ? pauseWhileWatching : pollInterval
                 pollSchedule.recordSuccess(at: .now, interval: pause, jitter: .random(in: 0...1))
                 return .readAgain
             }

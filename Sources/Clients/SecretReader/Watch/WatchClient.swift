@@ -5,10 +5,12 @@ package import Logging
 
 /// Long-polls WatchSecrets, advancing a cursor.
 package struct WatchClient: Sendable {
-    /// Only a missing response reveals a frozen node, whose kernel still answers TCP keepalives. This wait leaves
-    /// time to fail over and restart a program within 15 seconds. A shorter one would cost the node a timer for each
-    /// call: see `Watcher.longWaitThreshold`.
+    /// Only a missing response or heartbeat reveals a frozen node, whose kernel still answers TCP keepalives. This wait
+    /// leaves time to fail over and restart a program within 15 seconds. A shorter one would get no heartbeats, and
+    /// cost the node a timer for each call: see `Watcher.longWaitThreshold`.
     private static let waitSeconds: Int64 = 10
+    /// How long heartbeats can keep a call waiting: `Watcher.durationMax`.
+    static let callDurationMax = Swift.Duration.seconds(300)
     /// Minimum interval between two long polls that return no changes.
     private static let emptyPollInterval = Swift.Duration.milliseconds(500)
 
@@ -27,7 +29,7 @@ package struct WatchClient: Sendable {
         self.client.logger = logger
     }
 
-    /// Waits for changes, for up to ``waitSeconds``. After a failure, the next call continues from the same cursor.
+    /// Waits for changes, for up to ``callDurationMax``. After a failure, the next call continues from the same cursor.
     ///
     /// - Throws: ``ClientFailure`` if no node answers, or the cluster refuses the call.
     package mutating func next() async throws(ClientFailure) -> ChangePage {

@@ -1,5 +1,6 @@
 internal import Access
 internal import AuditRecords
+internal import AuditTrail
 internal import HTTPServer
 internal import State
 
@@ -62,6 +63,21 @@ package struct LongPoll: Sendable {
         guard let claim = session.runnerClaim else { return .now(()) }
         guard let sessions = call.services.authorizer.runnerSessions else { throw .unrecognizedClient }
         return try sessions.requireActiveClaim(claim, call).map { _ in () }
+    }
+}
+
+extension Call {
+    /// Whether the client has asked for heartbeats. A failover call gets none, since the region may stop taking such calls.
+    package var acceptsHeartbeats: Bool { failover == nil && exchange?.connection.acceptsHeartbeats == true }
+
+    /// Tells the client of a ``LongPoll`` to go on waiting, in place of an empty response and the next call.
+    ///
+    /// - Returns: False if the call must be answered instead. That includes every state in which the node might refuse
+    ///   the next call.
+    package func sendHeartbeat() -> Bool {
+        guard store.isTrusted, store.servingCache.isKnownToServe, services.recorder?.trail.refusesCalls != true
+        else { return false }
+        return exchange?.connection.sendHeartbeat() ?? false
     }
 }
 
