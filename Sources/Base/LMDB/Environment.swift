@@ -15,7 +15,7 @@ import Synchronization
 /// Sendable: LMDB's environment handle may be used from any thread; what it forbids (a second writer in one thread, a
 /// change of the map under a transaction, two table openings at a time) the gate and the writer's place exclude.
 public final class Environment: @unchecked Sendable {
-    /// Replaced, like ``dataFile``, only while no transaction runs: see ``Compaction``.
+    /// Replaced, like ``dataFile``, only while no transaction runs: see ``ReplacementFile``.
     var environment: OpaquePointer
     let gate = TransactionGate()
     let ledger = ChecksumTracker()

@@ -50,7 +50,7 @@ extension DataDirectory {
         var configuration = Environment.Configuration(path: path ?? stateDirectory)
         // The log has every entry, so it is safe to lose the last commit if the machine crashes; see `Applier`.
         configuration.durability = .noMetaSync
-        Compaction.removeLeftovers(in: configuration.path)
+        ReplacementFile.removeLeftovers(in: configuration.path)
         try StateStore.verifyFile(in: configuration.path, schema: schema)
         do {
             return try StateDamage.translating {

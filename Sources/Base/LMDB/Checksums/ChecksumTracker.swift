@@ -89,6 +89,17 @@ final class ChecksumTracker: @unchecked Sendable {
         changes = nil
     }
 
+    /// Takes over the checksums of a ``ReplacementFile``, while no transaction runs.
+    func adoptChecksums(of other: ChecksumTracker) {
+        currentChecksums = other.committedChecksums
+        committedChecksums = currentChecksums
+        for table in tables where currentChecksums[Int(table.database)].count > 0 {
+            setKnownEmpty(false, table.database)
+        }
+        changes = nil
+        committedChecksum.store(contentChecksum, ordering: .relaxed)
+    }
+
     /// A single checksum over all rows of all tables. Empty tables are excluded, so that releases with additional
     /// tables compute the same value.
     var contentChecksum: UInt64 {

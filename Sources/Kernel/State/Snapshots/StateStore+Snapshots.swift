@@ -2,7 +2,7 @@ import Files
 import Keyring
 import LMDB
 
-/// Writes and installs snapshots of the whole state, for followers that lag too far and for backups.
+/// Writes snapshots of the whole state, for followers that lag too far and for backups.
 extension StateStore {
     /// Writes a snapshot of the last commit to a new file, replacing any existing file of that name.
     ///
@@ -90,62 +90,7 @@ extension StateStore {
         return SnapshotFormat.tablesOfFirst.compactMap { table(named: $0) }
     }
 
-    private func table(named name: String) -> StateTable? { tables.all.first { $0.name == name } }
-
-    /// Replaces the whole state with a snapshot, in one transaction. Readers see the old state until the commit and the
-    /// new one afterwards; a crash leaves one or the other.
-    ///
-    /// Call this only on the applier's thread, while it has no open transaction. It may move the state back to an
-    /// earlier entry; the caller decides whether that is acceptable. The caller must also drop what it holds in memory
-    /// about the old state, such as caches and visibility. The snapshot is reread if the memory map has to grow.
-    ///
-    /// - Parameter willShow: Called with the applied index of the snapshot just before the commit makes it visible.
-    /// - Throws: ``SnapshotError``, `LMDBError`. The old state is then untouched, unless the final sync failed
-    ///   (`LMDBError` during "sync", after which the environment accepts no more writes). In that case only a restart
-    ///   shows which state is on disk.
-    @discardableResult
-    package func install(snapshot path: String, willShow: (UInt64) -> Void = { _ in }) throws -> SnapshotSummary {
-        let summary = try environment.write { txn in
-            let reader = try SnapshotReader(path: path, keyring: keyring)
-            try schema.checkTables(ofSnapshot: reader.tables)
-            try checkScope(reader.head.header.scope)
-            for table in tables.all { try table.raw.deleteAll(in: &txn) }
-            // Switches the key term before the rows become visible. No row in a snapshot uses a newer term than the
-            // snapshot itself.
-            keyring.activate(term: reader.head.header.keyTerm)
-            let tables = reader.tables.compactMap { table(named: $0) }
-            let summary = try reader.readRows { number, key, value in
-                try tables[number].raw.append(key, value, in: &txn)
-            }
-            try environment.setUnchecked(summary.head.header.level < .v0_10, in: &txn)
-            willShow(summary.head.header.position.appliedIndex)
-            return summary
-        }
-        for table in tables.all { table.changedRows.invalidateAll(at: summary.head.header.position.appliedIndex) }
-        servingCache.invalidate(at: summary.head.header.position.appliedIndex)
-        changeFeed.invalidateAll(at: summary.head.header.position.appliedIndex)
-        try environment.synchronize()
-        return summary
-    }
-
-    /// Installs a snapshot that was created by a node of any release.
-    ///
-    /// - Parameter willShow: Called with the applied index of the snapshot just before the commit makes it visible.
-    /// - Throws: Also ``StateDamage``, after the installation.
-    @discardableResult
-    package func installFromPeer(snapshot path: String, willShow: (UInt64) -> Void = { _ in }) throws -> SnapshotSummary
-    {
-        try checkRows(installedFrom: try install(snapshot: path, willShow: willShow))
-    }
-
-    /// Checks the installed rows if the snapshot is from below level 0.10, since releases before 0.10.0 do not verify
-    /// the state that they snapshot.
-    func checkRows(installedFrom summary: SnapshotSummary) throws -> SnapshotSummary {
-        guard summary.head.header.level < .v0_10 else { return summary }
-        try checkRows()
-        try environment.write { txn in try environment.setUnchecked(false, in: &txn) }
-        return summary
-    }
+    func table(named name: String) -> StateTable? { tables.all.first { $0.name == name } }
 
     /// ``SnapshotFile/verify(_:keyring:schema:)`` with the keys and the schema of this state.
     package func verify(snapshot path: String) throws(SnapshotError) -> SnapshotSummary {
