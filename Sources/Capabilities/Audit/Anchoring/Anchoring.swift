@@ -20,6 +20,8 @@ struct Anchoring: Sendable {
     private(set) var lastAnchoredHead = ChainHead.empty
     /// Pending records that are already in the trail, but not yet cleared from the state.
     private var clearableKeys: Set<PendingAuditRecords.Key> = []
+    /// Until this log index is committed, the state still shows the records that the last anchor has cleared.
+    private var clearedAtIndex: UInt64 = 0
 
     init(_ trail: Trail, _ copies: TrailCopies, _ clusterMember: ClusterMember, _ store: StateStore) {
         self.trail = trail
@@ -52,7 +54,10 @@ struct Anchoring: Sendable {
         let removedNodes =
             clusterMember.node.board.facts.role == .leader
             ? try store.nodes().filter { $0.state != .active }.map(\.id) : []
-        for node in [localNodeID] + removedNodes where !trail.isFailing { try await writePendingRecords(for: node) }
+        let applier = clusterMember.node.applier
+        for node in [localNodeID] + removedNodes where !trail.isFailing && applier.visibleIndex >= clearedAtIndex {
+            try await writePendingRecords(for: node)
+        }
         var confirmedHead = try await trail.receipts.beginAnchor()
         defer { trail.receipts.endAnchor(at: confirmedHead) }
         if let confirmedHead {
@@ -72,12 +77,14 @@ struct Anchoring: Sendable {
         let anchor = AnchorTrailCommand(
             of: localNodeID, from: previousAnchor, to: head, missingRange: lostRecords, clearedKeys: keysToClear)
         guard try await clusterMember.stateHandle.propose(.anchorTrail(anchor)) == .done else { return (nil, false) }
-        // The next round must not find the cleared records again.
-        if !anchor.onlyAdvancesHead { await clusterMember.stateHandle.waitUntilVisible() }
+        if !anchor.onlyAdvancesHead { clearedAtIndex = applier.appliedIndex }
+        // Only a backlog justifies a commit, which would otherwise cut every transaction of a busy node short.
+        let hasMore = keysToClear.count > AnchorTrailCommand.clearedKeysMax / 2
+        if hasMore { await clusterMember.stateHandle.waitUntilVisible() }
         lastAnchoredHead = head
         confirmedHead = head
         clearableKeys.subtract(keysToClear)
-        return (lostRecords, keysToClear.count > AnchorTrailCommand.clearedKeysMax / 2)
+        return (lostRecords, hasMore)
     }
 
     /// - Parameter dropped: Requests that will not write their own records.
