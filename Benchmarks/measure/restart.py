@@ -7,10 +7,12 @@ import statistics
 import subprocess
 import time
 from collections.abc import Sequence
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack
 from dataclasses import dataclass
 from pathlib import Path
 
+from harness.node import Node
 from support.identity_provider import IdentityProvider
 from support.node import resident_bytes
 
@@ -60,14 +62,16 @@ def restart_fleet(
     (place / "plan").write_text(json.dumps(plan))
     nodes = store.nodes if isinstance(store, Fleet) else []
     first_term, used = term(store), cpu_seconds(store.pids)
-    memory = failed_health_checks = 0
-    with open(place / "plan") as source, open(place / "result", "w+") as output, ExitStack() as stack:
+    memory = 0
+    with open(place / "plan") as source, open(place / "result", "w+") as output, ThreadPoolExecutor(1) as pool:
         load = subprocess.Popen([generator], stdin=source, stdout=output)
-        stack.callback(load.kill)
-        while load.poll() is None:
-            memory = max(memory, *map(resident_bytes, store.pids))
-            failed_health_checks += sum(not node.is_healthy for node in nodes)
-            time.sleep(SAMPLE_SECONDS)
+        try:
+            failed_health_checks = pool.submit(count_failed_health_checks, nodes, load)
+            while load.poll() is None:
+                memory = max(memory, *map(resident_bytes, store.pids))
+                time.sleep(SAMPLE_SECONDS)
+        finally:
+            load.kill()
         if load.returncode:
             raise SystemExit(f"the clients of {store.name} ended with status {load.returncode}.")
         output.seek(0)
@@ -75,7 +79,15 @@ def restart_fleet(
     used = cpu_seconds(store.pids) - used
     served, failures = result["ServedSeconds"], result["Failures"]
     say(f"  {len(served):,} served in {max(served, default=TIMEOUT_SECONDS):.1f} s; failed attempts: {failures}")
-    return Restart(served, failures, used, memory, term(store) - first_term, failed_health_checks)
+    return Restart(served, failures, used, memory, term(store) - first_term, failed_health_checks.result())
+
+
+def count_failed_health_checks(nodes: Sequence[Node], load: subprocess.Popen[bytes]) -> int:
+    count = 0
+    while load.poll() is None:
+        count += sum(not node.is_healthy for node in nodes)
+        time.sleep(SAMPLE_SECONDS)
+    return count
 
 
 def term(store: Fleet | Vault) -> int:

@@ -28,9 +28,9 @@ MEMORY_MIB_GOAL, MEMORY_MIB_FLOOR = 300, 1024
 
 # Long enough for a node to give back its buffers, and then to trim its heap.
 SETTLE_SECONDS = 30
-# As Conclave's own clients wait; see `Watcher.heartbeatCountMax` for the number of waits in one call.
-WAIT_SECONDS = 10
-WAITS_PER_CALL = 30
+# As Conclave's own clients wait. In the five minutes of a connection, two of their 30 waits end with a call.
+WAIT_SECONDS, EXTENDED_WAIT_SECONDS = 10, 300
+WAITS_PER_CALL = 15
 
 
 def measure_idle_connections(table: Table, place: Path, *, beside: Path | None) -> None:
@@ -79,7 +79,9 @@ class IdleWatchers:
             return
         assert answer.status == 200, answer
         self.heard += [change["Name"] for change in answer.json["Changes"]]
-        request = self._fleet.watch_request(secret, Cursor=answer.json["Cursor"], WaitSeconds=WAIT_SECONDS)
+        request = self._fleet.watch_request(
+            secret, Cursor=answer.json["Cursor"], WaitSeconds=WAIT_SECONDS, ExtendedWaitSeconds=EXTENDED_WAIT_SECONDS
+        )
         # The measurement is shorter than a call with heartbeats. Some watchers therefore go without, so that calls and
         # heartbeats have the same proportion as in the long run.
         if self.uses_heartbeats and secret // WAIT_SECONDS % WAITS_PER_CALL:

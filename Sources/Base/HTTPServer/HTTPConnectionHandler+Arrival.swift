@@ -7,7 +7,7 @@ extension HTTPConnectionHandler {
     static let largeReadByteCountMin = 8_192
     /// How long a request must have waited before its client is suspected of having left. Below the timeouts of AWS's
     /// SDKs, and above the error of ``ArrivalMonitor``.
-    private static let patienceNanoseconds: UInt64 = 2_000_000_000
+    private static let abandonedWaitNanosecondsMin: UInt64 = 2_000_000_000
 
     /// Whether any part of a request waits here or in the socket.
     var hasUnhandledInput: Bool { isParsing || !input.isEmpty || upload != nil || unreadByteCount > 0 }
@@ -29,7 +29,8 @@ extension HTTPConnectionHandler {
     /// its own wait, and may have closed only its direction.
     var isRequestAbandoned: Bool {
         guard let arrivals, let context, !hasPipelined else { return false }
-        return arrivals.stalls.now() > connection.receivedAt + Self.patienceNanoseconds && context.channel.hasPeerClosed
+        return arrivals.stalls.now() > connection.receivedAt + Self.abandonedWaitNanosecondsMin
+            && context.channel.hasPeerClosed
     }
 
     func watchBacklog() {

@@ -17,11 +17,13 @@ enum WatchSecrets<Main: WatchKindProvider>: Operation {
         let kinds: [any WatchKind]
         let cursor: String?
         let waitSeconds: Int64
+        let extendedWaitSeconds: Int64
 
         init(reading members: inout Members) {
             kinds = Main.watchKinds.map { $0.init(reading: &members) }
             cursor = members.optional("Cursor", StringShape(1...256))
             waitSeconds = members.optional("WaitSeconds", IntegerShape(range: 0...300)) ?? 20
+            extendedWaitSeconds = members.optional("ExtendedWaitSeconds", IntegerShape(range: 0...300)) ?? 0
         }
     }
 
@@ -52,7 +54,7 @@ enum WatchSecrets<Main: WatchKindProvider>: Operation {
         let call = try addressingItems(of: input, call)
         let watchSet = try makeWatchSet(input, call)
         let cursor = input.cursor
-        let waitSeconds = input.waitSeconds
+        let (waitSeconds, extendedWaitSeconds) = (input.waitSeconds, input.extendedWaitSeconds)
         return try call.whenCurrent().flatMap { call throws(APIError) in
             guard try call.store.runQuery({ try $0.level() }) >= .v0_9 else {
                 throw APIError(
@@ -72,9 +74,11 @@ enum WatchSecrets<Main: WatchKindProvider>: Operation {
                     Output(changes: changes, cursor: cursorCodec.cursor(at: appliedIndex, now: call.now), scope: scope))
             }
             // Stop waiting when the session expires; the client then calls again with its next session.
-            let wait = TimeAmount.milliseconds(min(waitSeconds * 1_000, call.sessionMillisecondsLeft ?? .max))
+            let sessionMillisecondsLeft = call.sessionMillisecondsLeft ?? .max
+            let wait = TimeAmount.milliseconds(min(waitSeconds * 1_000, sessionMillisecondsLeft))
+            let extendedWait = TimeAmount.milliseconds(min(extendedWaitSeconds * 1_000, sessionMillisecondsLeft))
             let watcher = Watcher(call, watchSet, after: position, acknowledgedIndex: appliedIndex, history: history)
-            return try watcher.run(for: wait).map { visibleChanges in
+            return try watcher.run(for: wait, extendedUpTo: extendedWait).map { visibleChanges in
                 let call = call.withCurrentTime()
                 call.state.audit?.add { fields in
                     for change in Main.watchKinds.indices.flatMap(visibleChanges.changes) {

@@ -20,8 +20,8 @@ final class Watcher: @unchecked Sendable {
     /// cancellation scans all timers of the event loop.
     private static let longWaitThreshold = TimeAmount.seconds(10)
 
-    /// How long heartbeats can keep a call waiting. Its client then calls again, with its current credentials.
-    static let durationMax = TimeAmount.seconds(300)
+    /// A node whose apply thread is stuck for this long sends no heartbeat, since it may be holding back a change.
+    private static let applyBusySecondsMax = 2.0
 
     /// How many changes a call's first search loads, and how many each later search does. The first loads one page,
     /// since the next call would load the rest again. Later ones skip changes that are hidden from the caller.
@@ -70,18 +70,16 @@ final class Watcher: @unchecked Sendable {
         self.acknowledgedIndex = acknowledgedIndex
     }
 
+    /// - Parameter extendedWait: How long heartbeats may keep the call waiting in all.
     /// - Throws: ThrottlingException if the node has no room for another watcher.
-    func run(for wait: TimeAmount) throws(APIError) -> Reply<VisibleChanges> {
+    func run(for wait: TimeAmount, extendedUpTo extendedWait: TimeAmount) throws(APIError) -> Reply<VisibleChanges> {
         let poll = try LongPoll(
             call, byteCount: watchSet.byteCount, interrupt: { self.interrupt() }, evict: { self.evict() })
         let subscription = feed.subscribe(to: watchSet.filter, appliedIndex: applier.appliedIndex)
         let promise = call.eventLoop.makePromise(of: VisibleChanges.self)
         activeWait = (promise, poll, subscription)
         deadline = .now() + wait
-        renewal = (
-            wait,
-            .now() + min(Self.durationMax, call.sessionMillisecondsLeft.map { .milliseconds($0) } ?? Self.durationMax)
-        )
+        renewal = (wait, .now() + extendedWait)
         let isLong = wait >= Self.longWaitThreshold
         watchers.add(self, expiring: isLong ? deadline : .distantFuture)
         if !isLong { timer = call.eventLoop.scheduleTask(deadline: deadline) { self.handleTimeout() } }
@@ -101,7 +99,12 @@ final class Watcher: @unchecked Sendable {
     func expire() { onEventLoop { if !$0.renewWait() { $0.handleTimeout() } } }
 
     /// Responds immediately, with no changes and the current position. Callable from any thread.
-    func interrupt() { onEventLoop { $0.answerWithoutChanges() } }
+    func interrupt() {
+        onEventLoop {
+            $0.stopWaiting()
+            $0.answerWithoutChanges()
+        }
+    }
 
     private func evict() { onEventLoop { $0.end(.failure(APIError.tooManyWatchers)) } }
 
@@ -199,9 +202,9 @@ final class Watcher: @unchecked Sendable {
     /// Sends a heartbeat in place of an empty response, if the client's next call would only wait again.
     private func renewWait() -> Bool {
         let nextDeadline = .now() + renewal.wait
-        guard nextDeadline <= renewal.end, !hasTimedOut, deferredError == nil, call.acceptsHeartbeats else {
-            return false
-        }
+        guard nextDeadline <= renewal.end, !hasTimedOut, deferredError == nil, call.acceptsHeartbeats,
+            applier.busySeconds < Self.applyBusySecondsMax
+        else { return false }
         let call = call.withCurrentTime()
         guard (try? call.watchPermissions()) != nil, case .now? = try? activeWait?.poll.revalidateSession(call),
             (try? call.store.runQuery(LogHistory.currentID)) == history, call.sendHeartbeat()
@@ -214,14 +217,21 @@ final class Watcher: @unchecked Sendable {
     /// Handles the deadline. If a search is in progress, that search ends the call instead.
     private func handleTimeout() {
         hasTimedOut = true
-        guard let activeWait else { return }
-        let visibleIndex = applier.visibleIndex
-        if feed.stopWaiting(activeWait.subscription) {
-            position = max(position, visibleIndex)
-        } else if deferredError == nil, delayTimer == nil || position < acknowledgedIndex {
+        guard stopWaiting() || deferredError != nil || delayTimer != nil && position >= acknowledgedIndex else {
             return
         }
         answerWithoutChanges()
+    }
+
+    /// Moves the position past the entries that did not wake the call, so that the next call need not search them.
+    ///
+    /// - Returns: Whether the call was waiting for a change.
+    @discardableResult
+    private func stopWaiting() -> Bool {
+        let visibleIndex = applier.visibleIndex
+        guard let activeWait, feed.stopWaiting(activeWait.subscription) else { return false }
+        position = max(position, visibleIndex)
+        return true
     }
 
     // MARK: Completion

@@ -10,7 +10,7 @@ internal import Telemetry
 ///
 /// Thread-safe. Copies share their connections, cached credentials and current node, but can differ in their options.
 package struct APIClient: Sendable {
-    /// Credentials are renewed this long before they expire, so that they outlast a long poll.
+    /// Credentials are renewed this long before they expire, so that they outlast a call and its retries.
     private static let renewalLeadSeconds: Int64 = 120
 
     private final class CredentialsCache: Sendable {
@@ -27,7 +27,7 @@ package struct APIClient: Sendable {
     package var onOutdatedRead: (@Sendable () -> Void)?
     private var credentialsProvider: (@Sendable () -> AccessCredentials?)?
     private var onSessionReplaced: (@Sendable (AccessCredentials) -> Void)?
-    private let failover: Failover
+    let failover: Failover
     private let cache = CredentialsCache()
 
     /// Reads the settings, but neither fetches credentials nor contacts a node.

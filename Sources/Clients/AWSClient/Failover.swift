@@ -35,6 +35,11 @@ package final class Failover: Sendable {
             dnsPolicy: dnsPolicy)
     }
 
+    /// Returns how much longer a connection may be reused.
+    func reuseSecondsLeft(of connection: HTTPSConnection) -> Int64 {
+        followsDNS ? (connection.openedAt + Self.connectionAgeMax - .now()).nanoseconds / 1_000_000_000 : .max
+    }
+
     func keepForReuse(_ connection: HTTPSConnection) { state.withLock { $0.idleConnections.append(connection) } }
 
     /// Returns the endpoints in the order in which they are tried: those that failed come last.

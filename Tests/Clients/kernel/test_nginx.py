@@ -17,7 +17,7 @@ from support.debian import nginx_command
 from support.marks import LONG
 from support.node import REPOSITORY, new_value
 from support.waiting import wait_for
-from support.watch import Watcher
+from support.watch import Watcher, asking_for_heartbeats
 from support.wire import Connection, tls_context
 
 pytestmark = [pytest.mark.about("kernel"), LONG]
@@ -83,9 +83,9 @@ def test_nginx_of_the_manual_answers_every_call_while_a_machine_is_off(make_node
                 assert "upstream timed out" in log.read_text()
                 assert "temporary file" not in log.read_text()
                 # nginx cannot forward heartbeats, and removes the option that asks for them.
-                request = Watcher(node, Prefixes=[""]).request(WaitSeconds=10)
+                request = Watcher(node, Prefixes=[""]).request(WaitSeconds=10, ExtendedWaitSeconds=300)
                 with Connection(("127.0.0.1", port), tls_context(str(authority.file))) as connection:
-                    connection.send(request.replace(b"\r\n", b"\r\nConnection: conclave-heartbeat\r\n", 1))
+                    connection.send(asking_for_heartbeats(request))
                     assert connection.read_any_answer().status == 200
             finally:
                 nginx.kill()

@@ -41,12 +41,13 @@ class Watcher:
     def poll(self, **more: Any) -> Answer:
         return self.node.send(self.request(**more))
 
-    def begin(self, seconds: int = 60, *, heartbeats: bool = False) -> Any:
+    def begin(self, seconds: int = 60, *, heartbeats_for: int = 0) -> Any:
         """Starts a long poll, and returns its connection once the node counts the call as waiting."""
         before = watcher_count(self.node)
         connection = self.node.connect()
-        option = b"\r\nConnection: conclave-heartbeat" if heartbeats else b""
-        connection.send(self.request(WaitSeconds=seconds).replace(b"\r\n", option + b"\r\n", 1))
+        extended = {"ExtendedWaitSeconds": heartbeats_for} if heartbeats_for else {}
+        request = self.request(WaitSeconds=seconds, **extended)
+        connection.send(asking_for_heartbeats(request) if heartbeats_for else request)
         wait_for(lambda: watcher_count(self.node) > before, 30, "the call to wait")
         return connection
 
@@ -62,6 +63,10 @@ class Watcher:
     def names(self) -> list[str]:
         """Returns the names of the secrets that changed since the last call. Deleted secrets have a "-" prefix."""
         return [("-" if change.get("Deleted") else "") + change["Name"] for change in self.read_changes(self.poll())]
+
+
+def asking_for_heartbeats(request: bytes) -> bytes:
+    return request.replace(b"\r\n", b"\r\nConnection: conclave-heartbeat\r\n", 1)
 
 
 def watcher_count(node: Node) -> float:

@@ -44,9 +44,6 @@ def test_clients_wait_long_enough_to_need_no_timer_on_the_node() -> None:
 
     wait = constant("Clients/SecretReader/Watch/WatchClient.swift", "waitSeconds")
     assert wait >= constant("Capabilities/Watch/Watcher.swift", "longWaitThreshold")
-    assert constant("Clients/SecretReader/Watch/WatchClient.swift", "callDurationMax") == constant(
-        "Capabilities/Watch/Watcher.swift", "durationMax"
-    )
 
 
 def test_watch_quota_covers_the_idle_polls_of_watchers_max(make_node) -> None:

@@ -39,11 +39,16 @@ def role_session(node) -> Identity:
 def test_heartbeats_replace_empty_answers_until_a_change(monitored_node):
     node = monitored_node
     watcher = Watcher(node, user(node, "secretsmanager:GetSecretValue"), Prefixes=["beats/"])
-    with watcher.begin(10, heartbeats=True) as beating, watcher.begin(10) as plain:
-        with watcher.begin(1, heartbeats=True) as short:
+    with (
+        watcher.begin(10, heartbeats_for=300) as beating,
+        watcher.begin(10, heartbeats_for=25) as limited,
+        watcher.begin(10) as plain,
+    ):
+        with watcher.begin(1, heartbeats_for=300) as short:
             assert short.read_any_answer().json["Changes"] == []
         assert plain.read_any_answer().json["Changes"] == []
         assert [beating.read_any_answer().status for _ in range(2)] == [102, 102]
+        assert [limited.read_any_answer().status for _ in range(2)] == [102, 200]
         node.client().create_secret(Name="beats/db", SecretString="x")
         assert [change["Name"] for change in beating.read_answer().json["Changes"]] == ["beats/db"]
 
@@ -75,7 +80,7 @@ def test_every_end_of_access_ends_the_heartbeats(monitored_node):
         calls = {}
         for what, (make, _) in ends.items():
             who = make(node)
-            calls[what] = who, stack.enter_context(Watcher(node, who, Prefixes=["ends/"]).begin(10, heartbeats=True))
+            calls[what] = who, stack.enter_context(Watcher(node, who, Prefixes=["ends/"]).begin(10, heartbeats_for=300))
         for what, (who, connection) in calls.items():
             assert connection.read_any_answer().status == 102, what
             ends[what][1](who)

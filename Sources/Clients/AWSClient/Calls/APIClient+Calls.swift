@@ -71,23 +71,24 @@ extension APIClient {
     /// Calls a read of the Conclave service that waits for changes. Only the first attempt waits, so that a second hung
     /// node is abandoned within seconds. An attempt that does not wait has the usual timeout, which a busy node needs.
     ///
-    /// The node may send a heartbeat every `waitSeconds` instead of an empty response, for up to five minutes.
-    package func longPoll(_ operation: String, waitSeconds: Int64, _ write: (inout JSONWriter) -> Void)
-        async throws(ClientFailure) -> SecretsAnswer
-    {
+    /// - Parameter extendedWaitSeconds: For this long, the node may send heartbeats instead of an empty response. The
+    ///   call never outlasts the time for which its connection may be reused.
+    package func longPoll(
+        _ operation: String, waitSeconds: Int64, extendedWaitSeconds: Int64, _ write: (inout JSONWriter) -> Void
+    ) async throws(ClientFailure) -> SecretsAnswer {
         var waitSeconds = waitSeconds
         let gracePeriod = responseTimeout ?? Self.longPollGracePeriod
         let response = try await send(to: "conclave", isIdempotent: true) {
             connection, credentials async throws(ClientFailure) in
             defer { waitSeconds = 0 }
             var connection = connection
-            if waitSeconds > 0 {
-                connection.responseTimeout = .seconds(waitSeconds) + gracePeriod
-                connection.acceptsHeartbeats = true
-            }
+            if waitSeconds > 0 { connection.responseTimeout = .seconds(waitSeconds) + gracePeriod }
+            let extendedWaitSeconds = min(extendedWaitSeconds, failover.reuseSecondsLeft(of: connection))
+            connection.acceptsHeartbeats = waitSeconds > 0 && extendedWaitSeconds > waitSeconds
             let body = HTTPSConnection.body { json in
                 write(&json)
                 json.member("WaitSeconds", waitSeconds)
+                if connection.acceptsHeartbeats { json.member("ExtendedWaitSeconds", extendedWaitSeconds) }
             }
             return try await connection.post(
                 target: "Conclave.\(operation)", service: "conclave", body: body, as: credentials,

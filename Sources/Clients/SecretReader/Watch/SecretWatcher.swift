@@ -40,9 +40,7 @@ package struct SecretWatcher: Sendable {
             if Task.isCancelled { break }
             if let page, !page.changes.isEmpty, !page.mustReadAgain { return .changed(page.changes) }
             if page?.mustReadAgain == true || pollSchedule.nextRunAt <= .now {
-                // While watching, a poll that is due waits for the end of the current call.
-                let pauseWhileWatching = max(pollInterval, Self.pollIntervalWhileWatching) - WatchClient.callDurationMax
-                let pause = lastFailure == nil ? pauseWhileWatching : pollInterval
+                let pause = lastFailure == nil ? max(pollInterval, Self.pollIntervalWhileWatching) : pollInterval
                 pollSchedule.recordSuccess(at: .now, interval: pause, jitter: .random(in: 0...1))
                 return .readAgain
             }
@@ -55,7 +53,7 @@ package struct SecretWatcher: Sendable {
 
     private mutating func nextPage() async -> ChangePage? {
         do throws(ClientFailure) {
-            let page = try await client.next()
+            let page = try await client.next(within: pollSchedule.nextRunAt - .now)
             if lastFailure != nil { logger?.notice("watching for changes") }
             lastFailure = nil
             retrySchedule = RetrySchedule(nextRunAt: .now)

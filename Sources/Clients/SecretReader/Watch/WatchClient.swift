@@ -9,8 +9,8 @@ package struct WatchClient: Sendable {
     /// leaves time to fail over and restart a program within 15 seconds. A shorter one would get no heartbeats, and
     /// cost the node a timer for each call: see `Watcher.longWaitThreshold`.
     private static let waitSeconds: Int64 = 10
-    /// How long heartbeats can keep a call waiting: `Watcher.durationMax`.
-    static let callDurationMax = Swift.Duration.seconds(300)
+    /// The longest that a node lets heartbeats extend a call.
+    private static let extendedWaitSecondsMax: Int64 = 300
     /// Minimum interval between two long polls that return no changes.
     private static let emptyPollInterval = Swift.Duration.milliseconds(500)
 
@@ -29,13 +29,16 @@ package struct WatchClient: Sendable {
         self.client.logger = logger
     }
 
-    /// Waits for changes, for up to ``callDurationMax``. After a failure, the next call continues from the same cursor.
+    /// Waits for changes. After a failure, the next call continues from the same cursor.
     ///
+    /// - Parameter limit: The call returns by then, or after ``waitSeconds`` if that is later.
     /// - Throws: ``ClientFailure`` if no node answers, or the cluster refuses the call.
-    package mutating func next() async throws(ClientFailure) -> ChangePage {
+    package mutating func next(within limit: Swift.Duration? = nil) async throws(ClientFailure) -> ChangePage {
         if isNodeAnswering {
             let waitEnd = ContinuousClock.now + .seconds(Self.waitSeconds)
-            do throws(ClientFailure) { return try await poll(waitSeconds: Self.waitSeconds) } catch {
+            let extendedWait = min(limit?.components.seconds ?? .max, Self.extendedWaitSecondsMax)
+            do throws(ClientFailure) { return try await poll(waitSeconds: Self.waitSeconds, upTo: extendedWait) } catch
+            {
                 // A busy node can miss a long poll's short timeout, so ask again before reporting an outage.
                 guard error.isRetryable, error.busy == nil, .now > waitEnd, !Task.isCancelled else { throw error }
             }
@@ -43,10 +46,13 @@ package struct WatchClient: Sendable {
         return try await poll(waitSeconds: 0)
     }
 
-    private mutating func poll(waitSeconds wait: Int64) async throws(ClientFailure) -> ChangePage {
+    private mutating func poll(waitSeconds wait: Int64, upTo extendedWait: Int64 = 0) async throws(ClientFailure)
+        -> ChangePage
+    {
         let start = ContinuousClock.now
         isNodeAnswering = false
-        let answer = try await client.longPoll("WatchSecrets", waitSeconds: wait) { json in
+        let answer = try await client.longPoll("WatchSecrets", waitSeconds: wait, extendedWaitSeconds: extendedWait) {
+            json in
             let lists: [(StaticString, [String])] = [
                 ("SecretIds", targets.secretIDs), ("Prefixes", targets.prefixes),
                 ("ParameterNames", targets.parameterNames), ("ParameterPaths", targets.parameterPaths),

@@ -4,7 +4,7 @@ package import State
 
 extension Call {
     /// Runs a query on this node's state now, and again after state changes, until it returns a value. Under load it
-    /// sees a change up to a second late, unless the command is ``CommandEffects/CommitMode/polled``.
+    /// sees a change up to four seconds late, unless the command is ``CommandEffects/CommitMode/polled``.
     ///
     /// - Parameter cancelsOnDisconnect: Whether to stop waiting when the client disconnects.
     /// - Returns: The query's value, or nil if the deadline passes or the client disconnects.

@@ -58,7 +58,8 @@ package final class Services: Sendable {
         changeQueue = ChangeQueue(journal: state.store.journal)
         admission = AdmissionControl(watchersMax: watchersMax)
         quota = RequestQuota(perSecondMax: requestsPerSecondMax)
-        // Conclave's idle clients call every 9 to 10 seconds, which must not throttle a fleet within `watchersMax`.
+        // Without heartbeats, Conclave's idle clients call every 9 to 10 seconds, which must not throttle a fleet within
+        // `watchersMax`.
         let idlePollRate = (watchersMax + 8) / 9
         longPollQuota = RequestQuota(
             perSecondMax: requestsPerSecondMax == 0 ? 0 : max(requestsPerSecondMax, idlePollRate))

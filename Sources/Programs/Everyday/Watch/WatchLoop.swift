@@ -8,7 +8,7 @@ internal import SecretReader
 
 /// Delivers each change to a handler at least once, in order.
 struct WatchLoop: Sendable {
-    /// How often the cursor is saved while nothing changes, which keeps it from expiring.
+    /// The shortest interval at which the cursor is saved while nothing changes, which keeps it from expiring.
     private static let idleSaveInterval = Duration.seconds(60)
 
     let references: [ValueReference]
