@@ -51,9 +51,8 @@ def restart_on_day(nodes: list[Node], days: float) -> None:
     for node in nodes:
         clock = Clock(node.directory / "clock")
         clock.jump(int(days * DAY))
-        node.start(
-            same_port=True, environment=clock.environment(), skew=timedelta(days=days), through=["env"], wait=False
-        )
+        environment = clock.environment() | {"LD_PRELOAD": f"{_true_timers(node.directory)}:{LIBRARY}"}
+        node.start(same_port=True, environment=environment, skew=timedelta(days=days), through=["env"], wait=False)
     wait_until_served(nodes)
 
 
