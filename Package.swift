@@ -171,7 +171,7 @@ let package = Package(
             module("AWSClient", on: ["Access", "AgentConfig", "HTTPClient", "Processes"], small),
             module("Webhooks", on: ["HTTPClient", "Processes"], small),
             module("S3", on: ["AWSClient"], small),
-            module("AccessRequestClient", on: ["AWSClient"], unoptimized),
+            module("AccessRequestClient", on: ["AWSClient"], small),
             module("SecretReader", on: ["AWSClient"], small),
             module("RotationClient", on: ["AWSClient"], small),
         ]),
