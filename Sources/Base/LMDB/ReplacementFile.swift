@@ -82,9 +82,9 @@ public final class ReplacementFile {
     ///
     /// - Parameters:
     ///   - isUnchecked: See ``Environment/setUnchecked(_:in:)``.
-    ///   - willShow: Called just before readers can see the new rows. It must not begin a transaction.
-    /// - Returns: False if a long read transaction has kept the old file in use for `timeout`.
-    public func install(isUnchecked: Bool, timeout: Duration, willShow: () -> Void) throws -> Bool {
+    ///   - willShow: Called just before readers can see the new rows. It must not begin a transaction. If a long read
+    ///     transaction keeps the old file in use for `timeout`, it is not called, and nothing changes.
+    public func install(isUnchecked: Bool, timeout: Duration, willShow: () -> Void) throws {
         try commitBatch()
         try target.write { txn in try target.setUnchecked(isUnchecked, in: &txn) }
         let deadline = ContinuousClock.now + timeout
@@ -95,10 +95,9 @@ public final class ReplacementFile {
                     source.ledger.adoptChecksums(of: target.ledger)
                 }
             }
-            if isSwapped { return true }
+            if isSwapped { return }
             usleep(200_000)
         } while .now < deadline
-        return false
     }
 
     /// The caller holds the live environment's writer lock.

@@ -12,6 +12,9 @@ internal import State
 ///
 /// It keeps running while auditing is off, so that no record stays pending.
 struct Anchoring: Sendable {
+    /// How many rounds in a row may skip the pending records, before one requests a commit.
+    private static let skippedRoundsMax = 5
+
     private let trail: Trail
     private let copies: TrailCopies
     private let clusterMember: ClusterMember
@@ -20,8 +23,9 @@ struct Anchoring: Sendable {
     private(set) var lastAnchoredHead = ChainHead.empty
     /// Pending records that are already in the trail, but not yet cleared from the state.
     private var clearableKeys: Set<PendingAuditRecords.Key> = []
-    /// Until this log index is committed, the state still shows the records that the last anchor has cleared.
+    /// Until this log index is visible, the state still shows the records that the last anchor has cleared.
     private var clearedAtIndex: UInt64 = 0
+    private var skippedRoundCount = 0
 
     init(_ trail: Trail, _ copies: TrailCopies, _ clusterMember: ClusterMember, _ store: StateStore) {
         self.trail = trail
@@ -54,9 +58,8 @@ struct Anchoring: Sendable {
         let removedNodes =
             clusterMember.node.board.facts.role == .leader
             ? try store.nodes().filter { $0.state != .active }.map(\.id) : []
-        let applier = clusterMember.node.applier
-        for node in [localNodeID] + removedNodes where !trail.isFailing && applier.visibleIndex >= clearedAtIndex {
-            try await writePendingRecords(for: node)
+        if await isLastAnchorVisible() {
+            for node in [localNodeID] + removedNodes where !trail.isFailing { try await writePendingRecords(for: node) }
         }
         var confirmedHead = try await trail.receipts.beginAnchor()
         defer { trail.receipts.endAnchor(at: confirmedHead) }
@@ -77,7 +80,7 @@ struct Anchoring: Sendable {
         let anchor = AnchorTrailCommand(
             of: localNodeID, from: previousAnchor, to: head, missingRange: lostRecords, clearedKeys: keysToClear)
         guard try await clusterMember.stateHandle.propose(.anchorTrail(anchor)) == .done else { return (nil, false) }
-        if !anchor.onlyAdvancesHead { clearedAtIndex = applier.appliedIndex }
+        if !anchor.onlyAdvancesHead { clearedAtIndex = clusterMember.node.applier.appliedIndex }
         // Only a backlog justifies a commit, which would otherwise cut every transaction of a busy node short.
         let hasMore = keysToClear.count > AnchorTrailCommand.clearedKeysMax / 2
         if hasMore { await clusterMember.stateHandle.waitUntilVisible() }
@@ -85,6 +88,14 @@ struct Anchoring: Sendable {
         confirmedHead = head
         clearableKeys.subtract(keysToClear)
         return (lostRecords, hasMore)
+    }
+
+    /// Whether this round may look for pending records. A busy node does so after each of its commits.
+    private mutating func isLastAnchorVisible() async -> Bool {
+        if skippedRoundCount >= Self.skippedRoundsMax { await clusterMember.stateHandle.waitUntilVisibleOrStalled() }
+        let isVisible = clusterMember.node.applier.visibleIndex >= clearedAtIndex
+        skippedRoundCount = isVisible ? 0 : skippedRoundCount + 1
+        return isVisible
     }
 
     /// - Parameter dropped: Requests that will not write their own records.

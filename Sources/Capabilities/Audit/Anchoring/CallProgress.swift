@@ -10,8 +10,8 @@ enum CallProgress {
     /// The call has ended. If its record is not in the trail, the node writes it from the pending copy.
     case finished
 
-    /// Both in milliseconds: how long to wait for a receipt, and for the call's own record. A busy node still sees a
-    /// cleared record until its next commit, about a second later.
+    /// Both in milliseconds: how long to wait for a receipt, and for the call's own record. A busy node looks at its
+    /// pending records up to a second after a commit, and still sees those that were cleared since.
     private static let receiptTimeout: Int64 = 2_000
     private static let recordTimeout: Int64 = 20_000
 

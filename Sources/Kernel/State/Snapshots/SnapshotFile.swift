@@ -2,7 +2,7 @@ internal import Keyring
 
 /// Verifies snapshots on disk without installing them. Thread-safe.
 package enum SnapshotFile {
-    /// Reads the whole file and checks everything that ``StateStore/install(snapshot:)`` does, except for partition and
+    /// Reads the whole file and checks everything that an installation does, except for partition and
     /// region. Holds one frame in memory at a time.
     static func verify(_ path: String, keyring: Keyring, schema: Schema) throws(SnapshotError) -> SnapshotSummary {
         try verify(try SnapshotReader(path: path, keyring: keyring), schema: schema)

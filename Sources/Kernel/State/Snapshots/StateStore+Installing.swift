@@ -4,11 +4,17 @@ import LMDB
 
 /// Replaces a live state with a snapshot.
 extension StateStore {
-    /// A snapshot of this size goes into a new file. LMDB would keep up to 512 MiB of a single transaction in memory, and
-    /// never free them.
-    package static let newFileByteCountMin = 32 << 20
-    /// How long the new file waits for readers of the old one.
-    package static let newFileTimeout = Duration.seconds(30)
+    /// When a snapshot goes into a new file. Otherwise it takes a single transaction, of which LMDB keeps up to 512 MiB
+    /// in memory, even after the commit.
+    package struct NewFileLimits: Sendable {
+        var snapshotByteCountMin = 32 << 20
+        /// The disk space that must remain beside the new file. It exceeds the default of `reserve-free-bytes`.
+        var spareByteCount = 1 << 30
+        /// How long the new file waits for readers of the old one.
+        var timeout = Duration.seconds(10)
+
+        package init() {}
+    }
 
     /// Replaces the whole state with a snapshot. Readers see the old state or the new one, and a crash leaves one or the
     /// other.
@@ -22,36 +28,47 @@ extension StateStore {
     ///   which the environment accepts no more writes. In that case only a restart shows which state is on disk.
     @discardableResult
     package func install(
-        snapshot path: String, newFileByteCountMin: Int = newFileByteCountMin,
-        newFileTimeout: Duration = newFileTimeout, willShow: (UInt64) -> Void = { _ in }
+        snapshot path: String, limits: NewFileLimits = NewFileLimits(), willShow: (UInt64) -> Void = { _ in }
     ) throws -> SnapshotSummary {
-        var status = stat()
-        let isLarge = stat(path, &status) == 0 && status.st_size >= newFileByteCountMin
-        let summary =
-            try (isLarge ? installInNewFile(path, timeout: newFileTimeout, willShow) : nil)
-            ?? installInPlace(path, willShow)
-        for table in tables.all { table.changedRows.invalidateAll(at: summary.head.header.position.appliedIndex) }
-        servingCache.invalidate(at: summary.head.header.position.appliedIndex)
-        changeFeed.invalidateAll(at: summary.head.header.position.appliedIndex)
+        if let summary = try installInNewFile(path, limits, willShow) { return summary }
+        let summary = try installInPlace(path, willShow)
+        invalidateCaches(at: summary.head.header.position.appliedIndex)
         try environment.synchronize()
         return summary
     }
 
-    /// - Returns: Nil if a reader has kept the old file in use, or the disk has no room for a second one.
-    private func installInNewFile(_ path: String, timeout: Duration, _ willShow: (UInt64) -> Void) throws
+    private func invalidateCaches(at index: UInt64) {
+        for table in tables.all { table.changedRows.invalidateAll(at: index) }
+        servingCache.invalidate(at: index)
+        changeFeed.invalidateAll(at: index)
+    }
+
+    /// - Returns: Nil if the state is unchanged: the limits rule a new file out, or LMDB could not make one.
+    private func installInNewFile(_ path: String, _ limits: NewFileLimits, _ willShow: (UInt64) -> Void) throws
         -> SnapshotSummary?
     {
+        var status = stat()
+        // A database stores rows less densely than a snapshot.
+        guard stat(path, &status) == 0, status.st_size >= limits.snapshotByteCountMin,
+            let free = DiskSpace(path: environment.path, reserveByteCount: 0).freeByteCount,
+            free - 2 * status.st_size >= limits.spareByteCount
+        else { return nil }
+        var isSwapped = false
         do {
             let (reader, rawTables) = try openForInstallation(path)
             let file = try ReplacementFile(for: environment, purpose: .installing)
-            let summary = try reader.readRows { number, key, value in try file.append(key, value, to: rawTables[number])
-            }
+            // Releasing it deletes the old file, which can take seconds.
+            defer { withExtendedLifetime(file) {} }
+            let summary = try reader.readRows { try file.append($1, $2, to: rawTables[$0]) }
             let header = summary.head.header
-            let isInstalled = try file.install(isUnchecked: header.level < .v0_10, timeout: timeout) {
+            try file.install(isUnchecked: header.level < .v0_10, timeout: limits.timeout) {
+                isSwapped = true
                 willShow(header.position.appliedIndex)
             }
-            return isInstalled ? summary : nil
-        } catch let error as LMDBError where error.code == .diskFull {
+            guard isSwapped else { return nil }
+            invalidateCaches(at: header.position.appliedIndex)
+            return summary
+        } catch is LMDBError where !isSwapped {
             return nil
         }
     }
@@ -82,7 +99,7 @@ extension StateStore {
 
     /// Installs a snapshot that was created by a node of any release.
     ///
-    /// - Parameter willShow: Called with the applied index of the snapshot just before the commit makes it visible.
+    /// - Parameter willShow: Called with the applied index of the snapshot just before it becomes visible.
     /// - Throws: Also ``StateDamage``, after the installation.
     @discardableResult
     package func installFromPeer(snapshot path: String, willShow: (UInt64) -> Void = { _ in }) throws -> SnapshotSummary

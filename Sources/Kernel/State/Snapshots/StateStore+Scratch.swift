@@ -43,7 +43,7 @@ extension StateStore {
         return (store, verifiedSummary)
     }
 
-    /// Like ``install(snapshot:newFileByteCountMin:newFileTimeout:willShow:)``, but in many transactions, for a state that has no readers yet. The state
+    /// Like ``install(snapshot:limits:willShow:)``, but in many transactions, for a state that has no readers yet. The state
     /// is unusable after an error.
     package func fill(fromSnapshot path: String) throws {
         _ = try checkRows(installedFrom: try fill(from: try SnapshotReader(path: path, keyring: keyring)))

@@ -16,6 +16,14 @@ struct NewFileInstallTests {
 
     init() throws { directory = try SnapshotDirectory() }
 
+    private static func limits(spareByteCount: Int = 0) -> StateStore.NewFileLimits {
+        var limits = StateStore.NewFileLimits()
+        limits.snapshotByteCountMin = 0
+        limits.spareByteCount = spareByteCount
+        limits.timeout = .zero
+        return limits
+    }
+
     private func inode(of store: StateStore) throws -> Int? {
         try FileManager.default.attributesOfItem(atPath: store.environment.path + "/data.mdb")[.systemFileNumber]
             as? Int
@@ -36,7 +44,7 @@ struct NewFileInstallTests {
             : try StoreFixture.rich(keyring: keyring, seed: 4, mutations: earlierMutations)
         let oldInode = try inode(of: target.store)
         var shown: [UInt64] = []
-        let summary = try target.store.install(snapshot: directory.image, newFileByteCountMin: 0) { shown.append($0) }
+        let summary = try target.store.install(snapshot: directory.image, limits: Self.limits()) { shown.append($0) }
         #expect(summary == written && shown == [source.index])
         #expect(try inode(of: target.store) != oldInode)
         #expect(try target.dump() == source.dump())
@@ -49,6 +57,16 @@ struct NewFileInstallTests {
         try expectNoLeftovers(in: target.store)
     }
 
+    @Test func `a disk without room for a second file gets the rows in place`() throws {
+        let source = try StoreFixture.rich(keyring: keyring)
+        try source.store.writeSnapshot(to: directory.image, attachment: [])
+        let target = try StoreFixture(keyring: keyring)
+        let oldInode = try inode(of: target.store)
+        try target.store.install(snapshot: directory.image, limits: Self.limits(spareByteCount: .max))
+        #expect(try inode(of: target.store) == oldInode)
+        #expect(try target.dump() == source.dump())
+    }
+
     @Test func `a damaged snapshot leaves the old state, and no file`() throws {
         try StoreFixture.rich(keyring: keyring).store.writeSnapshot(to: directory.image, attachment: [])
         let url = URL(fileURLWithPath: directory.image)
@@ -56,7 +74,7 @@ struct NewFileInstallTests {
         let target = try StoreFixture.rich(keyring: keyring, seed: 4, mutations: 100)
         let before = try target.dump()
         #expect(throws: SnapshotError.self) {
-            try target.store.install(snapshot: directory.image, newFileByteCountMin: 0)
+            try target.store.install(snapshot: directory.image, limits: Self.limits())
         }
         #expect(try target.dump() == before)
         try expectNoLeftovers(in: target.store)
@@ -70,7 +88,7 @@ struct NewFileInstallTests {
         try store.environment.read { txn in
             let before = try store.position(in: txn)
             WorkerThread("test") {
-                _ = try? store.install(snapshot: image, newFileByteCountMin: 0, newFileTimeout: .zero)
+                _ = try? store.install(snapshot: image, limits: Self.limits())
             }
             .join()
             #expect(try store.position(in: txn) == before)
