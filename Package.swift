@@ -54,6 +54,8 @@ let alwaysOptimized: [SwiftSetting] = isFuzzing ? [] : [.unsafeFlags(["-O", "-Xf
 /// Links an executable that needs no shared library, and still loads at a random address, which takes lld.
 let staticExecutable: [LinkerSetting] = [
     .unsafeFlags(["-static-executable", "-use-ld=lld", "-Xclang-linker", "-static-pie", "-Xlinker", "-z", "-Xlinker", "pack-relative-relocs"]),
+    // Merges identical functions and the tails of strings.
+    .unsafeFlags(["-Xlinker", "--icf=all", "-Xlinker", "-O2"]),
     // Debian 13's libcrypto.a needs these.
     .linkedLibrary("z"), .linkedLibrary("zstd"),
     // CStaticStartup replaces these functions.
