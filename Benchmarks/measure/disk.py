@@ -13,11 +13,12 @@ from .compare import add_beside, alternate
 from .costs import SETTLE_SECONDS, WARM_UP_SECONDS, CountedFleet, start_counted_fleets
 from .fleet_rows import WORKLOADS, build_requests, split
 from .fleet_turn import LoadRunner, disk_counters
-from .load import LoadFailed, wait_until_quiet
+from .load import LoadFailed, send_all, wait_until_quiet
 from .table import Table, markdown, say
 
 GOAL, FLOOR = 0.5, 0.85
 WRITES = 20_000
+WARM_UP_WRITES = 50_000
 # A turn ends when its writes are answered, so this is only a timeout.
 TURN_SECONDS = 12
 LISTED_BYTES_MIN = 50
@@ -28,6 +29,10 @@ def measure_disk(table: Table, place: Path, *, secrets: int, rounds: int, beside
     loader = LoadRunner(place, TURN_SECONDS)
     with ExitStack() as stack:
         fleets = start_counted_fleets(place, stack, secrets, beside)
+        for fleet in fleets:
+            # Fill the log's first files. A node zeroes those once, and reuses them from then on.
+            first_writes = build_requests(fleet, "write", random.choices(range(secrets), k=WARM_UP_WRITES))
+            send_all(fleet.doors[0].connect, first_writes, connections=32, depth=8)
         time.sleep(WARM_UP_SECONDS)
         answered = Counter[CountedFleet]()
         for fleet in fleets:

@@ -26,7 +26,7 @@ PROCESSOR_TARGET = (0.25, 0.6)
 CORE_PERCENT_GOAL, CORE_PERCENT_FLOOR = 2, 10
 MEMORY_MIB_GOAL, MEMORY_MIB_FLOOR = 300, 1024
 
-# Long enough for a node to give back its buffers, and then to trim its heap.
+# Long enough for any release to give back its buffers, and then to trim its heap.
 SETTLE_SECONDS = 30
 # As Conclave's own clients wait. In the five minutes of a connection, two of their 30 waits end with a call.
 WAIT_SECONDS, EXTENDED_WAIT_SECONDS = 10, 300
@@ -46,8 +46,8 @@ def measure_idle_connections(table: Table, place: Path, *, beside: Path | None) 
         time.sleep(SETTLE_SECONDS)
         growth = [sum(map(resident_bytes, fleet.pids)) - former for fleet, former in zip(fleets, before)]
     settled = [[it / IDLE_CONNECTIONS / 1024] for it in growth]
-    for when, results in (("just after its read", fresh), (f"after {SETTLE_SECONDS} s", settled)):
-        add_beside(table, f"memory of an idle connection {when}, KiB", results, *MEMORY_TARGET, release=RELEASE)
+    add_beside(table, "memory of an idle connection, KiB", fresh, *MEMORY_TARGET, release=RELEASE)
+    add_beside(table, f"… after {SETTLE_SECONDS} s", settled)
 
 
 class IdleWatchers:

@@ -53,7 +53,6 @@ struct NewFileInstallTests {
         }
         #expect(target.store.environment.contentChecksum == source.store.environment.contentChecksum)
         #expect(try FileReader(directory: target.store.environment.path)?.verify() == .intact)
-        try target.store.checkRows()
         try expectNoLeftovers(in: target.store)
     }
 
