@@ -68,6 +68,7 @@ final class ConnectionRegistry: Sendable {
     let limits: Limits
     private let listener: DroppedConnections.Listener
     private let state = Mutex(State())
+    private let hasEvictedHandshake = Atomic(false)
 
     init(limits: Limits, listener: DroppedConnections.Listener) {
         self.limits = limits
@@ -89,11 +90,15 @@ final class ConnectionRegistry: Sendable {
             return number
         }
         if let (connection, reason) = evicted {
+            if reason == .handshakeLimit { hasEvictedHandshake.store(true, ordering: .relaxed) }
             DroppedConnections.shared.record(listener, reason, from: connection.address)
             connection.channel.close(promise: nil)
         }
         return number
     }
+
+    /// Returns whether the limit on handshakes has closed a connection since the last call.
+    func takeHasEvictedHandshake() -> Bool { hasEvictedHandshake.exchange(false, ordering: .relaxed) }
 
     /// Counts a new connection against the client that a load balancer has named, instead of the balancer.
     func setAddress(_ address: String?, of number: Number) {

@@ -94,7 +94,7 @@ package final class HTTPServer: Sendable {
                     // Accepted sockets inherit it. Some sandboxes lack the option, and the server works without it.
                     try? channel.syncOptions?.setOption(.tcpOption(.init(rawValue: TCP_NOTSENT_LOWAT)), value: socketUnsentByteCountMax)
                     let gate = AcceptThrottle(connectionsMax: registry.limits.totalMax + configuration.longPollConnections)
-                    try channel.pipeline.syncOperations.addHandlers(AcceptBackoffHandler(), gate)
+                    try channel.pipeline.syncOperations.addHandlers(AcceptBackoffHandler(), gate, SilentConnectionDelay(registry: registry))
                 }
             }
             // A client may close its direction and still read its answers.

@@ -6,6 +6,7 @@ import os
 import re
 import socket
 import ssl
+import time
 from contextlib import ExitStack
 from pathlib import Path
 
@@ -90,6 +91,26 @@ def test_oldest_silent_connection_of_the_largest_address_makes_room(make_node, e
         assert dropped_count(node, listener, reason) > 0 and status(node)
     assert f"{reason} of the {listener} listener" in wait_for_finding(node, "connections-dropped")["text"]
     assert re.search(f"connection dropped.*{reason}", node.log.read_text())
+
+
+@LONG
+def test_a_crowd_beyond_the_handshake_limit_waits_in_the_kernel_until_it_speaks(make_node):
+    _, reason, count = ENTRANCES["api"]
+    require_open_files(3 * count)
+    node = make_node().start(options=[*WATCHED, "--event-loops", "1"])
+    with ExitStack() as stack:
+        for _ in range(count):
+            stack.enter_context(connect(node, "api"))
+        wait_for(lambda: dropped_count(node, "api", reason), 20, "the limit to be reached")
+        node.connect().close()
+        began = time.monotonic()
+        late = [stack.enter_context(connect(node, "api", "127.0.0.2")) for _ in range(200)]
+        with node.tls_context().wrap_socket(late[-1], server_hostname="localhost"):
+            # The node accepts in order, so it would have the others by now.
+            rows = [line.split() for line in Path("/proc/net/tcp").read_text().splitlines()]
+        # State 03 is SYN_RECV.
+        held = [row for row in rows if row[1].endswith(f":{node.port:04X}") and row[3] == "03"]
+        assert len(held) >= 199 or time.monotonic() - began > 3
 
 
 @LONG
