@@ -181,7 +181,8 @@ func (c *client) send(method, target, headers, body string) (string, error) {
 	if err == nil {
 		content, err = io.ReadAll(response.Body)
 	}
-	if err != nil || response.Close {
+	// A Vault node that has lost its leader redirects. The client then starts over with a random node.
+	if err != nil || response.Close || response.StatusCode == http.StatusTemporaryRedirect {
 		c.connection.Close()
 		c.connection = nil
 	}
@@ -190,9 +191,8 @@ func (c *client) send(method, target, headers, body string) (string, error) {
 		return "", failure("request", err)
 	case response.StatusCode == http.StatusOK:
 		return string(content), nil
-	case response.StatusCode < 500 && !slices.Contains([]int{412, 429}, response.StatusCode) &&
-		!strings.Contains(string(content), "Throttling"):
-		log.Fatalf("%s was refused for good: %s", target, content)
+	case slices.Contains([]int{400, 403, 404}, response.StatusCode) && !strings.Contains(string(content), "Throttling"):
+		log.Fatalf("%s was refused with status %d: %s", target, response.StatusCode, content)
 	}
 	return "", fmt.Errorf("status %d", response.StatusCode)
 }
