@@ -48,7 +48,7 @@ def measure_disk(table: Table, place: Path, *, secrets: int, rounds: int, beside
             time.sleep(SETTLE_SECONDS)
             wait_until_quiet(fleet.pids)
             os.sync()
-            count = sum(result["count"] for result in results)
+            count: int = sum(result["count"] for result in results)
             answered[fleet] += count
             written = float(disk_counters(place)[0] - before) / count
             say(f"  {fleet.name}: {count:,} writes, {written:,.0f} bytes each")

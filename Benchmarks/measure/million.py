@@ -102,7 +102,7 @@ def measure_million(table: Table, place: Path, *, sizes: list[int], rounds: int,
         add_ratio(table, "a write: bytes on disk", disk[0], disk[1])
         memory = [[peak_memory([reads, writes], it.name) / 2**20] for it in fleets]
         add_ratio(table, "peak memory of a node under these loads, MiB", memory[0], memory[1])
-        add_ratio(table, "the database, MiB", *([it.database_bytes / 2**20] for it in fleets))
+        add_ratio(table, "the database, MiB", [fleets[0].database_bytes / 2**20], [fleets[1].database_bytes / 2**20])
         for what, members in LISTS.items():
             compare(f"{what}, ms", partial(list_milliseconds, members), rounds)
         compare("from the start of a killed follower to its first answer, s", start_seconds, 2)
