@@ -13,6 +13,7 @@ from pathlib import Path
 import pytest
 
 from harness.clock import LIBRARY
+from harness.syncs import failing_syncs
 from harness.system import write_whole
 from support import seals
 from support.clock import DAY, start_with_fake_clock
@@ -77,6 +78,31 @@ def test_a_followers_clock_shifts_no_moment(tmp_path: Path, request: pytest.Fixt
     assert contents(leader)["then"] == "good"
     seals.stdout_of(conclave(*undo_arguments(leader, moments["good"], "--yes")))
     assert contents(leader)["db"] == "good"
+
+
+def test_a_moment_has_a_write_that_was_acknowledged_before_the_leaders_disk_had_it(
+    tmp_path: Path, request: pytest.FixtureRequest
+) -> None:
+    place = tmp_path / "place"
+    place.mkdir()
+    cluster = Cluster(tmp_path, options=["--snapshot-directory", str(place)]).start(3)
+    request.addfinalizer(cluster.end)
+    for node in cluster.nodes:
+        node.kill()
+        node.start(same_port=True, environment=failing_syncs(".wal", node.directory / "slow-disk", seconds=20))
+    leader, (follower, _) = cluster.leader_and_others()
+    backup = Backup(leader, str(place), tmp_path)
+    request.addfinalizer(backup.end)
+    follower.client().create_secret(Name="db", SecretString="old")
+    schedule(leader, "--every", "1d")
+    wait_until_shipped(leader)
+
+    (leader.directory / "slow-disk").touch()
+    then = put(follower, "new")
+    (leader.directory / "slow-disk").unlink()
+    put(leader, "later")
+    wait_until_shipped(leader)
+    assert backup.restored_contents(then) == {"db": "new"}
 
 
 @needs_fake_clock

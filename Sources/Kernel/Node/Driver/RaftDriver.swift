@@ -41,6 +41,8 @@ final class RaftDriver {
     private var isFetchingForApply = false
     private var handedToApplier = LogIndex.zero
     private var stateDurable = LogIndex.zero
+    /// The last entry whose commit time is recorded.
+    private var datedIndex = LogIndex.zero
     private(set) var appliedIndex = LogIndex.zero
 
     private var timer: Scheduled<Void>?
@@ -86,6 +88,7 @@ final class RaftDriver {
         appliedIndex = core.applied
         handedToApplier = core.applied
         stateDurable = core.applied
+        datedIndex = core.applied
     }
 
     func start() {
@@ -141,10 +144,12 @@ final class RaftDriver {
     private func perform() {
         // Before others hear anything: a new member may answer what is not applied here.
         board.isReadableNow = core.isReadable
-        // Commits are dated before any message is sent, so that the time precedes every acknowledgement.
-        if let range = effects.apply {
-            let isOwnCommit = core.role == .leader && core.term(at: range.lowerBound) == core.term
-            board.commitTimes.recordCommit(range.lowerBound.raw...range.upperBound.raw, isExact: isOwnCommit)
+        // Commits are dated before any message is sent, so that the time precedes every acknowledgement. A follower can
+        // acknowledge a write before this node's disk has it, and so before `effects.apply` names it.
+        if core.commit > datedIndex {
+            let isOwnCommit = core.role == .leader && core.term(at: datedIndex.next) == core.term
+            board.commitTimes.recordCommit(datedIndex.next.raw...core.commit.raw, isExact: isOwnCommit)
+            datedIndex = core.commit
         }
         if let write = effects.write, !log.submit(write) {
             // The thread refuses only once its log is dead, which it has reported.
