@@ -16,18 +16,9 @@ TIMEOUT_SECONDS = 120
 
 
 def freeze(node: NodeProcess) -> None:
-    """Pauses the node, and waits until all its threads have stopped."""
-
-    def is_stopped() -> bool:
-        threads = Path(f"/proc/{node.pid}/task").glob("*/stat")
-        try:
-            return all(thread.read_text().rpartition(") ")[2].startswith("T") for thread in threads)
-        except OSError:
-            # A thread has just ended.
-            return False
-
+    """Pauses the node, and waits until all its threads have stopped, also those that were writing."""
     node.pause()
-    wait_for(is_stopped, TIMEOUT_SECONDS, f"{node} to stop")
+    wait_for(lambda: node.thread_states() <= {"T"}, TIMEOUT_SECONDS, f"{node} to stop")
 
 
 def save_images(images: Mapping[N, Path]) -> None:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import os
 import signal
 import subprocess
@@ -104,9 +105,21 @@ class NodeProcess:
             self.process.wait(STOP_SECONDS)
 
     def pause(self) -> None:
+        """Returns once the node runs none of its code. A thread may still finish a system call that it is in."""
         if self.is_running:
             os.kill(self.pid, signal.SIGSTOP)
             self.is_paused = True
+            # On a busy machine, the other threads run on until the one that got the signal is scheduled.
+            wait_for(lambda: not self.thread_states() & {"R", "S"}, STOP_SECONDS, f"{self} to pause", every=0.002)
+
+    def thread_states(self) -> set[str]:
+        """The letters of proc(5), such as R for running, S for sleeping and T for stopped."""
+        states = set()
+        for thread in Path(f"/proc/{self.pid}/task").glob("*/stat"):
+            # A thread can end at any time.
+            with contextlib.suppress(OSError):
+                states.add(thread.read_text().rpartition(") ")[2][:1])
+        return states
 
     def resume(self) -> None:
         if self.is_paused and self.is_running:
