@@ -6,7 +6,6 @@ import os
 import re
 import socket
 import ssl
-import time
 from contextlib import ExitStack
 from pathlib import Path
 
@@ -98,19 +97,24 @@ def test_a_crowd_beyond_the_handshake_limit_waits_in_the_kernel_until_it_speaks(
     _, reason, count = ENTRANCES["api"]
     require_open_files(3 * count)
     node = make_node().start(options=[*WATCHED, "--event-loops", "1"])
+
+    def holds_a_crowd() -> bool:
+        with ExitStack() as crowd:
+            *silent, last = (crowd.enter_context(connect(node, "api", "127.0.0.2")) for _ in range(200))
+            with node.tls_context().wrap_socket(last, server_hostname="localhost"):
+                # The node accepts in order, so it would have the others by now.
+                rows = [line.split() for line in Path("/proc/net/tcp").read_text().splitlines()]
+            # State 03 is SYN_RECV.
+            held = {int(row[2][-4:], 16) for row in rows if row[1].endswith(f":{node.port:04X}") and row[3] == "03"}
+            return held >= {connection.getsockname()[1] for connection in silent}
+
     with ExitStack() as stack:
         for _ in range(count):
             stack.enter_context(connect(node, "api"))
         wait_for(lambda: dropped_count(node, "api", reason), 20, "the limit to be reached")
         node.connect().close()
-        began = time.monotonic()
-        late = [stack.enter_context(connect(node, "api", "127.0.0.2")) for _ in range(200)]
-        with node.tls_context().wrap_socket(late[-1], server_hostname="localhost"):
-            # The node accepts in order, so it would have the others by now.
-            rows = [line.split() for line in Path("/proc/net/tcp").read_text().splitlines()]
-        # State 03 is SYN_RECV.
-        held = [row for row in rows if row[1].endswith(f":{node.port:04X}") and row[3] == "03"]
-        assert len(held) >= 199 or time.monotonic() - began > 3
+        # The kernel holds a connection for only three seconds, which a busy machine can miss.
+        wait_for(holds_a_crowd, 25, "the kernel to hold silent connections")
 
 
 @LONG

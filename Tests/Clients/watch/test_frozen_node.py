@@ -124,24 +124,36 @@ def test_clients_leave_a_frozen_node(release, role, watch, tmp_path, request) ->
             wait_for(has_moved, deadline - time.monotonic(), what)
 
 
+def call_count(node) -> float:
+    return sum(n for name, n in metrics(node).items() if re.match("conclave_requests_total.*WatchSecrets", name))
+
+
+@LONG
+def test_idle_polls_of_a_node_without_heartbeats_write_no_cursor(watch, tmp_path, request) -> None:
+    cluster = Cluster(tmp_path, previous_executable("--last"), OPTIONS)
+    request.addfinalizer(cluster.end)
+    (old_node,) = cluster.start(1).nodes
+    old_node.client().create_secret(Name="prod/db", SecretString="x")
+    start = time.monotonic()
+    watcher = watch(old_node, "--prefix", "prod/", "--cursor-file", tmp_path / "cursor")
+    cursor = (tmp_path / "cursor").read_text()
+    wait_for(lambda: call_count(old_node) >= 3, 30, "two long polls after the first call", every=0.5)
+    assert time.monotonic() - start > 16
+    assert (tmp_path / "cursor").read_text() == cursor and "warning" not in watcher.log.read_text()
+
+
 @LONG
 def test_an_idle_watcher_makes_no_call_and_writes_no_audit_record_and_no_cursor(own_node, watch, tmp_path) -> None:
     own_node.stop()
     own_node.start(options=OPTIONS)
     own_node.client().create_secret(Name="prod/db", SecretString="x")
-
-    def call_count() -> float:
-        return sum(
-            n for name, n in metrics(own_node).items() if re.match("conclave_requests_total.*WatchSecrets", name)
-        )
-
     watcher = watch(own_node, "--prefix", "prod/", "--cursor-file", tmp_path / "cursor")
     cursor = (tmp_path / "cursor").read_text()
     wait_for(lambda: watcher_count(own_node) == 1, 30, "the long poll")
     # These two polls outlast the timeout of the watcher's call.
     polling = Watcher(own_node, Prefixes=["prod/"])
-    before = call_count()
+    before = call_count(own_node)
     assert [polling.finish(polling.begin(10)) for _ in range(2)] == [[], []]
-    assert call_count() == before + 2
+    assert call_count(own_node) == before + 2
     assert not records(own_node, "--action", "WatchSecrets")
     assert (tmp_path / "cursor").read_text() == cursor and "warning" not in watcher.log.read_text()
