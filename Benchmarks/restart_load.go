@@ -171,8 +171,8 @@ func (c *client) send(method, target, headers, body string) (string, error) {
 		}
 	}
 	c.connection.SetDeadline(time.Now().Add(responseTimeout))
-	const format = "%s %s HTTP/1.1\r\nHost: localhost\r\nContent-Length: %d\r\n%s\r\n%s"
-	_, err := fmt.Fprintf(c.connection, format, method, target, len(body), headers, body)
+	const format = "%s %s HTTP/1.1\r\nHost: localhost\r\nAmz-Sdk-Invocation-Id: %d\r\nContent-Length: %d\r\n%s\r\n%s"
+	_, err := fmt.Fprintf(c.connection, format, method, target, c.number, len(body), headers, body)
 	var response *http.Response
 	var content []byte
 	if err == nil {

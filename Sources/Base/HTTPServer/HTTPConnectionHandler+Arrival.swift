@@ -25,10 +25,12 @@ extension HTTPConnectionHandler {
         connection.receivedAt = backlog.arrival(ofRequestEndingAt: end) ?? arrivals.earliestArrival
     }
 
-    /// Whether the client has given up on that request while it waited for this node. A client that pipelines causes
-    /// its own wait, and may have closed only its direction.
+    /// Whether the client has given up on that request while it waited for this node.
+    ///
+    /// TCP does not tell a client that has left from one that has closed only its direction and still waits. SDKs never
+    /// do the latter, but scripts and clients that pipeline may.
     var isRequestAbandoned: Bool {
-        guard let arrivals, let context, !hasPipelined else { return false }
+        guard parser.isFromSDK, !hasPipelined, let arrivals, let context else { return false }
         return arrivals.stalls.now() > connection.receivedAt + Self.abandonedWaitNanosecondsMin
             && context.channel.hasPeerClosed
     }

@@ -2,6 +2,7 @@ internal import BufferPool
 internal import Crypto
 internal import NIOCore
 internal import TLS
+internal import Telemetry
 
 /// The way in: bytes to requests to answers.
 extension HTTPConnectionHandler {
@@ -117,6 +118,7 @@ extension HTTPConnectionHandler {
                 isMoreOutputLikely = byteCount < rest.count
                 recordArrival(followingByteCount: rest.count - byteCount)
                 guard !isRequestAbandoned else {
+                    recordDrop(for: .clientLeft)
                     refuse(.overloaded)
                     return consumed
                 }

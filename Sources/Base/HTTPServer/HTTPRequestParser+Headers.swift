@@ -64,6 +64,7 @@ extension HTTPRequestParser {
             isChunked = true
         case 20 where name.equals("x-amz-content-sha256", count: count): try once(.contentSHA256)
         case 20 where name.equals("x-amz-security-token", count: count): try once(.securityToken)
+        case 21 where name.equals("amz-sdk-invocation-id", count: count): isFromSDK = true
         default: break
         }
     }

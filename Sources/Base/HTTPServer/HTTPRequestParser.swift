@@ -64,6 +64,8 @@ struct HTTPRequestParser: Sendable {
     var isVersion1_1 = false
     var asksToClose = false
     var asksForHeartbeats = false
+    /// Whether the request has the header that AWS's SDKs and Conclave's own clients send.
+    var isFromSDK = false
     var expectsContinue = false
     var expectsOther = false
     var seen: OnceOnly = []

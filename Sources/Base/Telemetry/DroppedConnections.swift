@@ -1,7 +1,7 @@
 internal import Synchronization
 
-/// Counts the connections that a node's listeners close at a limit, or over a PROXY header. It feeds a log line, a
-/// metric and findings. Thread-safe.
+/// Counts the connections that a node's listeners close at a limit, over a PROXY header, or with an abandoned request.
+/// It feeds a log line, a metric and findings. Thread-safe.
 package final class DroppedConnections: Sendable {
     package enum Listener: String, CaseIterable, Sendable { case api, ops, peer, admin }
 
@@ -10,6 +10,8 @@ package final class DroppedConnections: Sendable {
         case connectionLimit = "connection-limit"
         case memoryLimit = "memory-limit"
         case writeTimeout = "write-timeout"
+        /// The client gave up while its request waited for the node.
+        case clientLeft = "client-left"
         /// A trusted load balancer sent no valid PROXY header.
         case proxyHeaderMissing = "proxy-header-missing"
         /// Another address sent a PROXY header.

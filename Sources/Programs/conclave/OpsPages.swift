@@ -45,7 +45,7 @@ struct OpsPages: Sendable {
 
     private func addAdmission(to page: inout MetricsPage) {
         page.add(
-            "conclave_connections_dropped_total", .counter, "Connections that the node has closed at a limit or over a PROXY header, by listener and reason.",
+            "conclave_connections_dropped_total", .counter, "Connections that the node has closed at a limit, over a PROXY header or with an abandoned request, by listener and reason.",
             DroppedConnections.shared.tallies.map { (labels: [("listener", $0.listener.rawValue), ("reason", $0.reason.rawValue)], value: $0.count) })
         page.add(
             "conclave_caller_memory_bytes", .gauge, "Memory of running calls and unsent responses that counts against their callers' shares.",

@@ -1,5 +1,6 @@
 internal import Access
 internal import Encodings
+internal import FoundationEssentials
 package import HTTPClient
 package import JSON
 package import NIOCore
@@ -68,6 +69,8 @@ extension HTTPSConnection {
         // An object store's STS may be behind a firewall that rejects requests without a User-Agent. The header is
         // unsigned, since proxies change it.
         if service == "sts" { headers.append(("user-agent", "conclave")) }
+        // With this header of AWS's SDKs, a node that has fallen behind skips the request once the client has left.
+        headers.append(("amz-sdk-invocation-id", UUID().uuidString.lowercased()))
         let answer = try await send(method, query.isEmpty ? path : "\(path)?\(query)", headers: headers, body: body)
         if let refusal = credentials?.rejectionMessage, answer.rejectsSession { throw ClientFailure(refusal: refusal) }
         return answer

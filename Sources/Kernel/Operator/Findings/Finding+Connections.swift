@@ -30,7 +30,7 @@ extension Finding {
                     "\(address) sends a PROXY header, but is not in proxy-protocol-from",
                     "Only if \(address) is your load balancer, add it to proxy-protocol-from and restart the node."
                 )
-            case .handshakeLimit, .connectionLimit, .memoryLimit, .writeTimeout: nil
+            case .handshakeLimit, .connectionLimit, .memoryLimit, .writeTimeout, .clientLeft: nil
             }
         }
         guard !mismatches.isEmpty else { return [] }
@@ -42,7 +42,7 @@ extension Finding {
         ]
     }
 
-    /// Leaves out write timeouts, which concern only their own client.
+    /// Leaves out write timeouts and abandoned requests, which concern only their own client.
     private static func reachedLimits(_ tallies: [DroppedConnections.Tally], onNode id: some BinaryInteger) -> [Finding]
     {
         let causes = tallies.filter { [.handshakeLimit, .connectionLimit, .memoryLimit].contains($0.reason) }
