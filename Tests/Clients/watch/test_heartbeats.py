@@ -7,10 +7,11 @@ from contextlib import ExitStack
 
 import pytest
 
+from harness.syncs import failing_syncs
 from support.identities import client_with_credentials, document
 from support.keys import Identity, new_account_root, user
 from support.marks import LONG
-from support.node import new_name
+from support.node import new_name, new_token
 from support.operator import conclave
 from support.watch import Watcher
 
@@ -86,3 +87,16 @@ def test_every_end_of_access_ends_the_heartbeats(monitored_node):
             ends[what][1](who)
         statuses = {what: connection.read_any_answer().status for what, (_, connection) in calls.items()}
     assert [what for what, status in statuses.items() if status == 102] == ["nothing"]
+
+
+def test_a_node_whose_state_store_hangs_sends_no_heartbeat(make_node, tmp_path, request):
+    trigger = tmp_path / "trigger"
+    hanging = failing_syncs("state/data.mdb", trigger, seconds=600)
+    node = make_node(options=["--ops-listen", "127.0.0.1:0"]).start(environment=hanging)
+    request.addfinalizer(lambda: trigger.unlink(missing_ok=True))
+    with Watcher(node, Prefixes=["beats/"]).begin(10, heartbeats_for=300) as waiting, node.connect() as writer:
+        assert waiting.read_any_answer().status == 102
+        trigger.touch()
+        secret = {"Name": "other", "SecretString": "x", "ClientRequestToken": new_token()}
+        writer.send(node.sign("CreateSecret", secret).render())
+        assert waiting.read_any_answer().status != 102
