@@ -172,7 +172,7 @@ class Operator:
             self._pair_again(site, finding)
         elif finding.code.endswith("-replica-orphaned") and site is not world.copy:
             world.detached.add(item)
-            self._record_detachment(site)
+            self._record_detachment(site, item)
         elif finding.code == "standby-name-conflict" and _lasts(site, finding):
             others = [world.in_region(name) for name in REGIONS if name != site.region and name in finding.text]
             # A secret's fix covers all regions. A parameter's conflicts are resolved one at a time.
@@ -190,7 +190,7 @@ class Operator:
             with suppress(NotApplicable):
                 world.say(f"  standby-name-conflict in {site}: {deletion} {self._workload.delete(deletion)}")
 
-    def _record_detachment(self, site: Site) -> None:
+    def _record_detachment(self, site: Site, item: str) -> None:
         """Other replicas follow one that becomes independent."""
         world = self._world
         if not any((other.command, other.source) == ("detach", site.name) for other in world.history.recoveries):
@@ -200,6 +200,13 @@ class Operator:
                 for other in world.production
                 if other is not site
             ]
+        # The operator keeps the item, so a standby rule can bring it to a region that has deleted it.
+        fact = Fact(item, VALUE)
+        world.history.recoveries += [
+            Recovery("keep", site.name, other.name, time.time(), frozenset([fact]))
+            for other in world.others(site)
+            if world.history.state(other.name).get(fact) is None
+        ]
 
     def _pair_again(self, site: Site, finding: Finding) -> None:
         """`status` has no fix for regions that refuse each other, so the operator takes this one from the manual."""

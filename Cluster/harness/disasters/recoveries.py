@@ -117,11 +117,17 @@ def repair(world: World, site: Site, other: Site) -> Result:
 
 
 def promote_orphans(world: World, site: Site, former: Site) -> Result:
-    """Promotes a region whose primary is itself a replica. Unlike after an outage, no region may lose anything."""
+    """Promotes a region whose primary is itself a replica. Unlike after an outage, no region may lose anything.
+
+    Only a replica of a third region may go back (regions.md R3), since that region keeps the values until its rejoin.
+    """
+    views = world.observe_all()
     result, named = run_confirmed(world, site, "promote", ["region", "promote", "--from", former.region])
-    world.history.recoveries += [
-        Recovery("promote-orphans", site.name, other.name, time.time(), named) for other in world.others(site)
-    ]
+    for other in world.others(site):
+        owners = [view for name, view in views.items() if LOGIN in view.owned and name not in (site.name, other.name)]
+        served = world.history.state(other.name).items()
+        kept = {fact for view in owners for fact, _ in view.state.items() & served}
+        world.history.recoveries.append(Recovery("promote-orphans", site.name, other.name, time.time(), named | kept))
     if LOGIN in world.observe(site).owned:
         world.superseded.discard(site.region)
     _await_effects(world, site)
@@ -141,11 +147,13 @@ def _prepare_rotations(world: World, site: Site) -> None:
 
 
 def _with_functions(world: World, site: Site, command: Sequence[str]) -> Result:
-    """Functions are copied asynchronously, so a region that takes over just after a switch-over may lack the copy."""
+    """A region lacks the copy of a function if it takes over just after a switch-over, or from a restored replica."""
     result = site.operate(*command)
     if "pass --use-own-functions" not in result.stdout:
         return result
     world.say("  the command asks for --use-own-functions")
+    if missing := re.search(r"has no function '(.+?)'", result.stdout):
+        site.run(["conclave", "function", "create", missing[1], "--kind", "postgresql-single-user", "--secret", LOGIN])
     site.operate("rotation", "resume", "--use-own-functions")
     return result
 
