@@ -135,7 +135,7 @@ def test_a_store_that_is_away_is_a_finding_and_a_gap_starts_a_snapshot(tmp_path:
         wait_for_no_finding(node, "backup-lagging")
         assert [len(backup.listing()[part]) for part in ("ranges", "snapshots")] == [1, 1]
 
-        # More than the log keeps for a backup. It also keeps the last 10,000 entries, whatever their size.
+        # More than the log keeps for a backup and for reuse. It also keeps the last 10,000 entries, whatever their size.
         Path(backup.place).rename(away)
         large = base64.b64encode(os.urandom(65_536)).decode()
 
@@ -147,9 +147,9 @@ def test_a_store_that_is_away_is_a_finding_and_a_gap_starts_a_snapshot(tmp_path:
             call("CreateSecret", Name=f"large-{number}", SecretBinary=large)
             call("DeleteSecret", SecretId=f"large-{number}", ForceDeleteWithoutRecovery=True)
 
-        in_parallel(create_and_delete, range(3_500))
+        in_parallel(create_and_delete, range(4_500))
         in_parallel(lambda number: call("UpdateSecret", SecretId="a", Description=str(number)), range(12_000))
-        assert sum(file.stat().st_size for file in (node.data / "log").iterdir()) <= 5 * (64 << 20)
+        assert sum(file.stat().st_size for file in (node.data / "log").iterdir()) <= 6 * (64 << 20)
         away.rename(backup.place)
         wait_until_shipped(node)
         client.create_secret(Name="b", SecretString="b")
