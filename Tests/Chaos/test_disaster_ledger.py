@@ -22,6 +22,7 @@ from harness.disasters.ledger.records import (
     DENIED,
     PASSWORD,
     TAG,
+    THIRD_REGION,
     VALUE,
     Check,
     ClockError,
@@ -103,6 +104,13 @@ def test_plan_excuses_what_it_names_except_a_revived_key(history, fact, value, c
         Recovery("rejoin", "b", "a", 10, frozenset({fact} if is_named else START.keys() - {fact}))
     )
     assert serve(history, "a", START) == ([] if is_named and fact != KEY else [check])
+
+
+@pytest.mark.parametrize(("fact", "value", "check"), CHANGES)
+def test_third_region_follows_a_promotion_but_revives_no_key(history, fact, value, check):
+    history.record("a", {fact: value}, 2)
+    history.recoveries.append(Recovery("promote-orphans", "b", "a", 10, circumstance=THIRD_REGION))
+    assert serve(history, "a", START) == ([check] if fact == KEY else [])
 
 
 @pytest.mark.parametrize(

@@ -8,7 +8,7 @@ from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 
 from .ledger.health import check_revert_resumed
-from .ledger.records import LOGIN, Check, Fact, Recovery, Violation
+from .ledger.records import LOGIN, THIRD_REGION, Check, Fact, Recovery, Violation
 from .plans import named_losses, near_end, run_confirmed
 from .site import Result, Site
 from .world import World, holds_within
@@ -117,17 +117,19 @@ def repair(world: World, site: Site, other: Site) -> Result:
 
 
 def promote_orphans(world: World, site: Site, former: Site) -> Result:
-    """Promotes a region whose primary is itself a replica. Unlike after an outage, no region may lose anything.
+    """Promotes a region whose primary is itself a replica.
 
-    Only a replica of a third region may go back (regions.md R3), since that region keeps the values until its rejoin.
+    Unlike after an outage, that former primary may go back only on what a third region keeps until its own rejoin.
     """
     views = world.observe_all()
     result, named = run_confirmed(world, site, "promote", ["region", "promote", "--from", former.region])
+    owners = {name: view for name, view in views.items() if LOGIN in view.owned and name != site.name}
     for other in world.others(site):
-        owners = [view for name, view in views.items() if LOGIN in view.owned and name not in (site.name, other.name)]
         served = world.history.state(other.name).items()
-        kept = {fact for view in owners for fact, _ in view.state.items() & served}
-        world.history.recoveries.append(Recovery("promote-orphans", site.name, other.name, time.time(), named | kept))
+        kept = {fact for name, view in owners.items() if name != other.name for fact, _ in view.state.items() & served}
+        circumstance = "" if other is former or other.name in owners else THIRD_REGION
+        recovery = Recovery("promote-orphans", site.name, other.name, time.time(), named | kept, circumstance)
+        world.history.recoveries.append(recovery)
     if LOGIN in world.observe(site).owned:
         world.superseded.discard(site.region)
     _await_effects(world, site)

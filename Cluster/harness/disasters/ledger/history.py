@@ -12,6 +12,7 @@ from .records import (
     DENIED,
     PASSWORD,
     TAG,
+    THIRD_REGION,
     VALUE,
     Change,
     Check,
@@ -182,7 +183,8 @@ class History:
     ) -> Check | None:
         if fact.item in ACCESS_KEYS and value == ALLOWED:
             return Check.KEY_REVIVED
-        if is_named:
+        # A third region follows a promotion even where it was ahead (regions.md R3 and R21).
+        if is_named or (recovery and recovery.circumstance == THIRD_REGION):
             return None
         if fact.aspect == ACCESS:
             return Check.DENY_REVERTED if (lost, value) == (DENIED, ALLOWED) else None

@@ -83,6 +83,10 @@ class ClockError:
     is_of_leader: bool
 
 
+# The circumstance of a promotion for a replica that is neither the former nor the new primary.
+THIRD_REGION = "third-region"
+
+
 @dataclass(frozen=True)
 class Recovery:
     """A confirmed command after which `target` may take over data from `source`."""
