@@ -23,6 +23,9 @@ def named_losses(plan: Any) -> Iterator[Fact]:
         item = item_named(f"{plan.get('name')} {plan.get('owner')}")
         if item and "effects" in plan:
             yield from (Fact(item, ASPECTS[effect]) for effect in plan["effects"] if effect in ASPECTS)
+            # The other region may have the current version, but still as the pending one of a rotation.
+            if "labels" in plan.get("attributes", []):
+                yield Fact(item, VALUE)
         elif item and (plan.get("lost_versions") or plan.get("change")):
             yield Fact(item, ACCESS if plan.get("type") in ("access-key", "resource-policy") else VALUE)
         plan = list(plan.values())
