@@ -91,7 +91,7 @@ def test_clients_keep_their_settings_through_a_failover_and_back(tmp_path):
 
         primary.kill()
         (promote,) = steps(f"{GUIDE}#fail-over")
-        promote.varying(r"(?<=at that time: )\d+").assert_matches(site.promote())
+        promote.varying(r"(?<=at that time: )\d+(?:, the oldest for \d+ s)?").assert_matches(site.promote())
         write(site.client(), "promoted")
         expect("promoted")
 

@@ -14,7 +14,7 @@ from typing import Any
 
 import pytest
 
-from support.databases import ERRORS, SERVERS, Database, Login
+from support.databases import ERRORS, SERVERS, Database, Login, MariaDB, MySQL, PostgreSQL, PostgreSQL18, servers
 from support.marks import LONG
 from support.node import MARKER, executable, new_name, new_value
 from support.personal_logins import Session, is_refused, new_user_name, prepared_database
@@ -26,6 +26,9 @@ pytestmark = [pytest.mark.about("rotation", "runner"), LONG]
 
 SET = "The new password is set, and the user's sessions are ended."
 FOREIGN = "was not created for this secret"
+
+only_postgresql = pytest.mark.parametrize("database", servers(PostgreSQL, PostgreSQL18), indirect=True)
+only_mysql = pytest.mark.parametrize("database", servers(MariaDB, MySQL), indirect=True)
 
 
 @pytest.fixture(scope="module", params=SERVERS)
@@ -209,9 +212,8 @@ def test_session_that_keeps_changing_its_password_loses(database: Database) -> N
         changer.result()
 
 
+@only_postgresql
 def test_person_cannot_hold_the_rotation_with_a_transaction_or_a_setting(database: Database) -> None:
-    if database.kind != "postgresql":
-        pytest.skip("only PostgreSQL has transactions for roles, and settings that users store")
     person = PersonalLogin(database).rotate()
     with Session(database, person.login) as session:
         session.run("ALTER ROLE CURRENT_USER SET local_preload_libraries = 'missing'")
@@ -228,9 +230,8 @@ def new_role(database: Database, privileges: str) -> str:
     return role
 
 
+@only_mysql
 def test_query_on_the_table_of_accounts_cannot_hold_the_rotation(database: Database) -> None:
-    if database.kind != "mysql":
-        pytest.skip("a query blocks no change of a role in PostgreSQL")
     role = new_role(database, "SELECT ON *.*")
     person, colleague = (PersonalLogin(database, role=role).rotate() for _ in range(2))
     query = f"SELECT SLEEP(100) FROM mysql.{'global_priv' if database.engine == 'mariadb' else 'user'}"
@@ -247,9 +248,8 @@ def test_query_on_the_table_of_accounts_cannot_hold_the_rotation(database: Datab
         assert message == SET or (holder is colleague and message.startswith("Rights failed"))
 
 
+@only_mysql
 def test_event_cannot_bring_back_a_password(database: Database) -> None:
-    if database.kind != "mysql":
-        pytest.skip("PostgreSQL has no events")
     database.sql("SET GLOBAL event_scheduler = ON")
     person = PersonalLogin(database, role=new_role(database, "ALL ON shop.*")).rotate()
     own = person.login.with_changes(password="Mine-12345")
@@ -272,9 +272,8 @@ def test_event_cannot_bring_back_a_password(database: Database) -> None:
 
 
 @pytest.mark.real
+@only_postgresql
 def test_pooler_is_refused(database: Database) -> None:
-    if database.kind != "postgresql":
-        pytest.skip("PgBouncer serves only PostgreSQL")
     person, superuser = PersonalLogin(database).rotate(), database.new_user()
     database.sql(f"ALTER ROLE {superuser['username']} SUPERUSER")
     with pgbouncer(database, superuser, database.new_user()) as port:
@@ -351,8 +350,7 @@ def test_check_names_the_right_that_the_administrator_lacks(database: Database) 
         person.rotate()
 
 
+@only_postgresql
 def test_password_that_the_server_does_not_ask_for_fails_the_test(database: Database) -> None:
-    if database.kind != "postgresql":
-        pytest.skip("only PostgreSQL has pg_hba.conf")
     person = PersonalLogin(database, "trusted")
     assert person.invoke("set") == SET and "without a password" in person.invoke("test")
