@@ -25,9 +25,7 @@ extension Difference {
             }
             guard versions != nil || !haveSameVersions || !names.isEmpty else { return nil }
             // Every new version of a secret moves labels.
-            if type == "secret", versions != nil || kept.versions(missingFrom: discarded) != nil {
-                names.remove("labels")
-            }
+            if type == "secret", versions != nil || kept.hasLaterVersion(than: discarded) { names.remove("labels") }
             attributes = names.isEmpty ? nil : names.sorted()
             found = Set(names.map { Self.effect(ofReverting: $0, of: discarded) })
             if versions != nil { found.insert(.valueLost) }
@@ -53,6 +51,14 @@ extension Difference {
 }
 
 extension RowSummary {
+    /// A version that `other` lacks may also be an old one, whose last label `other` has since moved on.
+    fileprivate func hasLaterVersion(than other: RowSummary) -> Bool {
+        let missing = versions(missingFrom: other) ?? []
+        return (history + liveVersions).contains { version in
+            missing.contains(version.id) && other.liveVersions.allSatisfy { $0.createdAt <= version.createdAt }
+        }
+    }
+
     /// Returns the IDs of the live versions that `other` lacks, and of the versions after the last common one. Older
     /// ones do not count, since `other` may have evicted them, or never needed them as a replica.
     fileprivate func versions(missingFrom other: RowSummary?) -> [String]? {
