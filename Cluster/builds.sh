@@ -101,7 +101,7 @@ build_executables() {
     [[ -z "${CONCLAVE_BINARY:-}" ]] || return 0
     need_swift
     mkdir -p "$root/.build"
-    [[ "$build_kind" != quick ]] || log="$root/.build/quick.log" minutes="3 to 6"
+    [[ "$build_kind" != quick ]] || log="$root/.build/quick.log" minutes="3 to 9"
     [[ -x "$binary" ]] || echo "      The first $build_kind build takes $minutes minutes on two cores. The compiler writes to $log"
     if ! CONCLAVE_PRODUCTS_ONLY=1 swift_build "$build_kind" "$@" 2>&1 | tee "$log" | show_build_progress; then
         grep -m 20 'error:' "$log" >&2 || tail -n 20 "$log" >&2
