@@ -47,6 +47,7 @@ def switch_over_to(world: World, source: Site, target: Site, interrupt: int = 0)
     result = insist(world, "switch-over", lambda: source.run(command, interruption))
     if "cannot switch over" not in result.stderr:
         world.rotations.hand_over(target.name, began)
+        world.has_unfinished_switch_over = result.status != 0
     world.coverage.command_ran("switch-over", result.status)
     return result.summary
 

@@ -36,7 +36,8 @@ def settle(world: World, faults: Faults, operator: Operator) -> None:
             previous, changed = current, time.monotonic()
         has_lasted = time.monotonic() - changed > (FINDING_SECONDS if findings else GREEN_SECONDS)
         is_overdue = has_lasted or time.monotonic() - started > SETTLE_SECONDS
-        if not findings and world.history.recoveries and time.monotonic() - changed < GRACE_SECONDS:
+        is_finding_likely = world.history.recoveries or world.has_unfinished_switch_over
+        if not findings and is_finding_likely and time.monotonic() - changed < GRACE_SECONDS:
             time.sleep(GRACE_SECONDS)
             continue
         violations = _violations(world, findings)
@@ -55,6 +56,7 @@ def settle(world: World, faults: Faults, operator: Operator) -> None:
         site.lost_by_revert = None
     world.superseded.clear()
     world.rolled_back.clear()
+    world.has_unfinished_switch_over = False
     world.coverage.in_force.clear()
 
 

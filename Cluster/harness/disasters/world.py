@@ -59,6 +59,8 @@ class World:
         self.superseded: set[str] = set()
         # The regions that a restore has taken back in time since they last settled, directly or by deliveries.
         self.rolled_back: set[str] = set()
+        # Whether the last switch-over since the regions settled ended early. Its finding has a grace period.
+        self.has_unfinished_switch_over = False
         # The regions that have removed a node. The others refuse a restore from before that, until overruled.
         self.regions_with_removals: set[str] = set()
         # The items of which the operator has made a replica independent.
@@ -112,7 +114,7 @@ class World:
 
     def require_green(self) -> None:
         is_disrupted = self.cut_off or any(site.live_nodes != site.nodes for site in self.production)
-        if is_disrupted or self.history.recoveries or self.rolled_back:
+        if is_disrupted or self.history.recoveries or self.rolled_back or self.has_unfinished_switch_over:
             raise NotApplicable("the regions have not settled")
         if not holds_within(GRACE_SECONDS, self.is_green, every=1):
             raise NotApplicable("a region is not green")
