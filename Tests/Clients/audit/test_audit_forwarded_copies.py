@@ -8,10 +8,11 @@ import gzip
 import json
 import shutil
 from collections import Counter
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from support.audit import records
+from support.audit import records, wait_until_anchored
 from support.audit_copies import audited_cluster, restart, wait_until_copied
 from support.audit_sink import running_sink
 from support.certificates import Authority
@@ -39,10 +40,11 @@ def sink(authority):
 
 
 @pytest.fixture
-def cluster(tmp_path, authority, sink):
+def cluster(request, tmp_path, authority, sink):
     header = tmp_path / "header"
     header.write_text("Bearer word\n")
     options = ["--audit-sink", f"https://{sink.address}/in", "--audit-sink-authorization-file", str(header)]
+    options += getattr(request, "param", [])
     yield from audited_cluster(tmp_path, 3, *options, "--audit-ca-file", str(authority.file))
 
 
@@ -130,6 +132,27 @@ def test_records_that_a_node_has_lost_arrive(cluster, sink):
     sink.refusals = 0
     wait_for(lambda: writes <= {record.get("requestID") for record in sink.posted}, 90, "the writes")
     wait_for_all_records(sink, survivor, writes)
+
+
+@pytest.mark.parametrize("cluster", [["--audit-copy-keep-bytes", "0"]], ids=["no copies"], indirect=True)
+def test_anchored_writes_that_only_their_lost_node_had_arrive(cluster, sink):
+    survivor, _, node = cluster.nodes
+    client = node.client()
+    wait_until_anchored(node)
+    sink.refusals = 1 << 30
+    # So many writes at once would also send anchors of their own.
+    with ThreadPoolExecutor(8) as pool:
+        answers = list(pool.map(lambda _: client.create_secret(Name=new_name(), SecretString="x"), range(150)))
+    wait_until_anchored(node)
+    node.kill()
+    wait_for(
+        lambda: conclave("cluster", "remove", "--node", 3, "--data-dir", survivor.data).returncode == 0,
+        60,
+        "the removal",
+    )
+    sink.refusals = 0
+    writes = {answer["ResponseMetadata"]["RequestId"] for answer in answers}
+    wait_for(lambda: writes <= {record.get("requestID") for record in sink.posted}, 60, "the writes")
 
 
 @pytest.fixture

@@ -21,8 +21,10 @@ struct Anchoring: Sendable {
     private let store: StateStore
     /// The last anchor that this process is known to have set.
     private(set) var lastAnchoredHead = ChainHead.empty
-    /// Pending records that are already in the trail, but not yet cleared from the state.
-    private var clearableKeys: Set<PendingAuditRecords.Key> = []
+    private var clearableKeys = ClearableKeys()
+    /// The anchor in the state, while it is withheld from ``Receipts``. Writes then send no anchors of their own, which
+    /// would clear pending records at once.
+    private var withheldHead: ChainHead?
     /// Until this log index is visible, the state still shows the records that the last anchor has cleared.
     private var clearedAtIndex: UInt64 = 0
     private var skippedRoundCount = 0
@@ -46,13 +48,16 @@ struct Anchoring: Sendable {
         isComplete = try await writePendingRecords(for: clusterMember.node.id, dropped: answers.dropped)
     }
 
+    /// - Parameter exportedCount: How many of the trail's records also exist outside this node. Later ones stay pending.
+    ///   With nil, the trail alone suffices.
     /// - Returns: In `loss`, the records that the previous anchor covers but the trail no longer has; in `hasMore`,
     ///   whether more pending records are waiting.
-    mutating func synchronize() async throws -> (loss: ClosedRange<UInt64>?, hasMore: Bool) {
+    mutating func synchronize(exportedCount: UInt64?) async throws -> (loss: ClosedRange<UInt64>?, hasMore: Bool) {
         let localNodeID = clusterMember.node.id
         let receipts = trail.receipts.take()
         if clusterMember.node.board.featureLevel >= .v0_8 {
-            clearableKeys.formUnion(receipts.map { PendingAuditRecords.Key(node: localNodeID, requestID: $0) })
+            let keys = receipts.map { PendingAuditRecords.Key(node: localNodeID, requestID: $0) }
+            clearableKeys.insert(keys, trailLength: trail.head.count)
         }
         // The leader also writes the pending records of permanently removed nodes.
         let removedNodes =
@@ -61,8 +66,11 @@ struct Anchoring: Sendable {
         if await isLastAnchorVisible() {
             for node in [localNodeID] + removedNodes where !trail.isFailing { try await writePendingRecords(for: node) }
         }
-        var confirmedHead = try await trail.receipts.beginAnchor()
-        defer { trail.receipts.endAnchor(at: confirmedHead) }
+        var confirmedHead = try await trail.receipts.beginAnchor() ?? withheldHead
+        defer {
+            withheldHead = exportedCount == nil ? nil : confirmedHead
+            trail.receipts.endAnchor(at: exportedCount == nil ? confirmedHead : nil)
+        }
         if let confirmedHead {
             lastAnchoredHead = confirmedHead
         } else {
@@ -74,7 +82,7 @@ struct Anchoring: Sendable {
             previousAnchor == lastAnchoredHead
             ? nil : try await runBlocking { [trail] in try trail.missingRecords(against: previousAnchor) }
         let head = trail.head
-        let keysToClear = Array(clearableKeys.prefix(AnchorTrailCommand.clearedKeysMax))
+        let keysToClear = clearableKeys.nextBatch(exportedCount: exportedCount ?? .max)
         guard head != lastAnchoredHead || !keysToClear.isEmpty else { return (nil, false) }
         confirmedHead = nil
         let anchor = AnchorTrailCommand(
@@ -86,7 +94,7 @@ struct Anchoring: Sendable {
         if hasMore { await clusterMember.stateHandle.waitUntilVisible() }
         lastAnchoredHead = head
         confirmedHead = head
-        clearableKeys.subtract(keysToClear)
+        clearableKeys.remove(keysToClear)
         return (lostRecords, hasMore)
     }
 
@@ -113,7 +121,7 @@ struct Anchoring: Sendable {
         for appendResult in records.map({ trail.append($0, on: eventLoop) }) {
             guard try await appendResult.get() else { return false }
         }
-        clearableKeys.formUnion(keys)
+        clearableKeys.insert(keys, trailLength: trail.head.count)
         // After the clock was set back, a call of the previous process may still be taken for a running one.
         return entries.count < AnchorTrailCommand.clearedKeysMax
             && entries.allSatisfy { $0.trailLength > trail.atStartup.count || clearableKeys.contains($0.key) }

@@ -34,6 +34,12 @@ extension TrailCopier {
         state.withLock { $0.forwarding.positions[sink]?[chain.key] = nextRecord }
     }
 
+    /// The most records of this node's trail that another member has confirmed to hold. Nil without other members.
+    var longestCopyCount: UInt64? {
+        let confirmedCounts = state.withLock { $0.confirmedCountByNode }
+        return peers.map { confirmedCounts[$0] ?? 0 }.max()
+    }
+
     /// Whether this node has the lowest ID among the responding nodes that have the sink.
     func forwardsCopies(to sink: String) -> Bool {
         let sinksByNode = state.withLock { $0.forwarding.sinksByNode }

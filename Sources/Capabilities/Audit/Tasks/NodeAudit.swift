@@ -34,6 +34,7 @@ final class NodeAudit: Sendable {
     private let store: StateStore
     private let logger: Logger
     private let anchoredCount = Atomic<UInt64>(0)
+    private let isClosing = Atomic(false)
     /// The sizes of the trail's compressed (`packed`) and uncompressed files, for metrics.
     private let byteCounts = Mutex((packed: 0, unpacked: 0))
     private let tasks = Mutex<[Task<Void, Never>]>([])
@@ -70,7 +71,7 @@ final class NodeAudit: Sendable {
         if trail.recording.isOn { await switchMonitor.startRecording(after: nil) }
         startTask { await self.switchMonitor.run() }
         startTask { await DamageMonitor(trail: trail, node: clusterMember.node.id, store: store, logger: logger).run() }
-        startTask { await self.runAnchoring(copies: copier.copies) }
+        startTask { await self.runAnchoring(copier: copier) }
         startTask { await self.runHousekeeping(retention: settings.retention) }
         for forwarder in forwarders + copyForwarders {
             startTask { await forwarder.run(region: store.scope.region, logger: logger) }
@@ -94,6 +95,7 @@ final class NodeAudit: Sendable {
         if trail.recording.isOn {
             _ = try? await trail.recordEvent(AuditFields(.act, AuditCapabilityAction.stopLogging).with(.ok)).get()
         }
+        isClosing.store(true, ordering: .relaxed)
         anchorWakeups.continuation.yield()
         for forwarder in forwarders { forwarder.flushForShutdown() }
         func isUnanchored() -> Bool { anchoredCount.load(ordering: .relaxed) < trail.head.count }
@@ -146,15 +148,25 @@ final class NodeAudit: Sendable {
     /// Whether `audit-failing` or `audit-damaged` already reports why work on the trail's files fails.
     private var hasTrailFinding: Bool { (trail.recording.isOn && trail.isFailing) || trail.damage.isKnown }
 
-    private func runAnchoring(copies: TrailCopies) async {
-        var anchoring = Anchoring(trail, copies, clusterMember, store)
+    /// How many of the trail's records another node's copy has, or every sink. Nil if pending records need not wait
+    /// for that: there is no sink or no other node, or this node stops, for which the others copy its trail.
+    private func exportedCount(copier: TrailCopier) -> UInt64? {
+        guard let firstUnforwarded = ownQueues.map(\.nextRecord).min(), !isClosing.load(ordering: .relaxed),
+            let copiedCount = copier.longestCopyCount
+        else { return nil }
+        return max(copiedCount + 1, firstUnforwarded) - 1
+    }
+
+    private func runAnchoring(copier: TrailCopier) async {
+        var anchoring = Anchoring(trail, copier.copies, clusterMember, store)
         let task = PeriodicTask("anchor its audit trail", store, logger)
         // This also runs while the trail is off, to anchor the last records and clear the last pending ones.
         for await _ in anchorWakeups.stream where trail.isInUse {
             do {
                 try await anchoring.recoverEarlyAnswers()
                 guard clusterMember.node.board.featureLevel >= .v0_5 else { continue }
-                let (lostRecords, hasMore) = try await anchoring.synchronize()
+                let (lostRecords, hasMore) = try await anchoring.synchronize(
+                    exportedCount: exportedCount(copier: copier))
                 task.recordSuccess()
                 anchoredCount.store(anchoring.lastAnchoredHead.count, ordering: .relaxed)
                 if hasMore { anchorWakeups.continuation.yield() }

@@ -1,0 +1,31 @@
+internal import State
+
+/// The keys of pending records that are already in the node's trail, but not yet cleared from the state.
+///
+/// If the node is lost, the leader records its pending records again. A key therefore waits until its record has been
+/// exported, which means that another node's copy or every sink has it.
+struct ClearableKeys: Sendable {
+    /// The longest wait for an export. It limits the state's growth while no copy is made and a sink is down.
+    private static let exportTimeout = Swift.Duration.seconds(20)
+
+    private var entries: [PendingAuditRecords.Key: (trailLength: UInt64, deadline: ContinuousClock.Instant)] = [:]
+
+    func contains(_ key: PendingAuditRecords.Key) -> Bool { entries[key] != nil }
+
+    /// - Parameter trailLength: A length of the trail that covers the keys' records.
+    mutating func insert(_ keys: [PendingAuditRecords.Key], trailLength: UInt64) {
+        let deadline = ContinuousClock.now + Self.exportTimeout
+        for key in keys { entries[key] = (trailLength, deadline) }
+    }
+
+    mutating func remove(_ keys: [PendingAuditRecords.Key]) {
+        for key in keys { entries[key] = nil }
+    }
+
+    /// Returns the keys that one anchor may clear now.
+    func nextBatch(exportedCount: UInt64) -> [PendingAuditRecords.Key] {
+        let now = ContinuousClock.now
+        let due = entries.filter { $0.value.trailLength <= exportedCount || $0.value.deadline <= now }
+        return Array(due.keys.prefix(AnchorTrailCommand.clearedKeysMax))
+    }
+}
