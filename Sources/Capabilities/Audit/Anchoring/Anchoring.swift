@@ -48,11 +48,11 @@ struct Anchoring: Sendable {
         isComplete = try await writePendingRecords(for: clusterMember.node.id, dropped: answers.dropped)
     }
 
-    /// - Parameter exportedCount: How many of the trail's records also exist outside this node. Later ones stay pending.
-    ///   With nil, the trail alone suffices.
+    /// - Parameter survivingCount: How many of the trail's records also exist outside this node. Later ones stay
+    ///   pending. With nil, the trail alone suffices.
     /// - Returns: In `loss`, the records that the previous anchor covers but the trail no longer has; in `hasMore`,
     ///   whether more pending records are waiting.
-    mutating func synchronize(exportedCount: UInt64?) async throws -> (loss: ClosedRange<UInt64>?, hasMore: Bool) {
+    mutating func synchronize(survivingCount: UInt64?) async throws -> (loss: ClosedRange<UInt64>?, hasMore: Bool) {
         let localNodeID = clusterMember.node.id
         let receipts = trail.receipts.take()
         if clusterMember.node.board.featureLevel >= .v0_8 {
@@ -68,8 +68,8 @@ struct Anchoring: Sendable {
         }
         var confirmedHead = try await trail.receipts.beginAnchor() ?? withheldHead
         defer {
-            withheldHead = exportedCount == nil ? nil : confirmedHead
-            trail.receipts.endAnchor(at: exportedCount == nil ? confirmedHead : nil)
+            withheldHead = survivingCount == nil ? nil : confirmedHead
+            trail.receipts.endAnchor(at: survivingCount == nil ? confirmedHead : nil)
         }
         if let confirmedHead {
             lastAnchoredHead = confirmedHead
@@ -82,7 +82,7 @@ struct Anchoring: Sendable {
             previousAnchor == lastAnchoredHead
             ? nil : try await runBlocking { [trail] in try trail.missingRecords(against: previousAnchor) }
         let head = trail.head
-        let keysToClear = clearableKeys.nextBatch(exportedCount: exportedCount ?? .max)
+        let keysToClear = clearableKeys.nextBatch(survivingCount: survivingCount ?? .max)
         guard head != lastAnchoredHead || !keysToClear.isEmpty else { return (nil, false) }
         confirmedHead = nil
         let anchor = AnchorTrailCommand(

@@ -2,11 +2,11 @@ internal import State
 
 /// The keys of pending records that are already in the node's trail, but not yet cleared from the state.
 ///
-/// If the node is lost, the leader records its pending records again. A key therefore waits until its record has been
-/// exported, which means that another node's copy or every sink has it.
+/// If the node is lost, the leader records its pending records again. A key therefore waits until another node's copy
+/// or every sink has its record.
 struct ClearableKeys: Sendable {
-    /// The longest wait for an export. It limits the state's growth while no copy is made and a sink is down.
-    private static let exportTimeout = Swift.Duration.seconds(20)
+    /// The longest wait of a key. It limits the state's growth while no copy is made and a sink is down.
+    private static let waitTimeout = Swift.Duration.seconds(20)
 
     private var entries: [PendingAuditRecords.Key: (trailLength: UInt64, deadline: ContinuousClock.Instant)] = [:]
 
@@ -14,7 +14,7 @@ struct ClearableKeys: Sendable {
 
     /// - Parameter trailLength: A length of the trail that covers the keys' records.
     mutating func insert(_ keys: [PendingAuditRecords.Key], trailLength: UInt64) {
-        let deadline = ContinuousClock.now + Self.exportTimeout
+        let deadline = ContinuousClock.now + Self.waitTimeout
         for key in keys { entries[key] = (trailLength, deadline) }
     }
 
@@ -23,9 +23,9 @@ struct ClearableKeys: Sendable {
     }
 
     /// Returns the keys that one anchor may clear now.
-    func nextBatch(exportedCount: UInt64) -> [PendingAuditRecords.Key] {
+    func nextBatch(survivingCount: UInt64) -> [PendingAuditRecords.Key] {
         let now = ContinuousClock.now
-        let due = entries.filter { $0.value.trailLength <= exportedCount || $0.value.deadline <= now }
+        let due = entries.filter { $0.value.trailLength <= survivingCount || $0.value.deadline <= now }
         return Array(due.keys.prefix(AnchorTrailCommand.clearedKeysMax))
     }
 }

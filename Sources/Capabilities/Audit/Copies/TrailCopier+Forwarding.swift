@@ -37,7 +37,8 @@ extension TrailCopier {
     /// The most records of this node's trail that another member has confirmed to hold. Nil without other members.
     var longestCopyCount: UInt64? {
         let confirmedCounts = state.withLock { $0.confirmedCountByNode }
-        return peers.map { confirmedCounts[$0] ?? 0 }.max()
+        guard let members = try? store.nodes().filter({ $0.state == .active }).map(\.id.raw) else { return 0 }
+        return members.filter { $0 != localNodeID }.map { confirmedCounts[$0] ?? 0 }.max()
     }
 
     /// Whether this node has the lowest ID among the responding nodes that have the sink.

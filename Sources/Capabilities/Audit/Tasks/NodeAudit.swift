@@ -150,7 +150,7 @@ final class NodeAudit: Sendable {
 
     /// How many of the trail's records another node's copy has, or every sink. Nil if pending records need not wait
     /// for that: there is no sink or no other node, or this node stops, for which the others copy its trail.
-    private func exportedCount(copier: TrailCopier) -> UInt64? {
+    private func survivingCount(copier: TrailCopier) -> UInt64? {
         guard let firstUnforwarded = ownQueues.map(\.nextRecord).min(), !isClosing.load(ordering: .relaxed),
             let copiedCount = copier.longestCopyCount
         else { return nil }
@@ -166,7 +166,7 @@ final class NodeAudit: Sendable {
                 try await anchoring.recoverEarlyAnswers()
                 guard clusterMember.node.board.featureLevel >= .v0_5 else { continue }
                 let (lostRecords, hasMore) = try await anchoring.synchronize(
-                    exportedCount: exportedCount(copier: copier))
+                    survivingCount: survivingCount(copier: copier))
                 task.recordSuccess()
                 anchoredCount.store(anchoring.lastAnchoredHead.count, ordering: .relaxed)
                 if hasMore { anchorWakeups.continuation.yield() }
