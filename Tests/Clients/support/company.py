@@ -81,6 +81,8 @@ def isolated_network() -> Iterator[None]:
 
     The namespace has no outside access, not even to DNS.
     """
+    # Lock this process's block of ports first, since other processes cannot see a lock inside the namespace.
+    free_port()
     libc = ctypes.CDLL(None)
     with open("/proc/thread-self/ns/net") as before:
         if libc.unshare(CLONE_NEWNET) != 0:
