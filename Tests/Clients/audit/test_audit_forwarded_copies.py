@@ -135,7 +135,8 @@ def test_records_that_a_node_has_lost_arrive(cluster, sink):
 
 
 @pytest.mark.parametrize("cluster", [["--audit-copy-keep-bytes", "0"]], ids=["no copies"], indirect=True)
-def test_anchored_writes_that_only_their_lost_node_had_arrive(cluster, sink):
+@pytest.mark.parametrize("end", ["kill", "stop"])
+def test_anchored_writes_that_only_their_lost_node_had_arrive(cluster, sink, end):
     survivor, _, node = cluster.nodes
     client = node.client()
     wait_until_anchored(node)
@@ -144,7 +145,7 @@ def test_anchored_writes_that_only_their_lost_node_had_arrive(cluster, sink):
     with ThreadPoolExecutor(8) as pool:
         answers = list(pool.map(lambda _: client.create_secret(Name=new_name(), SecretString="x"), range(150)))
     wait_until_anchored(node)
-    node.kill()
+    getattr(node, end)()
     wait_for(
         lambda: conclave("cluster", "remove", "--node", 3, "--data-dir", survivor.data).returncode == 0,
         60,

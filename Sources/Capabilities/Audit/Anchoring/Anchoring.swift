@@ -113,7 +113,7 @@ struct Anchoring: Sendable {
         // Read before the files are searched, since a hung write may still add its records.
         let wasFailing = trail.isFailing
         let ((keys, records), entries) = try await runBlocking { [self] in
-            let entries = try store.pendingAuditRecords(of: node, limit: AnchorTrailCommand.clearedKeysMax)
+            let entries = try clearableKeys.otherPendingRecords(of: node, in: store)
             return (try recordsToWrite(among: entries, from: node, dropped: dropped), entries)
         }
         guard records.isEmpty || !wasFailing else { return false }
@@ -140,9 +140,7 @@ struct Anchoring: Sendable {
                 of: call, after: entry.trailLength, trailAtStartup: trail.atStartup,
                 hasMissedRecords: trail.missedCount > 0, now: clusterMember.node.clock.now.millisecondsSince1970)
         }
-        let pendingEntries = entries.filter {
-            !clearableKeys.contains($0.key) && !($0.key.isCallKey && progress(of: $0) == .awaitingReceipt)
-        }
+        let pendingEntries = entries.filter { !($0.key.isCallKey && progress(of: $0) == .awaitingReceipt) }
         guard let searchStart = pendingEntries.map(\.trailLength).min() else { return ([], []) }
         let requestIDs =
             pendingEntries.compactMap(\.callRecord?.requestID) + pendingEntries.flatMap(\.systemEvents).map(\.requestID)

@@ -1,3 +1,4 @@
+internal import Raft
 internal import State
 
 /// The keys of pending records that are already in the node's trail, but not yet cleared from the state.
@@ -22,9 +23,15 @@ struct ClearableKeys: Sendable {
         for key in keys { entries[key] = nil }
     }
 
+    /// Returns a node's pending records whose keys are not here, as many as one anchor may clear.
+    func otherPendingRecords(of node: NodeID, in store: StateStore) throws -> [PendingAuditRecords] {
+        // The waiting keys may all sort first, so they must not use up the limit.
+        let records = try store.pendingAuditRecords(of: node, limit: entries.count + AnchorTrailCommand.clearedKeysMax)
+        return Array(records.filter { !contains($0.key) }.prefix(AnchorTrailCommand.clearedKeysMax))
+    }
+
     /// Returns the keys that one anchor may clear now.
-    func nextBatch(survivingCount: UInt64) -> [PendingAuditRecords.Key] {
-        let now = ContinuousClock.now
+    func nextBatch(survivingCount: UInt64, now: ContinuousClock.Instant = .now) -> [PendingAuditRecords.Key] {
         let due = entries.filter { $0.value.trailLength <= survivingCount || $0.value.deadline <= now }
         return Array(due.keys.prefix(AnchorTrailCommand.clearedKeysMax))
     }

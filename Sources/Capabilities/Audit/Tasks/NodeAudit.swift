@@ -34,7 +34,6 @@ final class NodeAudit: Sendable {
     private let store: StateStore
     private let logger: Logger
     private let anchoredCount = Atomic<UInt64>(0)
-    private let isClosing = Atomic(false)
     /// The sizes of the trail's compressed (`packed`) and uncompressed files, for metrics.
     private let byteCounts = Mutex((packed: 0, unpacked: 0))
     private let tasks = Mutex<[Task<Void, Never>]>([])
@@ -95,7 +94,6 @@ final class NodeAudit: Sendable {
         if trail.recording.isOn {
             _ = try? await trail.recordEvent(AuditFields(.act, AuditCapabilityAction.stopLogging).with(.ok)).get()
         }
-        isClosing.store(true, ordering: .relaxed)
         anchorWakeups.continuation.yield()
         for forwarder in forwarders { forwarder.flushForShutdown() }
         func isUnanchored() -> Bool { anchoredCount.load(ordering: .relaxed) < trail.head.count }
@@ -149,10 +147,9 @@ final class NodeAudit: Sendable {
     private var hasTrailFinding: Bool { (trail.recording.isOn && trail.isFailing) || trail.damage.isKnown }
 
     /// How many of the trail's records another node's copy has, or every sink. Nil if pending records need not wait
-    /// for that: there is no sink or no other node, or this node stops, for which the others copy its trail.
+    /// for that, because there is no sink or no other node.
     private func survivingCount(copier: TrailCopier) -> UInt64? {
-        guard let firstUnforwarded = ownQueues.map(\.nextRecord).min(), !isClosing.load(ordering: .relaxed),
-            let copiedCount = copier.longestCopyCount
+        guard let firstUnforwarded = ownQueues.map(\.nextRecord).min(), let copiedCount = copier.longestCopyCount
         else { return nil }
         return max(copiedCount + 1, firstUnforwarded) - 1
     }
