@@ -6,9 +6,10 @@ import re
 import time
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
+from typing import Any
 
 from .ledger.health import check_revert_resumed
-from .ledger.records import LOGIN, THIRD_REGION, Check, Fact, Recovery, Violation
+from .ledger.records import LOGIN, THIRD_REGION, VALUE, Check, Fact, Recovery, Violation
 from .plans import named_losses, near_end, run_confirmed
 from .site import Result, Site
 from .world import World, holds_within
@@ -44,8 +45,7 @@ def resume_cluster(world: World, site: Site, options: Sequence[str] = (), interr
     for row in (row for result in results for row in result.json.get("regions", [])):
         other = world.in_region(row["region"])
         _record_resume(world, site, other, row["lost"], keeps_restored="--keep-restored" in options)
-        # Taking a change loses nothing, unless it replaces an item by another of the same name.
-        if taken := frozenset(named_losses([change for change in row["taken"] if change["change"] == "replaced"])):
+        if taken := _losses_by_taking(world, site, other, row["taken"]):
             world.history.recoveries.append(Recovery("take", other.name, site.name, time.time(), taken))
     _await_effects(world, site)
     if site.lost_by_revert and results[-1].status == 0 and site is world.primary:
@@ -54,6 +54,13 @@ def resume_cluster(world: World, site: Site, options: Sequence[str] = (), interr
         world.report(check_revert_resumed(world.history, site.name, site.lost_by_revert, named), site)
     site.lost_by_revert = None
     return results[-1]
+
+
+def _losses_by_taking(world: World, site: Site, other: Site, changes: list[dict[str, Any]]) -> frozenset[Fact]:
+    """A taken change may replace an item by another of the same name, or a value by a later one of another branch."""
+    replaced = named_losses([change for change in changes if change["change"] == "replaced"])
+    values = (fact for fact in named_losses(changes) if fact.aspect == VALUE)
+    return frozenset([*replaced, *(fact for fact in values if world.history.serves_later(other.name, site.name, fact))])
 
 
 def resume_separately(world: World, site: Site, interrupt: int = 0) -> str:

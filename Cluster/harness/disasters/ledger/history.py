@@ -63,6 +63,11 @@ class History:
         """Whether what the cluster serves comes from a call to itself, and not from a delivery."""
         return all(change.cluster == cluster for change in self._current[cluster][fact])
 
+    def serves_later(self, cluster: str, other: str, fact: Fact) -> bool:
+        """Whether what the cluster serves was written after what the other serves."""
+        changes, others = self._current[cluster].get(fact), self._current[other].get(fact)
+        return bool(changes and others and min(c.time for c in changes) > max(c.time for c in others))
+
     def has_changed(self, cluster: str, item: str) -> bool:
         return any(c.cluster == cluster for fact, changes in self.changes.items() if fact.item == item for c in changes)
 
