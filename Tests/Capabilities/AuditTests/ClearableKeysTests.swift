@@ -1,3 +1,4 @@
+import LMDB
 import Testing
 
 import struct Raft.NodeID
