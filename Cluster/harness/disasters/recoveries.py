@@ -42,10 +42,10 @@ def resume_cluster(world: World, site: Site, options: Sequence[str] = (), interr
         world.report([Violation(Check.COMMAND_REFUSED, "resume", results[-1].summary)], site)
     for result in results[1:]:
         world.coverage.command_ran("resume", result.status)
-    for row in (row for result in results for row in result.json.get("regions", [])):
+    for plan, row in ((result.json, row) for result in results for row in result.json.get("regions", [])):
         other = world.in_region(row["region"])
         _record_resume(world, site, other, row["lost"], keeps_restored="--keep-restored" in options)
-        if taken := _losses_by_taking(world, site, other, row["taken"]):
+        if taken := _losses_by_taking(world, site, other, row["taken"]) | _doubted_creations(plan, row["taken"]):
             world.history.recoveries.append(Recovery("take", other.name, site.name, time.time(), taken))
     _await_effects(world, site)
     if site.lost_by_revert and results[-1].status == 0 and site is world.primary:
@@ -61,6 +61,12 @@ def _losses_by_taking(world: World, site: Site, other: Site, changes: list[dict[
     replaced = named_losses([change for change in changes if change["change"] == "replaced"])
     values = (fact for fact in named_losses(changes) if fact.aspect == VALUE)
     return frozenset([*replaced, *(fact for fact in values if world.history.serves_later(other.name, site.name, fact))])
+
+
+def _doubted_creations(plan: dict[str, Any], changes: list[dict[str, Any]]) -> frozenset[Fact]:
+    """A reverted cluster cannot tell an orphan from an item of its lost history, so its plan also lists a loss (R29)."""
+    doubted = {loss["name"] for loss in (plan.get("newer_backup") or {}).get("lost", [])}
+    return frozenset(named_losses([c for c in changes if c["change"] == "created" and c["name"] in doubted]))
 
 
 def resume_separately(world: World, site: Site, interrupt: int = 0) -> str:
