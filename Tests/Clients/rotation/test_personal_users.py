@@ -204,8 +204,10 @@ def test_session_that_keeps_changing_its_password_loses(database: Database) -> N
         changer = pool.submit(keep_changing)
         try:
             assert has_started.wait(30)
-            # The cluster retries a step that has lost the race for the lock.
-            assert any(person.invoke("set") == SET for _ in range(10))
+            # The cluster retries a rotation that has lost the race for the lock, or against a login in mid-handshake.
+            assert any(
+                person.invoke("set") == SET and person.invoke("test") == "The new password works." for _ in range(10)
+            )
             assert database.accepts(person.login) and is_refused(database, own)
         finally:
             is_done.set()
