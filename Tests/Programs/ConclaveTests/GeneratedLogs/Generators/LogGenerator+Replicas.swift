@@ -88,7 +88,9 @@ extension LogGenerator {
         let propose = proposer(of: RegionCommand.self)
         let peer = try connectedPeer()
         let proposeCheckpoint = proposer(of: ComparisonCommand.self)
-        let checkpoint = DeliveryCheckpoint(timeline: .founding, number: number(1...9))
+        // A new pairing starts the stored number at the time, and only a higher one takes effect.
+        let sentNumber = try store.comparisons.checkpoint(.sent, of: peer).number
+        let checkpoint = DeliveryCheckpoint(timeline: .founding, number: sentNumber + number(0...8))
         try proposeCheckpoint(80, .recordSentCheckpoint(region: peer, checkpoint))
         try proposeCheckpoint(80, .recordReceivedCheckpoint(region: peer, session: session(of: peer), checkpoint))
         for _ in 0..<3 {
