@@ -53,6 +53,14 @@ def idle_percent(pids: Sequence[int], seconds: int) -> list[float]:
     return [100 * (cpu_seconds([pid]) - used) / seconds for pid, used in zip(pids, before)]
 
 
+def idle_percent_with_control(pids: Sequence[int], seconds: int, folder: Path) -> tuple[list[float], float]:
+    """Also returns the use of a new cluster in the same seconds. That has done no work, so only the machine changes it."""
+    with ExitStack() as stack:
+        control = Conclave(folder, stack).pids
+        percents = idle_percent([*pids, *control], seconds)
+    return percents[: len(pids)], sum(percents[len(pids) :])
+
+
 def measure_idle(table: Table, place: Path, *, seconds: int) -> None:
     with ExitStack() as stack:
         conclave = Conclave(place / "nodes", stack)
@@ -145,7 +153,9 @@ def measure_soak(table: Table, place: Path, *, secrets: int, seconds: int) -> No
         fleet.read_all(range(secrets))
         regions.wait_until_caught_up()
         pids = {str(node): node.pid for node in fleet.nodes} | {"standby": regions.away.pid}
-        idle_before = idle_percent([*pids.values()], idle_seconds)
+        idle_before, control_before = idle_percent_with_control(
+            [*pids.values()], idle_seconds, place / "control-before"
+        )
 
         soak = Soak(fleet, secrets, LoadRunner(place, max(1, min(TURN_SECONDS, seconds // 5))))
         memory: dict[str, list[float]] = {name: [] for name in pids}
@@ -165,7 +175,7 @@ def measure_soak(table: Table, place: Path, *, secrets: int, seconds: int) -> No
         wait_until_shipped(fleet.nodes[0])
         regions.wait_until_caught_up()
         (progress,) = json.loads(regions.operate(regions.home_data, "standby", "list", "--format", "json"))["progress"]
-        idle_after = idle_percent([*pids.values()], idle_seconds)
+        idle_after, control_after = idle_percent_with_control([*pids.values()], idle_seconds, place / "control-after")
     verdicts = [
         Verdict(f"failed requests, of {soak.requests:,}", soak.failed_requests, 0),
         Verdict("longest wait of a request, s", soak.longest_wait, WAIT_SECONDS_MAX),
@@ -187,5 +197,8 @@ def measure_soak(table: Table, place: Path, *, secrets: int, seconds: int) -> No
         ]
     for what, value, limit in verdicts:
         table.add(f"soak: {what}", f"{round(value, 2):g}", goal=f"<= {round(limit, 2):g}", met=value <= limit)
+    table.add(
+        f"soak: control (a new cluster): idle time, % of a core, from {control_before:.1f}", f"{control_after:.2f}"
+    )
     if any(value > limit for _, value, limit in verdicts):
         raise SystemExit("the soak has failed: see the rows that say 'missed'")
