@@ -19,6 +19,8 @@ WRITE_SHARE = 0.02
 # The maximum CPU utilization of the two remaining nodes when one is down.
 UTILIZATION = 0.5
 DAY_SECONDS = 86_400
+# A node's memory with a million secrets, beside that with the fleet's. The row `million` measures it.
+MEMORY_RATIO_AT_A_MILLION = 1.5
 
 
 @dataclass(frozen=True)
@@ -66,13 +68,14 @@ def requirements(clients: int, turns: Mapping[str, Turn], footprint: Footprint) 
         return total
 
     cores = footprint.idle_cores + per_second(lambda turn: turn.microseconds) / 1e6
+    memory_bytes = footprint.memory_bytes * (MEMORY_RATIO_AT_A_MILLION if clients >= 1_000_000 else 1)
     return {
         "reads / writes a second, on all nodes together": f"{format_number(reads)} / {format_number(writes)}",
         "busy cores": format_number(cores / NODES),
         "cores to plan for": str(math.ceil(cores / (NODES - 1) / UTILIZATION)),
-        "memory apart from the page cache": size(footprint.memory_bytes),
+        "memory apart from the page cache": size(memory_bytes),
         "the same if clients keep their connections": size(
-            footprint.memory_bytes + clients / NODES * footprint.bytes_per_connection
+            memory_bytes + clients / NODES * footprint.bytes_per_connection
         ),
         "database, best all in the page cache": size(clients * VERSIONS * footprint.bytes_per_secret),
         "a day of the audit trail, with copies": size((reads + writes) * DAY_SECONDS * footprint.bytes_per_record),
