@@ -65,7 +65,9 @@ def _losses_by_taking(world: World, site: Site, other: Site, changes: list[dict[
 
 def _doubted_creations(plan: dict[str, Any], changes: list[dict[str, Any]]) -> frozenset[Fact]:
     """A reverted cluster cannot tell an orphan from an item of its lost history, so its plan also lists a loss (R29)."""
-    doubted = {loss["name"] for loss in (plan.get("newer_backup") or {}).get("lost", [])}
+    losses = (plan.get("newer_backup") or {}).get("lost", [])
+    doubt = "possibly undone after the region received it"
+    doubted = {loss["name"] for loss in losses if doubt in loss.get("attributes", [])}
     return frozenset(named_losses([c for c in changes if c["change"] == "created" and c["name"] in doubted]))
 
 
