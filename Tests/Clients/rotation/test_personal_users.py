@@ -7,7 +7,7 @@ import subprocess
 import threading
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import suppress
+from contextlib import ExitStack, suppress
 from itertools import count
 from pathlib import Path
 from typing import Any
@@ -184,6 +184,26 @@ def test_edited_secret_cannot_keep_the_access_open(database: Database, change: d
         assert not session.is_open() and is_refused(database, person.login)
     person.rotate()
     assert user_names(database) == before
+
+
+def test_login_before_any_statement_of_the_step_does_not_survive_it(database: Database) -> None:
+    person = PersonalLogin(database).rotate()
+    old, person.login = person.login, person.login.with_changes(password=new_value())
+    sessions: list[Session] = []
+    with ExitStack() as stack:
+
+        def log_in_first(_: bytes) -> bool:
+            with suppress(*ERRORS):
+                sessions.append(stack.push(Session(database, old)))
+            return False
+
+        with relay(database.port, drops=log_in_first) as port:
+            pending, administrator = (
+                login.with_changes(port=port, ssl=False) for login in (person.login, database.administrator)
+            )
+            assert person.invoke("set", pending, administrator=administrator) == SET
+        assert len(sessions) > 3 and not any(session.is_open() for session in sessions)
+    assert database.accepts(person.login) and is_refused(database, old)
 
 
 def test_session_that_keeps_changing_its_password_loses(database: Database) -> None:
