@@ -141,8 +141,13 @@ def growth_verdict(what: str, samples: Sequence[float], growth_max: float) -> Ve
     return Verdict(f"{what}, from {early:.0f}", statistics.median(samples[-fifth:]), early + growth_max)
 
 
+def idle_verdict(name: str, before: float, after: float, machine_ratio: float) -> Verdict:
+    """`machine_ratio` is the change of the control. On a virtual machine, the same idle work can cost a third more."""
+    return Verdict(f"{name}: idle time, % of a core, from {before:.1f}", after, before * machine_ratio * IDLE_RATIO_MAX)
+
+
 def measure_soak(table: Table, place: Path, *, secrets: int, seconds: int) -> None:
-    """Fails if a figure misses its limit. Other work on the machine raises the nodes' idle processor time."""
+    """Fails if a figure misses its limit."""
     idle_seconds = min(IDLE_SECONDS, seconds)
     with ExitStack() as stack:
         fleet = start_fleet(OURS, place, stack, secrets)
@@ -193,7 +198,7 @@ def measure_soak(table: Table, place: Path, *, secrets: int, seconds: int) -> No
         verdicts += [
             growth_verdict(f"{name}: memory, MiB", memory[name], MEMORY_GROWTH_MIB_MAX),
             growth_verdict(f"{name}: descriptors", descriptors[name], DESCRIPTOR_GROWTH_MAX),
-            Verdict(f"{name}: idle time, % of a core, from {before:.1f}", after, before * IDLE_RATIO_MAX),
+            idle_verdict(name, before, after, control_after / control_before),
         ]
     for what, value, limit in verdicts:
         table.add(f"soak: {what}", f"{round(value, 2):g}", goal=f"<= {round(limit, 2):g}", met=value <= limit)
