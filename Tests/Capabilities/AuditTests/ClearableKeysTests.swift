@@ -1,3 +1,4 @@
+import ByteCodec
 import LMDB
 import Testing
 
@@ -59,5 +60,18 @@ struct ClearableKeysTests {
         #expect(try keys.otherPendingRecords(of: node, in: state.store).count == batchCount)
         keys.insert(Array(all.prefix(batchCount)), trailLength: 1)
         #expect(try keys.otherPendingRecords(of: node, in: state.store).map(\.key) == Array(all.suffix(3)))
+    }
+
+    @Test("the search does not decrypt waiting records")
+    func waitingRecordsAreNotDecrypted() throws {
+        let state = try state(pendingCount: 2)
+        try state.store.environment.write { txn in
+            try state.store.tables.audit.raw.put(
+                key(0).bytes.span.bytes, [UInt8](repeating: 0, count: 64).span.bytes, in: &txn)
+        }
+        var keys = ClearableKeys()
+        #expect(throws: (any Error).self) { try keys.otherPendingRecords(of: node, in: state.store) }
+        keys.insert([key(0)], trailLength: 1)
+        #expect(try keys.otherPendingRecords(of: node, in: state.store).map(\.key) == [key(1)])
     }
 }

@@ -25,9 +25,7 @@ struct ClearableKeys: Sendable {
 
     /// Returns a node's pending records whose keys are not here, as many as one anchor may clear.
     func otherPendingRecords(of node: NodeID, in store: StateStore) throws -> [PendingAuditRecords] {
-        // The waiting keys may all sort first, so they must not use up the limit.
-        let records = try store.pendingAuditRecords(of: node, limit: entries.count + AnchorTrailCommand.clearedKeysMax)
-        return Array(records.filter { !contains($0.key) }.prefix(AnchorTrailCommand.clearedKeysMax))
+        try store.pendingAuditRecords(of: node, limit: AnchorTrailCommand.clearedKeysMax, skipping: contains)
     }
 
     /// Returns the keys that one anchor may clear now.

@@ -19,15 +19,20 @@ extension StateStore {
     }
 
     /// Returns the first `limit` pending records in key order. Among those keyed by log index, these are the oldest.
-    package func pendingAuditRecords(of node: NodeID, limit: Int) throws -> [PendingAuditRecords] {
+    ///
+    /// - Parameter isSkipped: Selects records that are neither decrypted nor counted.
+    package func pendingAuditRecords(
+        of node: NodeID, limit: Int, skipping isSkipped: (PendingAuditRecords.Key) -> Bool = { _ in false }
+    ) throws -> [PendingAuditRecords] {
         try environment.read { txn in
             var records = [PendingAuditRecords]()
             var row = [UInt8]()
             try tables.audit.raw.forEach(prefix: PendingAuditRecords.Key.prefix(node).span.bytes, in: txn) {
                 key, sealed in
                 guard records.count < limit else { return .stop }
-                try keyring.openRecord(sealed, table: tables.audit.name, key: key, into: &row)
                 let recordKey = try PendingAuditRecords.Key(decoding: key)
+                guard !isSkipped(recordKey) else { return .continue }
+                try keyring.openRecord(sealed, table: tables.audit.name, key: key, into: &row)
                 records.append(
                     try ByteReader.decode(row.span.bytes) { reader throws(DecodingFailure) in
                         try PendingAuditRecords.read(recordKey, from: &reader)
