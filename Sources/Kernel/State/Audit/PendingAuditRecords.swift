@@ -51,7 +51,7 @@ package final class MutationOrigin: Equatable, Sendable {
 }
 
 /// The audit records that a node still has to write for a mutation. They enter the state together with the change, and
-/// are cleared once they are in an anchored trail, so neither a crash nor the loss of a node leaves a change unaudited.
+/// are cleared once they are in an anchored trail, so a crash leaves no change unaudited.
 package struct PendingAuditRecords: Sendable {
     /// Encoded as `1 | node | index (8 bytes)` or `1 | node | request (16 bytes)`.
     package struct Key: Hashable, Sendable {

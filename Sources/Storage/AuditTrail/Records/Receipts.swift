@@ -5,8 +5,8 @@ internal import Synchronization
 /// can drop their pending records.
 ///
 /// Each anchor refers to the previous one, so only one may be in flight. A busy node sends one along with its writes as
-/// soon as it has a batch of receipts. The once-per-second anchor takes priority over those. Losing a receipt is safe:
-/// records that stay pending in the state are looked up in the files.
+/// soon as it has a batch of receipts, unless its records wait for a copy or a sink. The once-per-second anchor takes
+/// priority over those. Losing a receipt is safe: records that stay pending in the state are looked up in the files.
 ///
 /// Thread-safe.
 package final class Receipts: Sendable {
