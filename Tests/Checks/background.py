@@ -1,7 +1,8 @@
 """Checks that the node's background work cannot fail unnoticed. ./Tests/lint runs this.
 
-A periodic loop must be a `PeriodicTask`, or be listed in background-loops.txt. A proposal may drop its error only below
-a comment "Error ignored: REASON". The check reads text, and relies on the formatter's indentation.
+A periodic loop must be a `PeriodicTask`, or be listed in background-loops.txt. A proposal or a read of the members may
+drop its error only below a comment "Error ignored: REASON". The check reads text, and relies on the formatter's
+indentation.
 """
 
 from __future__ import annotations
@@ -26,6 +27,7 @@ COMMAND = re.compile(r"^(\w+ )?struct .*: .*ParsableCommand")
 PROPOSAL = r"\bpropose\w*\(|(?:[sS]tate|[hH]andle)\.submit\("
 # Too many unrelated functions have these names to follow calls through them.
 AMBIGUOUS_NAMES = {"answer", "run"}
+DROPPED_MEMBERS_ERROR = re.compile(r"try\? [\w.]*\b(nodes|peers)\(\)")
 EXCUSE = re.compile(r"// Error ignored: \w")
 
 
@@ -88,8 +90,17 @@ class SourceFile:
                 dropped = statement
             else:
                 dropped = line if re.search(r"\{ _ in\s*\}$", statement) else ""
-            if proposal.search(dropped) and not any(map(EXCUSE.search, self.text[max(0, index - 2) : index])):
+            if proposal.search(dropped) and not self._is_excused(index):
                 yield index + 1
+
+    def dropped_member_errors(self) -> Iterator[int]:
+        """Yields the numbers of the lines that could take unreadable members for a cluster without other nodes."""
+        for index, line in enumerate(self.code):
+            if DROPPED_MEMBERS_ERROR.search(line) and not self._is_excused(index):
+                yield index + 1
+
+    def _is_excused(self, index: int) -> bool:
+        return any(map(EXCUSE.search, self.text[max(0, index - 2) : index]))
 
 
 def proposal_pattern(module: list[SourceFile]) -> re.Pattern[str]:
@@ -118,6 +129,8 @@ def problems(root: Path) -> Iterator[str]:
                     yield f"{loop}: use PeriodicTask, or say in {LIST} who learns of this loop's failures"
             for number in file.dropped_errors(proposal):
                 yield f"{file.name}:{number}: a proposal drops its error; throw it, or add '// Error ignored: REASON'"
+            for number in file.dropped_member_errors():
+                yield f"{file.name}:{number}: a read of the members drops its error; throw it, or add '// Error ignored: REASON'"
     for loop in unused:
         yield f"{LIST}: there is no loop in {loop}"
 

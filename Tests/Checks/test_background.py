@@ -66,6 +66,12 @@ class BackgroundTests(unittest.TestCase):
                 self.assertIn("A.swift:2: a proposal drops its error", check(statement))
                 self.assertEqual(check(f"// Error ignored: a reason.\n{statement}"), "")
 
+    def test_dropped_error_of_the_members_needs_a_reason(self) -> None:
+        for statement in ("let nodes = (try? node.store.nodes()) ?? []", "for peer in (try? peers()) ?? [] {}"):
+            with self.subTest(statement):
+                self.assertIn("A.swift:2: a read of the members drops its error", check(statement))
+                self.assertEqual(check(f"// Error ignored: a reason.\n{statement}"), "")
+
 
 if __name__ == "__main__":
     unittest.main()

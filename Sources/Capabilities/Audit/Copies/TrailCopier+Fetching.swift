@@ -21,7 +21,7 @@ extension TrailCopier {
     }
 
     /// The other cluster members, plus removed nodes whose records some node still holds.
-    private var nodesToCopy: Set<UInt64> { Set(peers + knownChains.map(\.chain.node)).subtracting([localNodeID]) }
+    private var nodesToCopy: Set<UInt64> { Set(peersToAsk + knownChains.map(\.chain.node)).subtracting([localNodeID]) }
 
     /// Returns once this node has fetched what the other nodes held at the time of the call.
     func catchUp(leaving node: UInt64) async {

@@ -11,8 +11,8 @@ extension TrailCopier {
     private static let lagMax = Swift.Duration.seconds(15)
 
     /// The number of other nodes that must hold a record for it to survive the loss of any minority.
-    private var requiredCopyCount: Int {
-        min(peers.count, max(1, (clusterMember.node.board.facts.membership.membership.voters.count - 1) / 2))
+    private func requiredCopyCount(peerCount: Int) -> Int {
+        min(peerCount, max(1, (clusterMember.node.board.facts.membership.membership.voters.count - 1) / 2))
     }
 
     /// The number of this node's records that too few other nodes have confirmed.
@@ -22,8 +22,9 @@ extension TrailCopier {
     }
 
     private var copiedCount: UInt64 {
-        let peers = peers
-        let requiredCount = requiredCopyCount
+        // Error ignored: no record then counts as copied.
+        guard let peers = try? peers() else { return 0 }
+        let requiredCount = requiredCopyCount(peerCount: peers.count)
         guard requiredCount > 0 else { return .max }
         return state.withLock { state in peers.map { state.confirmedCountByNode[$0] ?? 0 } }.sorted(by: >).dropFirst(
             requiredCount - 1

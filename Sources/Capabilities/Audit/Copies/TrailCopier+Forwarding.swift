@@ -37,8 +37,9 @@ extension TrailCopier {
     /// The most records of this node's trail that another member has confirmed to hold. Nil without other members.
     var longestCopyCount: UInt64? {
         let confirmedCounts = state.withLock { $0.confirmedCountByNode }
-        guard let members = try? store.nodes().filter({ $0.state == .active }).map(\.id.raw) else { return 0 }
-        return members.filter { $0 != localNodeID }.map { confirmedCounts[$0] ?? 0 }.max()
+        // Error ignored: no record then counts as copied.
+        guard let peers = try? peers() else { return 0 }
+        return peers.map { confirmedCounts[$0] ?? 0 }.max()
     }
 
     /// Whether this node has the lowest ID among the responding nodes that have the sink.
@@ -49,10 +50,10 @@ extension TrailCopier {
 
     /// Returns the copied records that the sink lacks, and that their node will not send: it is removed or silent, or
     /// has lost them.
-    func copyBacklogs(for sink: String) -> [Backlog] {
+    func copyBacklogs(for sink: String) throws -> [Backlog] {
         let forwarding = state.withLock { $0.forwarding }
         guard forwarding.sinksByNode != nil, let positions = forwarding.positions[sink] else { return [] }
-        let removedNodes = Set(nodeRecords.filter { $0.state != .active }.map(\.id.raw))
+        let removedNodes = Set(try store.nodes().filter { $0.state != .active }.map(\.id.raw))
         let copiesByChain = Dictionary(grouping: knownChains.filter { !$0.isOriginal }, by: \.chain)
         let backlogs: [Backlog] = copiesByChain.compactMap { chain, copies in
             let position = positions[chain.key]
@@ -69,9 +70,11 @@ extension TrailCopier {
     }
 
     /// Whether copies may hold records that a sink lacks. Retention must then keep them.
-    var hasUnforwardedCopies: Bool {
+    func hasUnforwardedCopies() throws -> Bool {
         let forwarding = state.withLock { $0.forwarding }
-        return forwarding.positions.keys.contains { forwarding.sinksByNode == nil || !copyBacklogs(for: $0).isEmpty }
+        return try forwarding.positions.keys.contains {
+            try forwarding.sinksByNode == nil || !copyBacklogs(for: $0).isEmpty
+        }
     }
 
     /// Warns of records of `node` that a sink lacks, and that the copies have deleted.
@@ -105,7 +108,7 @@ extension TrailCopier {
     }
 
     private func pollForwardedPositions() async {
-        let tasks = peers.map { node in
+        let tasks = peersToAsk.map { node in
             (node: node, task: Task { () -> ForwardedPositions in try await sendAndDecode(node, .forwardedPositions) })
         }
         var answers: [UInt64: ForwardedPositions] = [:]

@@ -72,10 +72,10 @@ extension TrailCopier {
         let time = now.millisecondsSince1970
         let ageStart = store.steadyClock.latestTime(now).millisecondsSince1970
         let prunesByAge = try store.permissions(at: now).pruneByAge.isAllowed
-        let peerIDs = peers
+        let peerIDs = try peers()
         // Pruning must still run if compression fails for lack of space.
         let compressionResult = Result { try copies.compressClosedFiles(at: ageStart) { !peerIDs.contains($0) } }
-        guard !hasUnforwardedCopies else {
+        guard try !hasUnforwardedCopies() else {
             _ = try compressionResult.get()
             return nil
         }

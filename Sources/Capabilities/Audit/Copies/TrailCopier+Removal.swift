@@ -12,6 +12,7 @@ extension TrailCopier {
     /// - Returns: Warnings about records that could not be saved.
     /// - Throws: ``CommandFailure`` if copying is making progress but needs more time.
     func copyBeforeRemoval(from node: UInt64) async throws -> [String] {
+        let peers = try peers()
         let remainingNodes = (peers + [localNodeID]).filter { $0 != node }
         guard remainingNodes.count == peers.count, !remainingNodes.isEmpty else { return [] }
         // Commits the latest anchors, by which the warnings count records.

@@ -99,10 +99,18 @@ package final class TrailCopier: Sendable {
     var localNodeID: UInt64 { clusterMember.node.id.raw }
     /// Whether the cluster's level supports copying. Nodes of earlier releases do not understand ``CopyRequest``.
     var isCopyingSupported: Bool { clusterMember.node.board.featureLevel >= .v0_9 }
-    /// Every node that has ever been a member.
-    var nodeRecords: [NodeRecord] { (try? store.nodes()) ?? [] }
-    /// The other active members of the cluster.
-    var peers: [UInt64] { nodeRecords.filter { $0.state == .active && $0.id.raw != localNodeID }.map(\.id.raw) }
+
+    /// Returns the other active members of the cluster.
+    func peers() throws -> [UInt64] {
+        try store.nodes().filter { $0.state == .active && $0.id.raw != localNodeID }.map(\.id.raw)
+    }
+
+    /// The nodes to send requests to.
+    var peersToAsk: [UInt64] {
+        // Error ignored: the log knows the members too.
+        (try? peers())
+            ?? clusterMember.node.board.facts.membership.membership.members.map(\.raw).filter { $0 != localNodeID }
+    }
 
     func anchor(of node: UInt64) throws -> ChainHead { try store.auditAnchor(of: NodeID(node)).head }
 
@@ -116,7 +124,7 @@ package final class TrailCopier: Sendable {
         for task in tasks { task.cancel() }
         guard isCopyingSupported, uncopiedCount > 0 else { return }
         await withTaskGroup { group in
-            for peer in peers {
+            for peer in peersToAsk {
                 group.addTask {
                     let _: Bool? = try? await self.sendAndDecode(
                         peer, .catchUp(leaving: self.localNodeID), timeoutSeconds: 1)
@@ -147,7 +155,7 @@ package final class TrailCopier: Sendable {
             age == .zero || state.withLock({ $0.lastPoll.map { start - $0.until >= age } ?? true })
         else { return knownChains }
         let answers = await withTaskGroup(of: (UInt64, [StoredChain]?).self) { group in
-            for node in peers + [localNodeID] {
+            for node in peersToAsk + [localNodeID] {
                 group.addTask { (node, try? await self.sendAndDecode(node, .holdings)) }
             }
             return await group.reduce(into: [UInt64: [StoredChain]]()) { $0[$1.0] = $1.0 == localNodeID ? nil : $1.1 }

@@ -22,7 +22,7 @@ struct TrailRouter<Step: ReadingStep> {
     /// - Parameter readOriginal: Runs the step on the node that wrote the chain.
     func readStep(in chainKey: UInt64, readOriginal: () async throws -> Step) async throws -> Step {
         var step = try await bestStep(in: chainKey, readOriginal: readOriginal)
-        if step.hasDamage == true, copier.nodeRecords.first(where: { $0.id.raw == chainKey })?.state != .active {
+        if step.hasDamage == true, try nodeRecord(of: chainKey)?.state != .active {
             // Copies move to other nodes after a removal, so the cached list of holders may lack an intact one.
             await copier.refreshKnownChains()
             step = try await bestStep(in: chainKey, readOriginal: readOriginal)
@@ -36,8 +36,12 @@ struct TrailRouter<Step: ReadingStep> {
         return step
     }
 
+    private func nodeRecord(of chainKey: UInt64) throws -> NodeRecord? {
+        try copier.store.nodes().first { $0.id.raw == chainKey }
+    }
+
     private func bestStep(in chainKey: UInt64, readOriginal: () async throws -> Step) async throws -> Step {
-        guard let nodeRecord = copier.nodeRecords.first(where: { $0.id.raw == chainKey }) else {
+        guard let nodeRecord = try nodeRecord(of: chainKey) else {
             let copies = copier.knownChains.filter { $0.chain.branch == chainKey }
             guard let node = copies.first?.chain.node else { return .empty }
             if let (step, _) = await readFromCopies(copies) { return step }

@@ -77,7 +77,8 @@ struct CopiedRecordsQueue: ForwardingQueue {
     let sinkName: String
     let copier: TrailCopier
 
-    var backlog: Backlog? { copier.forwardsCopies(to: sinkName) ? copier.copyBacklogs(for: sinkName).first : nil }
+    /// Nil also while the members cannot be read. Housekeeping then reports the error, and deletes no copies.
+    var backlog: Backlog? { copier.forwardsCopies(to: sinkName) ? try? copier.copyBacklogs(for: sinkName).first : nil }
 
     func page(of chain: ChainID, from start: UInt64, limit: Int) async throws -> AuditPage {
         let query = AuditQuery()

@@ -38,7 +38,9 @@ package struct NodeCloser: Sendable {
         let number = max(CloseMarker.currentCloseNumber, try SealRecord.current(in: store).closeNumber + 1)
         let isLocalNodeClosed = markClosed(number)
         let isCommitted = await commitClose(number, member)
-        let nodes = ((try? store.nodes()) ?? []).filter { $0.state == .active }.map(\.id)
+        // Error ignored: the log knows the members too, and a damaged state must not keep them open.
+        let activeNodes = try? store.nodes().filter { $0.state == .active }.map(\.id)
+        let nodes = activeNodes ?? member.node.board.facts.membership.membership.members
         let closeTasks = nodes.map { id in
             Task { id == member.node.id ? isLocalNodeClosed : await member.closePeer(id, closing: number) }
         }
