@@ -27,7 +27,7 @@ COMMAND = re.compile(r"^(\w+ )?struct .*: .*ParsableCommand")
 PROPOSAL = r"\bpropose\w*\(|(?:[sS]tate|[hH]andle)\.submit\("
 # Too many unrelated functions have these names to follow calls through them.
 AMBIGUOUS_NAMES = {"answer", "run"}
-DROPPED_MEMBERS_ERROR = re.compile(r"try\? [\w.]*\b(nodes|peers)\(\)")
+DROPPED_MEMBERS_ERROR = re.compile(r"try\? [\w.]*\b((nodes|peers|clusterRegistry)\(\)|activeNodes\()")
 EXCUSE = re.compile(r"// Error ignored: \w")
 
 

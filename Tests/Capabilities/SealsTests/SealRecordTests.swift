@@ -1,4 +1,5 @@
 import ByteCodec
+import LMDB
 import Testing
 
 import struct Raft.NodeID
@@ -65,5 +66,19 @@ struct SealRecordTests {
         #expect(try SealRecord.current(in: fixture.store).allSeals == [seal])
         _ = try fixture.cluster(.removeNode(one))
         #expect(try SealRecord.current(in: fixture.store).allSeals.isEmpty)
+    }
+
+    @Test("the last close can be read while the members cannot")
+    func lastCloseWithDamagedMembers() throws {
+        let fixture = try StoreFixture(schema: Schema([SealsState.description]))
+        _ = try fixture.createCluster()
+        try fixture.apply(.seals(.close(number: 7)))
+        let garbage = [UInt8](repeating: 0, count: 64)
+        try fixture.store.environment.write { txn in
+            try fixture.store.tables.nodes.raw.put(garbage.span.bytes, garbage.span.bytes, in: &txn)
+        }
+        #expect(throws: (any Error).self) { try fixture.store.nodes() }
+        let lastClose = try SealRecord.lastClose(in: fixture.store)
+        #expect(lastClose.number == 7 && lastClose.nodes == [one])
     }
 }

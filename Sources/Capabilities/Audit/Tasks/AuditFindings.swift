@@ -17,7 +17,7 @@ struct AuditFindings {
 
     func allFindings() throws -> [Finding] {
         guard let trail = node.trail, let audit else { return [try offOnNodeFinding()] }
-        return try [failingFinding(trail), damagedFinding(trail), offFinding(trail), shortHistoryFinding(audit)]
+        return [failingFinding(trail), damagedFinding(trail), try offFinding(trail), shortHistoryFinding(audit)]
             .compactMap { $0 } + audit.forwarders.compactMap(notForwardedFinding)
             + audit.copyForwarders.flatMap(copiesNotForwardedFindings)
     }
@@ -76,9 +76,9 @@ struct AuditFindings {
                 + "that space once for each node. If a shorter history is enough, lower audit-keep-days instead.")
     }
 
-    private func copiesNotForwardedFindings(_ forwarder: Forwarder) throws -> [Finding] {
+    private func copiesNotForwardedFindings(_ forwarder: Forwarder) -> [Finding] {
         let sink = forwarder.sink
-        return Dictionary(grouping: try copier.copyBacklogs(for: sink.name), by: \.chain.node).map { node, backlogs in
+        return Dictionary(grouping: copier.copyBacklogs(for: sink.name), by: \.chain.node).map { node, backlogs in
             let count = backlogs.reduce(0) { $0 + $1.records.count }
             return Finding(
                 AuditFindingCode.auditNotForwarded, subject: "\(sink.name) of node \(node)",

@@ -9,6 +9,12 @@ extension SealRecord {
         try store.environment.read { txn in try current(in: store, txn) }
     }
 
+    /// Returns the last `operator close`. It does not read the members, so that damage there keeps no node open.
+    static func lastClose(in store: StateStore) throws -> (number: UInt64, nodes: [NodeID]) {
+        let record = try store.get(key) ?? SealRecord()
+        return (record.closeNumber, record.closedNodes)
+    }
+
     fileprivate static func current(in store: StateStore, _ txn: borrowing some Transaction & ~Copyable) throws -> Self
     {
         guard var record = try store.get(key, in: txn) else { return SealRecord() }

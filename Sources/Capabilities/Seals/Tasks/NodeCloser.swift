@@ -35,10 +35,10 @@ package struct NodeCloser: Sendable {
     /// Closes the other nodes, and marks this node as closed. This node stops later, in ``stopIfClosed()``, once the
     /// operator has the response.
     func closeAll(_ member: ClusterMember) async throws -> ClosingReport {
-        let number = max(CloseMarker.currentCloseNumber, try SealRecord.current(in: store).closeNumber + 1)
+        let number = max(CloseMarker.currentCloseNumber, try SealRecord.lastClose(in: store).number + 1)
         let isLocalNodeClosed = markClosed(number)
         let isCommitted = await commitClose(number, member)
-        // Error ignored: the log knows the members too, and a damaged state must not keep them open.
+        // Error ignored: the Raft membership is the fallback.
         let activeNodes = try? store.nodes().filter { $0.state == .active }.map(\.id)
         let nodes = activeNodes ?? member.node.board.facts.membership.membership.members
         let closeTasks = nodes.map { id in
@@ -55,7 +55,7 @@ package struct NodeCloser: Sendable {
         // Error ignored: the report tells the operator whether the command was committed in time.
         Task { _ = try? await member.proposeAndWait(.seals(.close(number: number))) }
         for _ in 0..<Self.commitTimeoutMilliseconds / 10 {
-            if let record = try? SealRecord.current(in: store), record.closeNumber >= number { return true }
+            if let lastClose = try? SealRecord.lastClose(in: store), lastClose.number >= number { return true }
             try? await Task.sleep(for: .milliseconds(10))
         }
         return false
@@ -87,27 +87,27 @@ package struct NodeCloser: Sendable {
         let task = PeriodicTask("follow 'conclave operator close'", store, logger, retryDelayMax: .seconds(1))
         await task.run(every: .milliseconds(100)) {
             let visibleIndex = applier.visibleIndex
-            let record = try SealRecord.current(in: store)
+            let lastClose = try SealRecord.lastClose(in: store)
             let trustedNow = clock.trustedNow
             if let now = trustedNow {
-                let latestPlausibleNumber = max(UInt64(now.millisecondsSince1970), record.closeNumber)
+                let latestPlausibleNumber = max(UInt64(now.millisecondsSince1970), lastClose.number)
                 if handledNumber > latestPlausibleNumber + Self.clockSkewMillisecondsMax,
                     (try? closeMarker.lowerNumber(to: latestPlausibleNumber)) != nil
                 {
                     handledNumber = latestPlausibleNumber
                 }
             }
-            guard record.closeNumber > handledNumber, record.closedNodes.contains(node) else {
+            guard lastClose.number > handledNumber, lastClose.nodes.contains(node) else {
                 if trustedNow != nil { await applier.waitForCommit(beyond: visibleIndex) }
                 return
             }
             // A very recent close is left to the initiating node, which is about to send its request and needs a
             // response.
-            if CloseMarker.currentCloseNumber &- record.closeNumber < 2 * Self.commitTimeoutMilliseconds { return }
-            guard record.closeNumber <= closeMarker.state.number || close(record.closeNumber) else {
+            if CloseMarker.currentCloseNumber &- lastClose.number < 2 * Self.commitTimeoutMilliseconds { return }
+            guard lastClose.number <= closeMarker.state.number || close(lastClose.number) else {
                 throw CommandFailure("its data directory cannot be written, so stop the node")
             }
-            handledNumber = record.closeNumber
+            handledNumber = lastClose.number
         }
     }
 }
