@@ -60,7 +60,9 @@ enum AuditFindingCode: String, FindingCode {
                     For 15 seconds, too few nodes have had a [copy](docs/run/audit.md#copies) of a node's newest \
                     records.
                     """,
-                fix: "Start the nodes that are down, and fix `audit-copy-failing`.")
+                fix:
+                    "Start the nodes that are down, remove `audit-copy-keep-bytes: 0` from the others, and fix `audit-copy-failing`."
+            )
         case .auditCopyFailing:
             FindingEntry(
                 .warning,

@@ -107,7 +107,7 @@ package final class TrailCopier: Sendable {
 
     /// The nodes to send requests to.
     var peersToAsk: [UInt64] {
-        // Error ignored: the log knows the members too.
+        // Error ignored: the Raft membership is the fallback.
         (try? peers())
             ?? clusterMember.node.board.facts.membership.membership.members.map(\.raw).filter { $0 != localNodeID }
     }

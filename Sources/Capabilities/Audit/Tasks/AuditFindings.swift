@@ -78,7 +78,9 @@ struct AuditFindings {
 
     private func copiesNotForwardedFindings(_ forwarder: Forwarder) -> [Finding] {
         let sink = forwarder.sink
-        return Dictionary(grouping: copier.copyBacklogs(for: sink.name), by: \.chain.node).map { node, backlogs in
+        // Error ignored: `audit-copy-failing` reports it, and it must not hide the other findings.
+        let allBacklogs = (try? copier.copyBacklogs(for: sink.name)) ?? []
+        return Dictionary(grouping: allBacklogs, by: \.chain.node).map { node, backlogs in
             let count = backlogs.reduce(0) { $0 + $1.records.count }
             return Finding(
                 AuditFindingCode.auditNotForwarded, subject: "\(sink.name) of node \(node)",
