@@ -19,7 +19,7 @@ WRITE_SHARE = 0.02
 # The maximum CPU utilization of the two remaining nodes when one is down.
 UTILIZATION = 0.5
 DAY_SECONDS = 86_400
-# A node's memory with a million secrets, beside that with the fleet's. The row `million` measures it.
+# A node's peak memory in the row `million`, divided by that in the fleet's rows.
 MEMORY_RATIO_AT_A_MILLION = 1.5
 
 

@@ -31,6 +31,8 @@ SETTLE_SECONDS = 10
 IDLE_SECONDS = 60
 # The allowed growth of the idle processor time, with room for noise from the scheduler and the nodes' housekeeping.
 IDLE_RATIO_MAX = 1.25
+# If the control's idle time has grown by more, the machine is too unsteady to judge the nodes by it.
+MACHINE_RATIO_MAX = 1.5
 IDLE_WRITES = 100_000
 TURN_SECONDS = 10
 # The soak's load is limited to this rate, which leaves processor time for the background work.
@@ -54,9 +56,9 @@ def idle_percent(pids: Sequence[int], seconds: int) -> list[float]:
 
 
 def idle_percent_with_control(pids: Sequence[int], seconds: int, folder: Path) -> tuple[list[float], float]:
-    """Also returns the use of a new cluster in the same seconds. That has done no work, so only the machine changes it."""
+    """Also returns the use of a new cluster in the same seconds. That has done no work and shows the machine's drift."""
     with ExitStack() as stack:
-        control = Conclave(folder, stack).pids
+        control = Conclave(folder, stack, has_trail=True).pids
         percents = idle_percent([*pids, *control], seconds)
     return percents[: len(pids)], sum(percents[len(pids) :])
 
@@ -191,6 +193,9 @@ def measure_soak(table: Table, place: Path, *, secrets: int, seconds: int) -> No
     verdicts.append(Verdict("peak memory of a node, apart from the page cache, MiB", peak, MEMORY_MIB))
     if seconds >= 2 * TURNS_MIN * TURN_SECONDS:
         verdicts.append(Verdict("mean duration of a turn, s", seconds / soak.verifications, seconds / TURNS_MIN))
+    if soak.verifications >= TURNS_MIN:
+        what = f"control (a new cluster): idle time, % of a core, from {control_before:.1f}"
+        verdicts.append(Verdict(what, control_after, control_before * MACHINE_RATIO_MAX))
     for name, before, after in zip(pids, idle_before, idle_after):
         if soak.verifications < TURNS_MIN:
             table.note(f"The soak had fewer than {TURNS_MIN} turns, which is too short to judge growth.")
@@ -202,8 +207,5 @@ def measure_soak(table: Table, place: Path, *, secrets: int, seconds: int) -> No
         ]
     for what, value, limit in verdicts:
         table.add(f"soak: {what}", f"{round(value, 2):g}", goal=f"<= {round(limit, 2):g}", met=value <= limit)
-    table.add(
-        f"soak: control (a new cluster): idle time, % of a core, from {control_before:.1f}", f"{control_after:.2f}"
-    )
     if any(value > limit for _, value, limit in verdicts):
         raise SystemExit("the soak has failed: see the rows that say 'missed'")
