@@ -16,7 +16,7 @@ from support.audit import AUDITED
 from support.cluster import Cluster
 from support.copies import OldSnapshot
 from support.exposure import administrator, provider  # noqa: F401
-from support.findings import WATCHED, findings_with_code, wait_for_no_finding
+from support.findings import WATCHED, finding_metric, findings_with_code
 from support.marks import LONG
 from support.metrics import metrics
 from support.node import REPOSITORY, executable, plain_environment, with_options
@@ -204,4 +204,7 @@ def test_status_advises_a_size_that_ends_the_advice(make_node):
     node.stop()
     node.start(options=["--audit-keep-bytes", size])
     wait_for(lambda: metrics(node)["conclave_audit_history_seconds"], 30, "the housekeeping")
-    wait_for_no_finding(node, "audit-history-short")
+    # A restarted node logs no end of a finding that it has never had.
+    wait_for(lambda: metrics(node)["conclave_audit_needed_bytes"] == 0, 30, "a sufficient size")
+    wait_for(lambda: not findings_with_code(node, "audit-history-short"), 30, "the end of the advice", every=0.3)
+    assert finding_metric(node, "audit-history-short") == 0
