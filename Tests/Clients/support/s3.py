@@ -177,6 +177,8 @@ class SeaweedFS(Store):
         threading.Thread(target=self._key_server.serve_forever, daemon=True).start()
         (folder / "roles.json").write_text(json.dumps(self._roles()))
         self._start([*command, "-s3.iam.config=roles.json"], ports[1])
+        # A new server holds back its first write for about 15 seconds, which is longer than a node waits.
+        self.client.put_object(Bucket=self.new_bucket(), Key="first", Body=b"x")
 
     def _roles(self) -> dict:
         def policy(**statement: object) -> dict:
