@@ -31,8 +31,6 @@ SETTLE_SECONDS = 10
 IDLE_SECONDS = 60
 # The allowed growth of the idle processor time, with room for noise from the scheduler and the nodes' housekeeping.
 IDLE_RATIO_MAX = 1.25
-# If the control's idle time has grown by more, the machine is too unsteady to judge the nodes by it.
-MACHINE_RATIO_MAX = 1.5
 IDLE_WRITES = 100_000
 TURN_SECONDS = 10
 # The soak's load is limited to this rate, which leaves processor time for the background work.
@@ -143,13 +141,8 @@ def growth_verdict(what: str, samples: Sequence[float], growth_max: float) -> Ve
     return Verdict(f"{what}, from {early:.0f}", statistics.median(samples[-fifth:]), early + growth_max)
 
 
-def idle_verdict(name: str, before: float, after: float, machine_ratio: float) -> Verdict:
-    """`machine_ratio` is the change of the control. On a virtual machine, the same idle work can cost a third more."""
-    return Verdict(f"{name}: idle time, % of a core, from {before:.1f}", after, before * machine_ratio * IDLE_RATIO_MAX)
-
-
 def measure_soak(table: Table, place: Path, *, secrets: int, seconds: int) -> None:
-    """Fails if a figure misses its limit."""
+    """Fails if a figure misses its limit. Other work on the machine raises the nodes' idle processor time."""
     idle_seconds = min(IDLE_SECONDS, seconds)
     with ExitStack() as stack:
         fleet = start_fleet(OURS, place, stack, secrets)
@@ -193,9 +186,6 @@ def measure_soak(table: Table, place: Path, *, secrets: int, seconds: int) -> No
     verdicts.append(Verdict("peak memory of a node, apart from the page cache, MiB", peak, MEMORY_MIB))
     if seconds >= 2 * TURNS_MIN * TURN_SECONDS:
         verdicts.append(Verdict("mean duration of a turn, s", seconds / soak.verifications, seconds / TURNS_MIN))
-    if soak.verifications >= TURNS_MIN:
-        what = f"control (a new cluster): idle time, % of a core, from {control_before:.1f}"
-        verdicts.append(Verdict(what, control_after, control_before * MACHINE_RATIO_MAX))
     for name, before, after in zip(pids, idle_before, idle_after):
         if soak.verifications < TURNS_MIN:
             table.note(f"The soak had fewer than {TURNS_MIN} turns, which is too short to judge growth.")
@@ -203,9 +193,12 @@ def measure_soak(table: Table, place: Path, *, secrets: int, seconds: int) -> No
         verdicts += [
             growth_verdict(f"{name}: memory, MiB", memory[name], MEMORY_GROWTH_MIB_MAX),
             growth_verdict(f"{name}: descriptors", descriptors[name], DESCRIPTOR_GROWTH_MAX),
-            idle_verdict(name, before, after, control_after / control_before),
+            Verdict(f"{name}: idle time, % of a core, from {before:.1f}", after, before * IDLE_RATIO_MAX),
         ]
     for what, value, limit in verdicts:
         table.add(f"soak: {what}", f"{round(value, 2):g}", goal=f"<= {round(limit, 2):g}", met=value <= limit)
+    table.add(
+        f"soak: control (a new cluster): idle time, % of a core, from {control_before:.1f}", f"{control_after:.2f}"
+    )
     if any(value > limit for _, value, limit in verdicts):
         raise SystemExit("the soak has failed: see the rows that say 'missed'")

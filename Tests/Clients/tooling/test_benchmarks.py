@@ -51,17 +51,6 @@ def test_options_select_rows(options, rows):
     assert python("-m", "measure.options", *options.split()).stdout.strip() == rows
 
 
-@pytest.mark.parametrize("machine_ratio", [0.7, 1, 1.4])
-def test_the_soak_notices_the_same_growth_of_idle_time_at_any_speed_of_the_machine(machine_ratio):
-    script = f"""
-from measure.soak import idle_verdict
-for growth in (1.2, 1.3):
-    verdict = idle_verdict("node", 4, 4 * growth * {machine_ratio}, {machine_ratio})
-    print(verdict.value <= verdict.limit)
-"""
-    assert python("-c", script).stdout.split() == ["True", "False"]
-
-
 def test_the_default_run_has_no_row_that_must_be_named():
     rows = python("-m", "measure.options").stdout.split()
     assert {"reads", "kill", "single-reads"} <= set(rows) and not {"soak", "million", "instructions"} & set(rows)
