@@ -9,7 +9,7 @@ extension SealRecord {
         try store.environment.read { txn in try current(in: store, txn) }
     }
 
-    /// Returns the last `operator close`. It does not read the members, so that damage there keeps no node open.
+    /// Returns the last `operator close`. Unlike ``current(in:)``, it works while the members cannot be read.
     static func lastClose(in store: StateStore) throws -> (number: UInt64, nodes: [NodeID]) {
         let record = try store.get(key) ?? SealRecord()
         return (record.closeNumber, record.closedNodes)

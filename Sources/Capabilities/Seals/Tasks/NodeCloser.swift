@@ -37,9 +37,8 @@ package struct NodeCloser: Sendable {
     func closeAll(_ member: ClusterMember) async throws -> ClosingReport {
         let number = max(CloseMarker.currentCloseNumber, try SealRecord.lastClose(in: store).number + 1)
         let isLocalNodeClosed = markClosed(number)
-        let isCommitted = await commitClose(number, member)
-        // Error ignored: the Raft membership is the fallback.
-        let activeNodes = try? store.nodes().filter { $0.state == .active }.map(\.id)
+        // Applying the close reads the members. Without them, this node would restart before it has told the others.
+        let isCommitted = activeNodes == nil ? false : await commitClose(number, member)
         let nodes = activeNodes ?? member.node.board.facts.membership.membership.members
         let closeTasks = nodes.map { id in
             Task { id == member.node.id ? isLocalNodeClosed : await member.closePeer(id, closing: number) }
@@ -49,6 +48,12 @@ package struct NodeCloser: Sendable {
             if await answer.value { report.closed.append(id.raw) } else { report.notClosed.append(id.raw) }
         }
         return report
+    }
+
+    /// Nil if the members cannot be read.
+    private var activeNodes: [NodeID]? {
+        // Error ignored: the Raft membership is the fallback.
+        try? store.nodes().filter { $0.state == .active }.map(\.id)
     }
 
     private func commitClose(_ number: UInt64, _ member: ClusterMember) async -> Bool {
