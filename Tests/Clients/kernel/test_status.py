@@ -210,6 +210,7 @@ def test_sealed_nodes_cause_a_no_majority_finding(cluster):
     for node in cluster.nodes:
         wait_until(node, "closed")
     (alone,) = findings.warnings(first)
+    assert "An operator has closed it" in alone["text"]
     run_advice(alone)
     first.wait_until_serving()
 

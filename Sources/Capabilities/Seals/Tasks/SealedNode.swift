@@ -30,7 +30,7 @@ package final class SealedNode: Unsealer {
     private let keyProvider: SealKeyProvider
     private let closeMarker: CloseMarker
     private let findings: FindingRegistry
-    private let sealedFinding = Finding.localNodeSealed(since: WallClock.now)
+    private let sealedAt = WallClock.now
     private let logger: Logger
     private let shareTransportKey = SealKey.random()
     private let state: Mutex<State>
@@ -80,6 +80,8 @@ package final class SealedNode: Unsealer {
                 return page
             })
     }
+
+    private var sealedFinding: Finding { .localNodeSealed(since: sealedAt, isClosed: state.withLock { $0.isClosed }) }
 
     private var sealState: SealState {
         state.withLock {

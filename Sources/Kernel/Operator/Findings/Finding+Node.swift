@@ -38,10 +38,11 @@ extension Finding {
     }
 
     /// Uses the subject "this node", since a sealed node knows neither its ID nor the other nodes.
-    package static func localNodeSealed(since: Timestamp) -> Finding {
-        Finding(
+    package static func localNodeSealed(since: Timestamp, isClosed: Bool) -> Finding {
+        let reason = isClosed ? " An operator has closed it, so find out why before you open it." : ""
+        return Finding(
             NodeFindingCode.nodeSealed, subject: "this node",
-            text: "This node waits for its keys. It serves nobody, and cannot ask the other nodes.",
+            text: "This node waits for its keys. It serves nobody, and cannot ask the other nodes." + reason,
             advice: "conclave operator open --data-dir DIRECTORY", since: since,
             gracePeriod: ClusterFindings.gracePeriod)
     }
