@@ -16,7 +16,7 @@ from support.audit import AUDITED
 from support.cluster import Cluster
 from support.copies import OldSnapshot
 from support.exposure import administrator, provider  # noqa: F401
-from support.findings import WATCHED, finding_metric, findings_with_code
+from support.findings import WATCHED, finding_log_lines, finding_metric, findings_with_code, wait_for_no_finding
 from support.marks import LONG
 from support.metrics import metrics
 from support.node import REPOSITORY, executable, plain_environment, with_options
@@ -202,9 +202,12 @@ def test_status_advises_a_size_that_ends_the_advice(make_node):
     assert metrics(node)["conclave_audit_history_seconds"] < 120
     (size,) = re.findall(r"audit-keep-bytes: (\d+)", finding["advice"])
     node.stop()
+    logged = finding_log_lines(node, "audit-history-short")
     node.start(options=["--audit-keep-bytes", size])
     wait_for(lambda: metrics(node)["conclave_audit_history_seconds"], 30, "the housekeeping")
-    # A restarted node logs no end of a finding that it has never had.
     wait_for(lambda: metrics(node)["conclave_audit_needed_bytes"] == 0, 30, "a sufficient size")
     wait_for(lambda: not findings_with_code(node, "audit-history-short"), 30, "the end of the advice", every=0.3)
     assert finding_metric(node, "audit-history-short") == 0
+    # A restarted node logs the end only if the finding has begun again.
+    if finding_log_lines(node, "audit-history-short") != logged:
+        wait_for_no_finding(node, "audit-history-short")
