@@ -54,7 +54,7 @@ def idle_percent(pids: Sequence[int], seconds: int) -> list[float]:
 
 
 def idle_percent_with_control(pids: Sequence[int], seconds: int, folder: Path) -> tuple[list[float], float]:
-    """Also returns the use of a new cluster in the same seconds. That has done no work and shows the machine's drift."""
+    """Also returns the use of the control, a new cluster that idles in the same seconds and shows the machine's drift."""
     with ExitStack() as stack:
         control = Conclave(folder, stack, has_trail=True).pids
         percents = idle_percent([*pids, *control], seconds)
@@ -198,7 +198,7 @@ def measure_soak(table: Table, place: Path, *, secrets: int, seconds: int) -> No
     for what, value, limit in verdicts:
         table.add(f"soak: {what}", f"{round(value, 2):g}", goal=f"<= {round(limit, 2):g}", met=value <= limit)
     table.add(
-        f"soak: control (a new cluster): idle time, % of a core, from {control_before:.1f}", f"{control_after:.2f}"
+        f"soak: control (three new nodes): idle time, % of a core, from {control_before:.1f}", f"{control_after:.2f}"
     )
     if any(value > limit for _, value, limit in verdicts):
         raise SystemExit("the soak has failed: see the rows that say 'missed'")
