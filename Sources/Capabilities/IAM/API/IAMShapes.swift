@@ -89,17 +89,20 @@ extension IAMText.Rule {
             "It must be a minimum length of 3 characters and maximum length of 63 characters, contain only digits, lowercase letters, and "
             + "hyphens (-), but cannot begin or end with a hyphen."
     ) { text in
+        guard 3...63 ~= text.utf8.count else { return false }
         let words = text.split(separator: "-", omittingEmptySubsequences: false)
         let characters = ASCIICharacterSet(ASCIICharacterSet.lowercase + ASCIICharacterSet.digits)
-        return 3...63 ~= text.utf8.count && words.allSatisfy { !$0.isEmpty && $0.utf8.allSatisfy(characters.contains) }
+        return words.allSatisfy { !$0.isEmpty && $0.utf8.allSatisfy(characters.contains) }
             && !AccountNumber.isWellFormed(text)
     }
 
     static let versionID = Self(pattern: #"v[1-9][0-9]*(\.[A-Za-z0-9-]*)?"#) { text in
-        let parts = text.split(separator: ".", maxSplits: 1, omittingEmptySubsequences: false)
+        // AWS sets no maximum length, and splitting by characters is slow.
+        let parts = text.utf8.split(separator: UInt8(ascii: "."), maxSplits: 1, omittingEmptySubsequences: false)
+        let number = String(decoding: parts[0].dropFirst(), as: UTF8.self)
         let suffixCharacters = ASCIICharacterSet(ASCIICharacterSet.alphanumerics + "-")
-        return text.hasPrefix("v") && Int(parts[0].dropFirst()).map { "v\($0)" == parts[0] && $0 > 0 } == true
-            && parts.dropFirst().allSatisfy { $0.utf8.allSatisfy(suffixCharacters.contains) }
+        return text.hasPrefix("v") && Int(number).map { "\($0)" == number && $0 > 0 } == true
+            && parts.dropFirst().allSatisfy { $0.allSatisfy(suffixCharacters.contains) }
     }
 
     static let document = Self(
