@@ -26,8 +26,11 @@ def test_a_connection_gives_back_its_buffers_as_soon_as_others_follow(make_node)
     with ExitStack() as stack:
 
         def connect(count: int) -> list[Connection]:
-            connections = [stack.enter_context(Connection((host, int(port)), context)) for _ in range(count)]
-            assert all(it.exchange(read).status == 200 for it in connections)
+            connections = []
+            for _ in range(count):
+                connections.append(stack.enter_context(Connection((host, int(port)), context)))
+                # The node waits only ten seconds for a connection's first request.
+                assert connections[-1].exchange(read).status == 200
             return connections
 
         first = connect(100)
