@@ -2,8 +2,10 @@
 from __future__ import annotations
 
 import base64
+import contextlib
 import json
 import os
+import re
 import resource
 import secrets
 import shutil
@@ -14,6 +16,7 @@ from pathlib import Path
 
 import pytest
 
+from support.files import read_files
 from support.marks import LISTS_OPEN_FILES
 from support.node import MARKER, Node, executable, new_token, plain_environment
 from support.waiting import wait_for
@@ -37,29 +40,16 @@ def encodings(marker: bytes) -> dict:
     return forms
 
 
-def files_of(*places: Path):
-    for place in places:
-        if place.is_file():
-            yield place
-        else:
-            yield from (path for path in place.rglob("*") if path.is_file())
-
-
-def content_of(path: Path) -> bytes:
-    """A node that runs renames and compresses the files of its audit trail. Their reserve is all zeros, as is the end of a log."""
-    try:
-        content = path.read_bytes()
-    except FileNotFoundError:
-        assert path.parent.name == "audit"
-        return b""
+def without_trailing_zeros(content: bytes) -> bytes:
+    """The reserve of the audit trail is all zeros, as is the end of a log."""
     return content[:len(content.rstrip(b"\0")) + 64]
 
 
 def assert_nowhere(marker: bytes, *places: Path) -> int:
     """The number of files looked at."""
     count = 0
-    for path in files_of(*places):
-        content = content_of(path)
+    for path, content in read_files(*places):
+        content = without_trailing_zeros(content)
         count += 1
         for name, form in encodings(marker).items():
             assert form not in content, f"{name} of the marker is in {path}"
@@ -189,29 +179,44 @@ def test_the_secret_access_key_is_in_no_file_and_no_listing(own_node):
             assert key.encode() not in Path(f"/proc/{own_node.pid}/{name}").read_bytes()
         except PermissionError:
             pass
-    for path in files_of(own_node.data, own_node.log):
-        content = content_of(path)
+    for path, content in read_files(own_node.data, own_node.log):
+        content = without_trailing_zeros(content)
         for form in (key.encode(), key[::-1].encode(), key.encode().hex().encode(), base64.b64encode(key.encode())[:-4], base64.b64decode(key)):
             assert form not in content, f"the secret access key is in {path}"
+
+
+def open_files(node: Node) -> list:
+    targets = []
+    for entry in Path(f"/proc/{node.pid}/fd").iterdir():
+        with contextlib.suppress(FileNotFoundError):
+            targets.append(os.readlink(entry))
+    return targets
 
 
 @LISTS_OPEN_FILES
 def test_the_process_keeps_its_files_in_its_own_folder(filled):
     """No temporary file elsewhere, and none that was deleted while open."""
     node, _ = filled
-    for entry in os.listdir(f"/proc/{node.pid}/fd"):
-        target = os.readlink(f"/proc/{node.pid}/fd/{entry}")
+    for target in open_files(node):
         if not target.startswith("/") or target.startswith(("/dev/null", "/dev/urandom", "/dev/random", "/proc/", "/sys/")):
             continue
         assert Path(target.replace(" (deleted)", "")).is_relative_to(node.directory), target
-        assert "(deleted)" not in target, target
+        # An atomic write uses a file without a name, which Linux lists as deleted. It must be closed when the write ends.
+        if re.search(r"/#\d+ \(deleted\)$", target):
+            wait_for(lambda: target not in open_files(node), 30, f"the node to close {target}")
+        else:
+            assert "(deleted)" not in target, target
 
 
 def test_only_the_owner_may_read_the_data(own_node):
     wait_for((own_node.data / "audit" / "spare-4").exists, 30, "the last file of the audit trail's reserve")
     assert stat.S_IMODE(own_node.data.stat().st_mode) == 0o700
     for path in own_node.data.rglob("*"):
-        mode = stat.S_IMODE(path.stat().st_mode)
+        try:
+            mode = stat.S_IMODE(path.stat().st_mode)
+        except FileNotFoundError:
+            assert ".partial-" in path.name
+            continue
         public = path.suffix in (".pem", ".crt") and "key" not in path.name or path.name == "address"
         assert public or mode & 0o077 == 0, f"{path} has mode {mode:o}"
         assert mode & 0o022 == 0, f"{path} can be written by others"

@@ -15,6 +15,7 @@ from typing import Any
 
 import pytest
 
+from support.files import files_containing
 from support.identities import document
 from support.launched import program_variables, run, startup_error, store
 from support.marks import LONG
@@ -211,8 +212,7 @@ def test_env_file_of_plain_values_is_not_echoed_and_at_most_its_shortest_value_i
         assert cause in error and "line 3" in error
     assert "for A in --env" in startup_error(own_node, "--env", f"A={new_value()}")
     own_node.stop()
-    is_on_disk = any(value.encode() in path.read_bytes() for path in own_node.directory.rglob("*") if path.is_file())
-    assert not is_on_disk
+    assert not files_containing(value.encode(), own_node.directory)
 
 
 @pytest.mark.parametrize(

@@ -14,6 +14,7 @@ import pytest
 
 from support import functions
 from support.disk import small_file_system
+from support.files import read_files
 from support.findings import WATCHED, wait_for_finding, wait_for_no_finding
 from support.grants import OnRequest
 from support.keys import SHORT
@@ -87,7 +88,7 @@ def test_url_and_key_are_stored_like_secrets(own_node, receiver):
     trail = run(own_node, "audit", "search", "--action", "*NotificationReceiver", "--format", "json")
     assert "AddNotificationReceiver" in trail and receiver.host in trail
     shown = [failure.encode(), json.dumps(notify(own_node, "list")).encode(), trail.encode()]
-    files = [path.read_bytes() for path in own_node.directory.rglob("*") if path.is_file()]
+    files = [content for _, content in read_files(own_node.directory)]
     for secret in (receiver.path.split("=")[1].encode(), key.encode(), base64.b64decode(key)):
         assert not any(secret in content for content in shown + files)
 

@@ -20,6 +20,7 @@ from support.certificates import Authority
 from support.cluster import Cluster
 from support.costs import signer
 from support.explain import explain
+from support.files import read_files
 from support.keys import Identity, make_key, outcome, user
 from support.marks import LONG
 from support.metrics import metrics
@@ -127,12 +128,12 @@ def test_versions_survive_key_rotation_and_restore_and_are_encrypted_at_rest(nod
     assert "destroyed the old ones" in admin_output(node, "operator", "rotate-keys")
     assert dump_parameters(node, path) == expected
     admin_output(node, "operator", "snapshot", "save", tmp_path / "snapshot")
-    stored = [
-        file
-        for file in (*node.data.rglob("*"), tmp_path / "snapshot", node.log)
-        if file.is_file() and "audit" not in file.parts
-    ]
-    assert len(stored) > 5 and not [file for file in stored if MARKER.encode() in file.read_bytes()]
+    has_marker = {
+        file: MARKER.encode() in content
+        for file, content in read_files(node.data, tmp_path / "snapshot", node.log)
+        if "audit" not in file.parts
+    }
+    assert len(has_marker) > 5 and not [file for file in has_marker if has_marker[file]]
 
     seal_key = shutil.copy(node.data / "seal.key", tmp_path / "seal.key")
     restored = Node(tmp_path / "restored", options=["--seal-key-file", str(seal_key), *findings.WATCHED])

@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-import contextlib
 import json
 from collections.abc import Iterator
 from typing import Any
 
 import pytest
 
+from support.files import files_containing
 from support.findings import run_advice, wait_for_finding, wait_for_no_finding
 from support.functions import policy
 from support.importer import run_import
@@ -395,10 +395,7 @@ def test_replicas_must_be_removed_before_their_primary_is_deleted(regions, home,
 def test_no_plaintext_value_is_written_to_disk(regions, name):
     value = new_value()
     regions.create_replicated(name, value)
-    for path in regions.directory.rglob("*"):
-        # A file may vanish during the scan, since nodes rename and compress their audit files.
-        with contextlib.suppress(FileNotFoundError):
-            assert not path.is_file() or value.encode() not in path.read_bytes(), f"a secret value is in {path}"
+    assert not files_containing(value.encode(), regions.directory)
 
 
 def test_restored_region_catches_up_and_deletes_nothing(regions, home, away, tmp_path):

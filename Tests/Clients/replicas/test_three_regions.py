@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import contextlib
 import json
 import os
 import subprocess
@@ -14,6 +13,7 @@ from typing import Any
 import pytest
 from botocore.exceptions import ClientError
 
+from support.files import files_containing
 from support.identities import client_with_credentials, document
 from support.marks import LONG
 from support.node import ACCOUNT, Node, executable, new_name, plain_environment
@@ -91,11 +91,7 @@ def test_access_key_works_in_replica_regions_until_deleted(regions, name, value)
         with pytest.raises(ClientError, match=f"InvalidInput.*home region, {HOME}"):
             node.client(service="iam").create_user(UserName="x")
     assert f"region {HOME} is home" in refusal(conclave("account", "disable", ACCOUNT, "--data-dir", regions.away.data))
-    for path in regions.directory.rglob("*"):
-        with contextlib.suppress(FileNotFoundError):
-            assert not path.is_file() or key["SecretAccessKey"].encode() not in path.read_bytes(), (
-                f"the secret of a key is in {path}"
-            )
+    assert not files_containing(key["SecretAccessKey"].encode(), regions.directory)
     regions.home.client(service="iam").delete_access_key(UserName=key["UserName"], AccessKeyId=key["AccessKeyId"])
     for node in regions.nodes:
         wait_for_result("UnrecognizedClientException", read, node, key, name)

@@ -20,6 +20,7 @@ import pytest
 from aws_secretsmanager_caching import SecretCache, SecretCacheConfig
 
 from support.databases import SERVERS, Database, Login, running_database
+from support.files import read_files
 from support.findings import WATCHED, finding_log_lines, wait_for_finding, wait_for_no_finding
 from support.functions import command, wait_for_event, zip_archive
 from support.manual import Terminal, blocks
@@ -154,9 +155,7 @@ def test_new_password_works_and_old_ones_stop_working(
         user = secret.first["username"] + ("_clone" if users == ALTERNATING and turn != 1 else "")
         assert logins[-1].with_changes(password=None) == secret.first.with_changes(password=None, username=user)
         assert is_template or not database.has_logged(logins[-1])
-    stored_bytes = secret.show().encode() + b"".join(
-        path.read_bytes() for path in conclave.directory.rglob("*") if path.is_file()
-    )
+    stored_bytes = secret.show().encode() + b"".join(content for _, content in read_files(conclave.directory))
     found = [login for login in logins if login["password"].encode() in stored_bytes]
     assert not found
 

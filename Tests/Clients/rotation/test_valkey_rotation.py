@@ -14,6 +14,7 @@ import pytest
 from support import release
 from support.certificates import Authority
 from support.databases import Login
+from support.files import read_files
 from support.functions import command, register, rotation, wait_for_event
 from support.marks import LONG
 from support.node import MARKER, Node, executable, new_name, new_value
@@ -144,12 +145,7 @@ def test_current_and_previous_passwords_work_after_a_restart(conclave: Node, ser
         assert [login for login in logins if server.accepts(login)] == logins[-2:]
         server.refusals()
     assert server.rights(logins[0]) == rights
-    kept = b"".join(
-        path.read_bytes()
-        for folder in (conclave.directory, server.folder)
-        for path in folder.rglob("*")
-        if path.is_file()
-    )
+    kept = b"".join(content for _, content in read_files(conclave.directory, server.folder))
     assert not [login for login in logins if login["password"].encode() in kept]
 
 

@@ -15,6 +15,7 @@ from cryptography.hazmat.primitives.asymmetric import ec
 
 from support import findings, functions
 from support.admin import admin_output
+from support.files import read_files
 from support.identity_provider import IdentityProvider
 from support.keys import allow_statement, key_policy, new_account_root, user
 from support.marks import LONG
@@ -221,8 +222,7 @@ def test_expiry_findings_are_raised_and_cleared(node, sm, store, issuer):
         seen_by("secretsmanager:DescribeSecret") >= everything
         and not seen_by("secretsmanager:ListSecrets") & everything
     )
-    for file in filter(lambda path: path.is_file(), node.directory.rglob("*")):
-        content = file.read_bytes()
+    for file, content in read_files(node.directory):
         assert (
             struct.pack(">q", end * 1000) not in content and utc(end).strftime("%Y-%m-%dT%H:%M").encode() not in content
         ), file

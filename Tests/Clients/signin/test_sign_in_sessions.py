@@ -11,6 +11,7 @@ import pytest
 
 from support import audit
 from support.admin import admin_json
+from support.files import files_containing
 from support.functions import call, policy, raw_call
 from support.identities import client_with_credentials
 from support.keys import make_key, new_account_root, outcome
@@ -254,7 +255,7 @@ def test_sessions_and_client_secret_survive_key_rotation_but_sessions_end_on_lim
         [],
     )
     secret = provider.secret_file.read_bytes().strip()
-    assert not [file for file in cluster.directory.rglob("*") if file.is_file() and secret in file.read_bytes()]
+    assert not files_containing(secret, cluster.directory)
 
 
 @LONG

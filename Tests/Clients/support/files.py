@@ -1,10 +1,12 @@
-"""Lists and damages the files of a data directory."""
+"""Lists, reads and damages the files of a data directory."""
 
 from __future__ import annotations
 
 import os
 import random
 import struct
+from collections.abc import Iterator
+from contextlib import suppress
 from pathlib import Path
 
 from support.node import Node
@@ -15,10 +17,33 @@ RECORD_HEADER_BYTES = 40
 COMMAND_RECORD = 2
 
 
+def list_files(*places: Path) -> set[Path]:
+    """The regular files among `places` and anywhere below them."""
+    paths = [Path(folder, name) for place in places for folder, _, names in os.walk(place) for name in names]
+    return {path for path in (*places, *paths) if path.is_file()}
+
+
+def read_files(*places: Path) -> Iterator[tuple[Path, bytes]]:
+    """Yields each file in `places` with its content. A running node renames its files, so the scan goes on until it
+    finds no new name.
+    """
+    seen: set[Path] = set()
+    while paths := list_files(*places) - seen:
+        seen |= paths
+        for path in sorted(paths):
+            with suppress(FileNotFoundError):
+                yield path, path.read_bytes()
+    assert seen, f"there is no file in {places}"
+
+
+def files_containing(text: bytes, *places: Path) -> list[Path]:
+    return [path for path, content in read_files(*places) if text in content]
+
+
 def data_files(node: Node) -> list[str]:
-    """The paths of all files with content, relative to the data directory."""
-    paths = [Path(folder, name) for folder, _, names in os.walk(node.data) for name in names]
-    return sorted(str(path.relative_to(node.data)) for path in paths if path.is_file() and path.stat().st_size)
+    """The paths of all files with content, relative to the data directory. Files that are being written are omitted."""
+    paths = (path for path in list_files(node.data) if ".partial" not in path.name)
+    return sorted(str(path.relative_to(node.data)) for path in paths if path.stat().st_size)
 
 
 def damage_byte(path: Path, offset: int, mask: int = 1) -> None:

@@ -19,6 +19,8 @@ from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 from cryptography.hazmat.primitives.hashes import SHA256
 from cryptography.hazmat.primitives.kdf.hkdf import HKDF
 
+from support.files import read_files
+
 FINGERPRINT = "kek/fingerprint/1"
 # Salt, nonce, 32-byte key, tag.
 WRAPPED_BYTES = 16 + 12 + 32 + 16
@@ -162,12 +164,7 @@ def without_zero_pages(content: bytes) -> bytes:
 
 
 def contents(directory: Path) -> Iterator[bytes]:
-    for path in directory.rglob("*"):
-        try:
-            if path.is_file():
-                yield without_zero_pages(path.read_bytes())
-        except FileNotFoundError:
-            continue
+    return (without_zero_pages(content) for _, content in read_files(directory))
 
 
 def memory(pid: int, *, as_core_dump: bool = False) -> Iterator[bytes]:
