@@ -203,6 +203,16 @@ def test_remote_caller_sees_a_down_node_only_with_permission_to_view_nodes(clust
     wait_for(lambda: not findings.warnings(leader), 30, "the node to answer again", every=0.5)
 
 
+def test_a_damaged_close_marker_is_not_blamed_on_an_operator(make_node):
+    node = make_node(options=WATCHED)
+    (node.data / "closing").write_text("conclave-closing-1 opan 0\n")
+    wait_until(node.start(wait=False), "closed")
+    (finding,) = findings.warnings(node)
+    assert f"'{node.data}/closing' is damaged" in finding["text"] and "An operator has" not in finding["text"]
+    run_advice(finding)
+    node.wait_until_serving()
+
+
 def test_sealed_nodes_cause_a_no_majority_finding(cluster):
     first, *others = cluster.nodes
     subjects = [f"node {cluster.number(node)}" for node in others]

@@ -13,6 +13,7 @@ internal import Telemetry
 ///
 /// A close's number is its time in milliseconds, unless an earlier close had a higher number.
 package struct CloseMarker: Sendable {
+    static let closedByOperator = "An operator has closed it, so find out why before you open it."
     private static let magic = "conclave-closing-1"
     /// The line that this process last wrote. Locked across each read-modify-write of the file.
     private static let lastWritten = Mutex<String?>(nil)
@@ -24,6 +25,14 @@ package struct CloseMarker: Sendable {
 
     /// The stored status and number. An unreadable file keeps the node closed.
     package var state: (isClosed: Bool, number: UInt64) { readableState ?? (true, 0) }
+
+    /// Why the node is closed, as a sentence for `conclave status`. Nil if it is open.
+    var closeReason: String? {
+        guard let readableState else {
+            return "Its file '\(path)' is damaged or unreadable, so it stays closed in case an operator closed it."
+        }
+        return readableState.isClosed ? Self.closedByOperator : nil
+    }
 
     private var readableState: (isClosed: Bool, number: UInt64)? {
         guard PrivateFile.exists(path) else { return (false, 0) }

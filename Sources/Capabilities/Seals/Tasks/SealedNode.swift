@@ -18,11 +18,13 @@ package final class SealedNode: Unsealer {
     private static let auditRecordCountMax = 1_000
 
     private struct State {
-        var isClosed: Bool
+        var closeReason: String?
         var shareCollector: ShareCollector
         var keyring: Keyring?
         /// Audit records are buffered here, because the trail cannot be written without the keys.
         var auditRecords: [AuditRecord] = []
+
+        var isClosed: Bool { closeReason != nil }
     }
 
     private let keyringFile: String
@@ -43,7 +45,7 @@ package final class SealedNode: Unsealer {
         self.findings = findings
         self.logger = logger
         state = Mutex(
-            State(isClosed: closeMarker.state.isClosed, shareCollector: ShareCollector(for: sealedKeyring.labels)))
+            State(closeReason: closeMarker.closeReason, shareCollector: ShareCollector(for: sealedKeyring.labels)))
     }
 
     package static func markClosed(_ closeNumber: UInt64, in directory: DataDirectory) throws {
@@ -81,7 +83,9 @@ package final class SealedNode: Unsealer {
             })
     }
 
-    private var sealedFinding: Finding { .localNodeSealed(since: sealedAt, isClosed: state.withLock { $0.isClosed }) }
+    private var sealedFinding: Finding {
+        .localNodeSealed(since: sealedAt, closeReason: state.withLock { $0.closeReason })
+    }
 
     private var sealState: SealState {
         state.withLock {
@@ -201,7 +205,7 @@ package final class SealedNode: Unsealer {
         try state.withLock { state in
             guard state.keyring == nil else { return false }
             try closeMarker.markClosed(CloseMarker.currentCloseNumber)
-            state.isClosed = true
+            state.closeReason = CloseMarker.closedByOperator
             state.shareCollector = ShareCollector(for: sealedKeyring.labels)
             return true
         }

@@ -38,8 +38,10 @@ extension Finding {
     }
 
     /// Uses the subject "this node", since a sealed node knows neither its ID nor the other nodes.
-    package static func localNodeSealed(since: Timestamp, isClosed: Bool) -> Finding {
-        let reason = isClosed ? " An operator has closed it, so find out why before you open it." : ""
+    ///
+    /// - Parameter closeReason: A sentence that says why the node does not open by itself, if it is closed.
+    package static func localNodeSealed(since: Timestamp, closeReason: String?) -> Finding {
+        let reason = closeReason.map { " \($0)" } ?? ""
         return Finding(
             NodeFindingCode.nodeSealed, subject: "this node",
             text: "This node waits for its keys. It serves nobody, and cannot ask the other nodes." + reason,
