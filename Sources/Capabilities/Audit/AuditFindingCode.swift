@@ -61,7 +61,7 @@ enum AuditFindingCode: String, FindingCode {
                     records.
                     """,
                 fix:
-                    "Start the nodes that are down, remove any `audit-copy-keep-bytes: 0` from the others, and fix `audit-copy-failing`."
+                    "Start the nodes that are down, remove any `audit-copy-keep-bytes: 0` from the others and restart those, and fix `audit-copy-failing`."
             )
         case .auditCopyFailing:
             FindingEntry(

@@ -58,7 +58,7 @@ extension TrailCopier {
             text:
                 "Too few other nodes have a copy of the newest audit records of node \(localNodeID). They would be lost with it.",
             advice:
-                "Start the nodes that are down, remove any 'audit-copy-keep-bytes: 0' from the other nodes, and fix each finding audit-copy-failing: conclave status --data-dir DIRECTORY"
+                "Start the nodes that are down, remove any 'audit-copy-keep-bytes: 0' from the other nodes and restart those, and fix each finding audit-copy-failing: conclave status --data-dir DIRECTORY"
         )
     }
 
