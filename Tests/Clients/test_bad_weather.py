@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import os
 import shutil
-import signal
 import subprocess
 from contextlib import suppress
 from datetime import timedelta
@@ -141,9 +140,9 @@ def test_an_old_backup_of_a_disk_is_refused(cluster, tmp_path):
 def test_a_backup_of_the_present_life_is_refused_too(cluster, tmp_path):
     """As a snapshot of the machine is, which nobody stops for it."""
     node = follower(cluster)
-    node.process.send_signal(signal.SIGSTOP)
+    node.pause()
     backup = copy(node.data, tmp_path / "backup")
-    node.process.send_signal(signal.SIGCONT)
+    node.resume()
     cluster.wait_until_healthy()
     for _ in range(10):
         node.client().create_secret(Name=new_name(), SecretString=new_value())

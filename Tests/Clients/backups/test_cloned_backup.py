@@ -5,8 +5,6 @@
 
 from __future__ import annotations
 
-import os
-import signal
 from pathlib import Path
 
 import pytest
@@ -58,15 +56,15 @@ def test_the_plan_of_a_clone_says_that_the_original_still_writes(start: Start) -
 def test_a_clone_causes_a_finding_and_the_original_stays_restorable(start: Start, mode: str, image: str) -> None:
     backup = start(mode)
     node = backup.original
-    os.kill(node.pid, signal.SIGSTOP)
+    node.pause()
     copy_disk(node)
     if image != "current":
-        os.kill(node.pid, signal.SIGCONT)
+        node.resume()
         save_snapshots(node)
     clone = start_clone(backup)
     write(clone, "test")
     back_up(clone)
-    os.kill(node.pid, signal.SIGCONT)
+    node.resume()
     # A node drops the requests that may have waited through its pause.
     members = {"Name": "real", "SecretString": "real", "ClientRequestToken": new_token()}
     wait_for(lambda: node.call("CreateSecret", members).status == 200, 30, "a write")

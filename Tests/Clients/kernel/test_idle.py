@@ -73,11 +73,12 @@ def test_audit_bytes_metric_equals_the_folder_size(make_node):
     node = make_node(options=WATCHED).start()
 
     def is_equal() -> bool:
-        return (
-            0
-            < metrics(node)["conclave_audit_bytes"]
-            == sum(file.stat().st_size for file in (node.data / "audit").iterdir())
-        )
+        reported = metrics(node)["conclave_audit_bytes"]
+        try:
+            return 0 < reported == sum(file.stat().st_size for file in (node.data / "audit").iterdir())
+        except FileNotFoundError:
+            # The node has renamed a file of the trail's reserve.
+            return False
 
     wait_for(is_equal, 30, "the size", every=0.2)
 

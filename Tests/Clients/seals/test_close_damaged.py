@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import os
-import signal
 import subprocess
 from contextlib import suppress
 from pathlib import Path
@@ -41,7 +40,7 @@ def test_close_reaches_every_node_while_the_members_cannot_be_read(three_nodes, 
     leader, others = three_nodes.leader_and_others()
     damaged = [leader, *others][:damaged_count]
     for node in damaged:
-        node.process.send_signal(signal.SIGSTOP)
+        node.pause()
         file = StateFile(node.data)
         file.corrupt_value(file.row("nodes"))
     with subprocess.Popen(
@@ -53,7 +52,7 @@ def test_close_reaches_every_node_while_the_members_cannot_be_read(three_nodes, 
         # A node restarts a second after it has found the damage, so the request must already be waiting.
         wait_for(lambda: has_socket(command.pid), 30, "the command to connect")
         for node in damaged:
-            node.process.send_signal(signal.SIGCONT)
+            node.resume()
         output, _ = command.communicate(timeout=60)
     assert (command.returncode, output.count("is closed")) == (0, 3), output
     for node in three_nodes.nodes:

@@ -16,6 +16,8 @@ SEGMENT_HEADER_BYTES = 12_288
 RECORD_HEADER_BYTES = 40
 COMMAND_RECORD = 2
 
+SCAN_ATTEMPTS = 20
+
 
 def list_files(*places: Path) -> set[Path]:
     """The regular files among `places` and anywhere below them."""
@@ -24,16 +26,16 @@ def list_files(*places: Path) -> set[Path]:
 
 
 def read_files(*places: Path) -> Iterator[tuple[Path, bytes]]:
-    """Yields each file in `places` with its content. A running node renames its files, so the scan goes on until it
-    finds no new name.
+    """Yields each file in `places` with its content. A running node renames its files, so the scan starts again if one
+    has vanished.
     """
-    seen: set[Path] = set()
-    while paths := list_files(*places) - seen:
-        seen |= paths
-        for path in sorted(paths):
-            with suppress(FileNotFoundError):
-                yield path, path.read_bytes()
-    assert seen, f"there is no file in {places}"
+    for _ in range(SCAN_ATTEMPTS):
+        paths = sorted(list_files(*places))
+        assert paths, f"there is no file in {places}"
+        with suppress(FileNotFoundError):
+            yield from ((path, path.read_bytes()) for path in paths)
+            return
+    raise AssertionError(f"a file in {places} vanished during each of {SCAN_ATTEMPTS} scans")
 
 
 def files_containing(text: bytes, *places: Path) -> list[Path]:

@@ -14,15 +14,16 @@ pytestmark = pytest.mark.about("kernel")
 CLIENT_TESTS = Path(__file__).resolve().parents[1]
 
 
-def test_a_file_renamed_during_the_scan_is_read_under_its_new_name(tmp_path):
+@pytest.mark.parametrize("new_name", ["nodes", "audit/first"], ids=["unused name", "replaces a file that was read"])
+def test_a_file_renamed_during_the_scan_is_read_under_its_new_name(tmp_path, new_name):
     (tmp_path / "audit").mkdir()
     for name in ("audit/first", "nodes.partial", "removed"):
         (tmp_path / name).write_text(name)
     scan = read_files(tmp_path)
     assert next(scan) == (tmp_path / "audit/first", b"audit/first")
-    (tmp_path / "nodes.partial").rename(tmp_path / "nodes")
+    (tmp_path / "nodes.partial").rename(tmp_path / new_name)
     (tmp_path / "removed").unlink()
-    assert list(scan) == [(tmp_path / "nodes", b"nodes.partial")]
+    assert (tmp_path / new_name, b"nodes.partial") in list(scan)
 
 
 def test_a_scan_without_files_fails(tmp_path):
