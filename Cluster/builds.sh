@@ -1,13 +1,16 @@
 # The two builds of a checkout: see docs/develop/testing.md#builds. Sourced by lib.sh.
-#   .build/quick/       mostly unoptimized; shared by ./Cluster/up and the Swift tests
+#   .build/quick/       mostly unoptimized; shared by ./Cluster/up and the tests
 #   .build/optimized/   what ships
-#   .build/choice       "quick" or "optimized": the build that ./Cluster/up runs
+#   .build/choice       "quick" or "optimized": the build that ./Cluster/up, ./Cluster/chaos and ./Tests/run use
 #   .build/release      a link to the executables of that build
 # shellcheck shell=bash
 
+# Swift 6.4 defaults to another build system, which cannot link FoundationEssentials statically.
+build_system=(--build-system native)
+
 # Links Swift's runtime statically, so that the executable runs without Swift and calls the runtime directly. Strips the checkout's path from C
 # code, for reproducible builds. Omits line tables, which take long to compile and which no package has.
-release_build=(swift build -c release --static-swift-stdlib -debug-info-format none -Xcc "-ffile-prefix-map=$root=.")
+release_build=(swift build "${build_system[@]}" -c release --static-swift-stdlib -debug-info-format none -Xcc "-ffile-prefix-map=$root=.")
 archives="$root/.build/archives"
 release_build+=(-Xlinker -L -Xlinker "$archives")
 
@@ -20,7 +23,7 @@ quick_flags=(
 
 # swift_quick build|test OPTION...
 swift_quick() {
-    CONCLAVE_QUICK_BUILD=1 swift "$1" --package-path "$root" "${quick_flags[@]}" "${@:2}"
+    CONCLAVE_QUICK_BUILD=1 swift "$1" "${build_system[@]}" --package-path "$root" "${quick_flags[@]}" "${@:2}"
 }
 
 # swift_build quick|optimized OPTION...

@@ -39,8 +39,8 @@ BUILD = """
     HOME=/root PATH=/usr/libexec/swift/bin:/usr/bin GLIBC_TUNABLES=glibc.malloc.hugetlb=1
     CONCLAVE_QUICK_BUILD=1 CONCLAVE_PRODUCTS_ONLY=1 CONCLAVE_STATIC_CLIENT=1
     PKG_CONFIG_SYSROOT_DIR=/arm64 PKG_CONFIG_PATH=/arm64/usr/lib/aarch64-linux-gnu/pkgconfig
-    nice -n 10 swift build -j 1 -c release --swift-sdks-path /sdks --swift-sdk arm64 --static-swift-stdlib
-    --disable-local-rpath --disable-index-store -debug-info-format none
+    nice -n 10 swift build --build-system native -j 1 -c release --swift-sdks-path /sdks --swift-sdk arm64
+    --static-swift-stdlib --disable-local-rpath --disable-index-store -debug-info-format none
     -Xswiftc -Onone -Xswiftc -no-emit-module-separately-wmo -Xswiftc -use-ld=lld
 """
 

@@ -63,6 +63,18 @@ def test_packages_and_benchmarks_refuse_a_quick_build(tmp_path, command):
     assert not (tmp_path / "dist").exists()
 
 
+@pytest.mark.parametrize("command", ["swift_build quick", "swift_build optimized", "swift_quick test", "Tests/fuzz 1"])
+def test_every_build_with_flags_of_ours_pins_the_build_system(tmp_path, command):
+    (tmp_path / "Tests").mkdir()
+    shutil.copy(REPOSITORY / "Tests/fuzz", tmp_path / "Tests")
+    shutil.copytree(REPOSITORY / "Cluster", tmp_path / "Cluster", ignore=shutil.ignore_patterns("harness"))
+    script(tmp_path / "swift", '#!/bin/sh\necho "$*" >"${0%/*}/arguments"; exit 1\n')
+    environment = plain_environment()
+    environment["PATH"] = f"{tmp_path}:{environment['PATH']}"
+    subprocess.run(["bash", "-c", f"source Cluster/lib.sh; {command}"], cwd=tmp_path, env=environment)
+    assert " --build-system native " in (tmp_path / "arguments").read_text()
+
+
 @pytest.fixture
 def shell(tmp_path, dev_ports):
     """Runs commands in a checkout whose builds copy the executable under test."""
