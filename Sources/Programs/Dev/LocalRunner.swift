@@ -2,6 +2,7 @@ internal import CommandLine
 internal import FoundationEssentials
 internal import Glibc
 internal import Processes
+internal import Runner
 
 /// The function runner of a local cluster. Its folder has the same layout as a node's, so the scripts in Cluster/ stop
 /// it the same way.
@@ -26,6 +27,8 @@ struct LocalRunner {
     private var workDirectory: String { folder + "/data" }
     private var pidFile: String { folder + "/pid" }
     private var logFile: String { folder + "/log" }
+    /// Exists if the runner was started where it cannot make a sandbox.
+    private var noSandboxMarker: String { folder + "/no-sandbox" }
 
     /// The running runner, if any. The ID in the pid file may have been reused, so the command line must name the work
     /// directory, possibly under a parent folder's former name.
@@ -38,13 +41,28 @@ struct LocalRunner {
         return commandLine.contains { $0.hasSuffix(pathSuffix) } ? (process, Array(commandLine.dropFirst())) : nil
     }
 
-    /// Starts the runner, replacing one that is running with different arguments.
+    /// Starts the runner, replacing one that is running with different arguments or without a sandbox. The remedy for
+    /// the latter, such as an AppArmor profile, reaches only a new process.
     mutating func run(with options: [String]) async throws {
         arguments = ["function", "runner", "--work-dir", workDirectory, "--shared-credentials-file", credentialsFile]
         arguments += ["--shutdown-grace-seconds", "\(Self.graceSeconds)"] + options
-        guard exitsWithParent || runningProcess?.arguments != arguments else { return }
+        let lacksSandbox = access(noSandboxMarker, F_OK) == 0
+        guard exitsWithParent || lacksSandbox || runningProcess?.arguments != arguments else { return }
         await stop()
+        try await checkSandbox()
         try start()
+    }
+
+    /// Warns if no sandbox can be made. The runner starts anyway, since generated passwords and URLs need none.
+    private func checkSandbox() async throws {
+        guard let problem = await SandboxSupport.problem() else {
+            unlink(noSandboxMarker)
+            return
+        }
+        FileHandles.printToStandardError(
+            "Warning: built-in rotation of database passwords cannot work here, nor can your own programs as functions. "
+                + problem)
+        try TextFile.write(problem + "\n", to: noSandboxMarker)
     }
 
     private mutating func start() throws {

@@ -14,6 +14,7 @@ import pytest
 from support.databases import Database, PostgreSQL, running_database
 from support.manual import Terminal, page_blocks
 from support.node import REPOSITORY, executable
+from support.sandbox import require_sandbox
 from support.transcripts import Step, check, checks_transcripts, steps, unchecked_steps
 from support.waiting import wait_for
 
@@ -59,6 +60,7 @@ def database() -> Iterator[Database]:
 
 @pytest.mark.timeout(600)
 def test_the_readme_works_from_top_to_bottom(checkout: Terminal, database: Database) -> None:
+    require_sandbox()
     printed = page_blocks("README.md")
     # The package and chart blocks are skipped here: Tests/Deploy and Tests/Kubernetes run them.
     start, _package, _chart, first_use, aws_clients, audit_search, rotate, application, crash, regions, stop = printed

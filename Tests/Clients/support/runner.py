@@ -17,6 +17,7 @@ from typing import Any
 from support.functions import make_role, register
 from support.identities import document
 from support.node import MARKER, START_SECONDS, STOP_SECONDS, Node, executable, new_name, plain_environment
+from support.sandbox import require_sandbox
 from support.waiting import wait_for
 
 ACTIONS = ("ReceiveInvocations", "GetFunctionCode", "CompleteInvocation")
@@ -76,7 +77,11 @@ def running_runner(
     The runner uses the tests' Python, unless `user` is given, since another user may not have access to it. `home`
     is the node that creates the runner's key, for a region that follows its accounts. `credentials` is a file from
     `write_credentials`, to use instead of a new key. Without `uses_test_python`, the runner starts sooner.
+
+    Skips the test where sandboxes are blocked, unless it brings its own bubblewrap in `PATH`.
     """
+    if "PATH" not in environment:
+        require_sandbox()
     nodes = (
         node_or_nodes if isinstance(node_or_nodes, (list, tuple)) else getattr(node_or_nodes, "nodes", [node_or_nodes])
     )

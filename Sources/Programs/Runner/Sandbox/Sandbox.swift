@@ -70,7 +70,7 @@ final class Sandbox: Sendable {
         }
         return
             ". This machine has kernel.apparmor_restrict_unprivileged_userns=1, so run the runner under the AppArmor profile conclave-runner "
-            + "(docs/use/functions.md)."
+            + "(docs/use/functions.md#ubuntu-and-apparmor)."
     }
 
     func run(_ job: Job, _ timer: ProcessTimer) async throws -> WatchedProcess.RunResult {
