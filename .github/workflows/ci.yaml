@@ -1,4 +1,4 @@
-# Runs the quick tests and a slice of the slow ones for every change, and all tests each night. A tag such as v0.12.0 runs both and publishes a release: see docs/develop/release.md.
+# Runs the quick tests and a slice of the slow ones for every change, and all tests each night. A tag such as v0.13.0 runs both and publishes a release: see docs/develop/release.md.
 name: CI
 
 on:
@@ -58,7 +58,7 @@ jobs:
           if-no-files-found: error
       # These come after the upload, so that no third party's action and no dependency of an earlier release runs before the packages are made.
       - name: Build the earlier releases, for the tests of upgrades
-        run: ./Cluster/previous --build && ./Cluster/previous --0.8 --build && ./Cluster/previous --0.9 --build && ./Cluster/previous --0.10 --build && ./Cluster/previous --last --build
+        run: for release in "" --0.8 --0.9 --0.10 --0.11 --last; do ./Cluster/previous ${release:+"$release"} --build; done
       - uses: mamba-org/setup-micromamba@v3
         with:
           init-shell: none

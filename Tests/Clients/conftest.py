@@ -33,7 +33,8 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 
 def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool | None:
     """pytest does not ask about a file that is named on the command line, so that runs even if it is slow."""
-    files = API if IS_LONG or shard_of_name(collection_path.name) == config.option.slice else QUICK_API
+    number, count = config.option.slice or (0, 1)
+    files = API if IS_LONG or shard_of_name(collection_path.name, count) == number else QUICK_API
     return True if config.getoption("--cluster") and collection_path.is_file() and collection_path.name not in files else None
 
 

@@ -17,13 +17,16 @@ from botocore.awsrequest import create_request_object, prepare_request_dict
 from botocore.credentials import Credentials
 from botocore.serialize import create_serializer
 
+from harness.program import is_quick_build
 from support.node import Node, executable, new_name, new_value
 from support.signing import SignedRequest, Signer
 from support.wire import Answer
 
 MIB = 1 << 20
-# The limit of "about 50 ms", with headroom for machines with shared CPU caches. A debug build is 30 times slower.
-HOLD_SECONDS = 0.075 * (30 if "debug" in Path(executable()).parts else 1)
+# The limit of "about 50 ms", with headroom for machines with shared CPU caches.
+HOLD_SECONDS = 0.075
+# How many times longer a quick build may hold an event loop.
+QUICK_BUILD_SLOWNESS = 30
 CALL_BYTES = 100 * MIB
 # The calibration workload: this many TLS handshakes with P-384 take an event loop this long on the machine that
 # HOLD_SECONDS is set for.
@@ -31,6 +34,11 @@ HANDSHAKES = 20
 CALIBRATION_SECONDS = 0.07
 # A slower machine gets more time, up to this factor. Beyond that, the calibration workload itself may have regressed.
 SLOWNESS_MAX = 2.5
+
+
+@cache
+def hold_seconds_max() -> float:
+    return HOLD_SECONDS * (QUICK_BUILD_SLOWNESS if is_quick_build(executable()) else 1)
 
 
 @cache
@@ -78,10 +86,10 @@ class Cost:
 
     @property
     def is_within_limits(self) -> bool:
-        return self.hold_seconds <= HOLD_SECONDS * self.slowness and self.byte_count <= CALL_BYTES
+        return self.hold_seconds <= hold_seconds_max() * self.slowness and self.byte_count <= CALL_BYTES
 
     def __str__(self) -> str:
-        held = f"{self.hold_seconds * 1000:.0f} ms of {HOLD_SECONDS * self.slowness * 1000:.0f} allowed"
+        held = f"{self.hold_seconds * 1000:.0f} ms of {hold_seconds_max() * self.slowness * 1000:.0f} allowed"
         return f"held an event loop for {held} and took {self.byte_count // MIB} MiB (status {self.answer.status})"
 
 
@@ -144,7 +152,7 @@ class Meter:
         """
         for _ in range(4):
             cost = self._once(make())
-            if cost.hold_seconds > HOLD_SECONDS:
+            if cost.hold_seconds > hold_seconds_max():
                 cost.slowness = min(max(self._calibration_seconds() / CALIBRATION_SECONDS, 1), SLOWNESS_MAX)
             if cost.is_within_limits:
                 break

@@ -12,13 +12,13 @@ import pytest
 # True under ./Tests/run NAME, --long and --all.
 IS_LONG = bool(os.environ.get("CONCLAVE_LONG"))
 LONG = pytest.mark.long
-SLICES = 8
+SLICES = 12
 # Costly files that would make the slice of their name the longest, and the slice that has them instead.
-MOVED_FILES = {"test_admission.py": 6, "test_largest_inputs.py": 5, "test_switch_over.py": 6}
+MOVED_FILES = {}
 LISTS_OPEN_FILES = pytest.mark.skipif(os.geteuid() != 0, reason="only root may list the open files of a node")
 
 
-def shard_of_name(name, count=SLICES):
+def shard_of_name(name, count):
     """Returns the shard or slice of a file. It depends on the name alone, so a new file moves no other one."""
     if count == SLICES and name in MOVED_FILES:
         return MOVED_FILES[name]

@@ -46,15 +46,11 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     parser.addoption(
         "--shard", type=shard, default=(1, 1), metavar="K/N", help="only the K-th of N shards of the files"
     )
-    parser.addoption(
-        "--slice", type=int, choices=range(1, SLICES + 1), help=f"add the slow tests of this one of {SLICES} shards"
-    )
+    parser.addoption("--slice", type=shard, metavar="K/N", help="add the slow tests of the K-th of N shards")
+    parser.addoption("--all", action="store_true", help="add the tests that are marked `old_fault`")
     parser.addoption("--after-default", action="store_true", help="omit the default run's tests, except in the slice")
     parser.addoption("--list", action="store_true", help="run nothing; print each test and the run that has it")
     parser.addoption("--promises", action="store_true", help="only the tests in the table of promises")
-    parser.addoption(
-        "--also", action="append", default=[], help="add a subject or a SUITE/FILE to --promises; can be repeated"
-    )
     parser.addini("about", "what every test of this suite is about", type="args")
     parser.addini("part", "the option of ./Tests/run for a suite that CI leaves out")
     parser.addini("shard_by_test", "deal the tests out to the shards in turn, instead of by file", type="bool")
@@ -74,6 +70,7 @@ def pytest_configure(config: pytest.Config) -> None:
         "markers", "about(*names): the capabilities or programs that a file tests; ./Tests/run NAME runs it"
     )
     config.addinivalue_line("markers", "long: only its slice, ./Tests/run NAME, --long and --all run it")
+    config.addinivalue_line("markers", "old_fault: shows only an earlier release's fault; ./Tests/run --all runs it")
     config.addinivalue_line(
         "markers", "real: needs programs from conda-forge, or minutes beside a real one; ./Tests/run --real runs it"
     )
@@ -103,11 +100,7 @@ def has_chosen_list(config: pytest.Config) -> bool:
     return config.option.promises and not (config.option.file_or_dir or config.option.keyword)
 
 
-def suite_path(file: Path, config: pytest.Config) -> str:
-    return os.path.relpath(file, config.rootpath.parent)
-
-
-def shard_of_test(test: pytest.Item, count: int = SLICES) -> int:
+def shard_of_test(test: pytest.Item, count: int) -> int:
     if test.config.getini("shard_by_test"):
         return test.stash[POSITION] % count + 1
     return shard_of_name(test.path.name, count)
@@ -115,15 +108,12 @@ def shard_of_test(test: pytest.Item, count: int = SLICES) -> int:
 
 def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool | None:
     """Saves each process the seconds that it takes to import the files without a chosen test."""
-    also = config.option.also
     number, count = config.option.shard
     if collection_path.is_dir():
         return None
     if not config.getini("shard_by_test") and shard_of_name(collection_path.name, count) != number:
         return True
-    if not has_chosen_list(config) or SUBJECTS.intersection(also):
-        return None
-    return None if suite_path(collection_path, config) in also or collection_path.name in dict(PROMISED) else True
+    return True if has_chosen_list(config) and collection_path.name not in dict(PROMISED) else None
 
 
 def is_selected(test: pytest.Item) -> bool:
@@ -131,13 +121,13 @@ def is_selected(test: pytest.Item) -> bool:
     number, count = options.shard
     # A test requested as FILE::TEST runs even if it is marked long.
     is_named = any(word.endswith((f"::{test.originalname}", f"::{test.name}")) for word in test.config.args)
-    is_in_slice = shard_of_test(test) == options.slice
+    is_in_slice = options.slice and shard_of_test(test, options.slice[1]) == options.slice[0]
     may_be_long = IS_LONG or options.real or is_named or is_in_slice
     is_repeated = options.after_default and shortest_run(test) == "default" and not (is_in_slice or is_named)
-    is_listed = is_promised(test) or not {suite_path(test.path, test.config), *subjects(test)}.isdisjoint(options.also)
     return (
-        (is_listed or not has_chosen_list(test.config))
+        (is_promised(test) or not has_chosen_list(test.config))
         and (may_be_long or not test.get_closest_marker("long"))
+        and (options.all or is_named or not test.get_closest_marker("old_fault"))
         and not is_repeated
         and bool(test.get_closest_marker("real")) == options.real
         and (not options.about or not subjects(test).isdisjoint(options.about))
@@ -150,8 +140,10 @@ def shortest_run(test: pytest.Item) -> str:
     is_long = test.get_closest_marker("long")
     if part := "--real" if test.get_closest_marker("real") else test.config.getini("part"):
         return f"{part} --long" if is_long else part
+    if test.get_closest_marker("old_fault"):
+        return "--all"
     if is_long:
-        return f"--slice {shard_of_test(test)}"
+        return f"--slice {shard_of_test(test, SLICES)}/{SLICES}"
     return "default" if is_promised(test) else "--full"
 
 
@@ -191,7 +183,7 @@ def pytest_runtest_makereport(item: pytest.Function) -> Generator[None, pytest.T
 
 def pytest_report_header(config: pytest.Config) -> str:
     if config.option.slice:
-        return f"slow tests: slice {config.option.slice} of {SLICES}"
+        return f"slow tests: slice {config.option.slice[0]} of {config.option.slice[1]}"
     return (
         "slow tests: included" if IS_LONG else "slow tests: left out; ./Tests/run NAME, --long and --all include them"
     )

@@ -1,7 +1,8 @@
-"""What ./Tests/run prints, how it chooses a slice, and what .ci/run adds up."""
+"""What ./Tests/run prints, how it chooses a slice, and what .ci/run runs."""
 
 from __future__ import annotations
 
+import os
 import re
 import shutil
 import subprocess
@@ -9,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from support.marks import SLICES
+from support.marks import LONG, SLICES
 from support.node import REPOSITORY, plain_environment
 
 pytestmark = pytest.mark.about("kernel")
@@ -17,6 +18,8 @@ pytestmark = pytest.mark.about("kernel")
 NOISY_PYTEST = """
 for word; do case $word in --junitxml=*) report=${word#*=} ;; esac; done
 echo "arguments: $*"
+echo "$CONCLAVE_BINARY $*" | sed 's/--junitxml=[^.]*\\.[^.]*//' >>"$CALLS"
+[ -n "$report" ] || exit
 seq 5000
 echo "=== FAILURES ==="
 seq -f "traceback %g" 5000
@@ -30,9 +33,9 @@ NOISY_BUILDS = """
 need_swift() { :; }
 ensure_packages() { :; }
 install_tools() { :; }
-build_executables() { seq 5000; }
+build_executables() { seq 5000; echo "build $build_kind" >>"$CALLS"; }
 swift_build() { seq 5000; }
-swift_quick() { seq 5000; echo "Test run with 7 tests passed after 1 seconds."; }
+swift_quick() { seq 5000; echo "${SIMULATED-Simulated 30 region seeds}"; echo "Test run with 7 tests passed after 1 seconds."; }
 """
 
 
@@ -46,7 +49,7 @@ def script(path: Path, text: str) -> None:
 def checkout(tmp_path: Path) -> Path:
     """The real scripts, with stand-ins for the builds and the test programs."""
     root = tmp_path / "a checkout"
-    for pattern in (".ci/run", "Tests/run", "*/*.sh", "Tests/*/pytest.ini", "Tests/Clients/support/tally.py"):
+    for pattern in (".ci/run", "Tests/run", "Tests/slice", "*/*.sh", "Tests/*/pytest.ini", "Tests/*/support/tally.py"):
         for file in REPOSITORY.glob(pattern):
             copy = root / file.relative_to(REPOSITORY)
             copy.parent.mkdir(parents=True, exist_ok=True)
@@ -54,12 +57,23 @@ def checkout(tmp_path: Path) -> Path:
     script(root / "Tests/tools.sh", NOISY_BUILDS)
     script(root / ".venv/bin/python", NOISY_PYTEST)
     script(root / ".build/quick/release/conclave-sim", "seq 5000")
+    script(root / "Tests/lint", 'echo lint >>"$CALLS"')
     return root
 
 
-def run(*command: object, failures: int = 0) -> subprocess.CompletedProcess:
-    environment = plain_environment(FAILURES=str(failures), CI="")
+def run(*command: object, failures: int = 0, **variables: str) -> subprocess.CompletedProcess:
+    defaults = {"FAILURES": str(failures), "CI": "", "GITHUB_REF_TYPE": "", "CALLS": os.devnull}
+    environment = plain_environment(**{**defaults, **variables})
     return subprocess.run(command, env=environment, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+
+
+def calls(checkout: Path, name: str, *options: str, **variables: str) -> list[str]:
+    """Runs that script, and returns its builds of the executable, and its calls of lint and pytest."""
+    file = checkout / "calls"
+    file.write_text("")
+    done = run(checkout / name, *options, CALLS=str(file), **variables)
+    assert done.returncode == 0, done.stdout
+    return file.read_text().splitlines()
 
 
 @pytest.mark.parametrize("failures", [0, 400])
@@ -72,54 +86,84 @@ def test_default_run_prints_under_200_lines_and_logs_the_rest(checkout: Path, fa
 
 
 def test_region_simulation_fails_unless_its_seeds_ran(checkout: Path) -> None:
-    assert "region simulation: 0 passed, 1 failed" in run(checkout / "Tests/run", "--simulation").stdout
-
-
-def test_successive_commits_take_every_slice_and_say_how_to_repeat_it(checkout: Path) -> None:
-    git = ["git", "-C", checkout, "-c", "user.name=test", "-c", "user.email=test@example.org"]
-    run(*git, "init")
-    numbers = []
-    for _ in range(SLICES):
-        run(*git, "commit", "--allow-empty", "--message=test")
-        output = run(checkout / "Tests/run", "--clients", "--slice", "--", "-q").stdout
-        (number,) = re.findall(r"\./Tests/run --slice (\d)", output)
-        assert f"--slice={number} --shard={number}/{SLICES} " in output
-        numbers.append(int(number))
-    assert sorted(numbers) == list(range(1, SLICES + 1))
+    assert "region simulation: 0 passed, 1 failed" in run(checkout / "Tests/run", "--simulation", SIMULATED="").stdout
 
 
 @pytest.mark.parametrize(
-    "options", ["--slice 0", "--slice=9", "--slice 1 --slice 2", "--slice 1 --long", "--slice 1 --changed"]
+    "text, option, chosen",
+    [
+        ("# A comment.\n1\n", [], f"1/{SLICES}"),
+        (f"{SLICES}\r\n", [], f"{SLICES}/{SLICES}"),
+        ("1", [f"9/{SLICES}"], f"9/{SLICES}"),
+        ("1", ["8"], "8/8"),
+    ],
+)
+def test_slice_comes_from_its_file_or_the_option_and_can_be_repeated(
+    checkout: Path, text: str, option: list, chosen: str
+) -> None:
+    (checkout / "Tests/slice").write_text(text)
+    output = run(checkout / "Tests/run", "--clients", "--slice", *option, "--", "-q").stdout
+    assert f"--slice={chosen} --shard={chosen} " in output and f"./Tests/run --slice {chosen}\n" in output
+
+
+@pytest.mark.parametrize(
+    "options", ["--slice 0", "--slice=9", "--slice 13/12", "--slice 1 --slice 2", "--slice 1 --long", "--slice"]
 )
 def test_invalid_slice_is_refused(checkout: Path, options: str) -> None:
+    (checkout / "Tests/slice").write_text(f"{SLICES + 1}\n")
     done = run(checkout / "Tests/run", *options.split())
     assert done.returncode == 1 and re.fullmatch("run: .*slice.*\n", done.stdout)
 
 
+def test_ci_makes_the_calls_of_the_default_run_and_then_the_rest(checkout: Path) -> None:
+    script(checkout / "Cluster/previous", "")
+    default = calls(checkout, "Tests/run")
+    in_ci = calls(checkout, ".ci/run")
+    rest = in_ci[len(default) :]
+    assert sorted(in_ci[: len(default)]) == sorted(default)
+    assert "lint" in rest and not any(call.startswith("build") for call in rest)
+    assert len([call for call in rest if re.search(rf"--after-default --slice=\d+/{SLICES} ", call)]) == 4
+
+
+@pytest.mark.parametrize("failures", [0, 2])
+def test_ci_counts_both_runs(checkout: Path, failures: int) -> None:
+    script(checkout / "Cluster/previous", "")
+    done = run(checkout / ".ci/run", failures=failures)
+    # Seven calls of pytest, seven Swift tests, three simulations and lint.
+    assert done.stdout.endswith(f"\n{7 * (500 - failures) + 11} passed, {7 * failures} failed\n")
+    assert done.returncode == bool(failures)
+
+
+@LONG
+@pytest.mark.parametrize("options", ["--changed", "--changed main", "--changed=main", "--full --after-default"])
+def test_older_spellings_make_the_full_run(checkout: Path, options: str) -> None:
+    assert sorted(calls(checkout, "Tests/run", *options.split())) == sorted(calls(checkout, "Tests/run", "--full"))
+
+
+@LONG
 @pytest.mark.parametrize(
-    "first_run, total",
+    "choice, ref_type, options, build",
     [
-        ("echo 1 passed, 0 failed", "11 passed, 0 failed"),
-        ("echo 1 passed, 2 failed; exit 1", "11 passed, 2 failed"),
-        ("echo 0 passed, 0 failed; exit 1", "10 passed, 1 failed"),
-        ("echo no summary", "10 passed, 1 failed"),
+        ("quick", "branch", "--full --slice", "quick"),
+        ("quick", "branch", "--slice 1", "quick"),
+        ("quick", "branch", "--long", "quick"),
+        ("quick", "branch", "rotation", "quick"),
+        ("optimized", "branch", "--full", "optimized"),
+        ("quick", "tag", "--full --slice", "optimized"),
+        ("quick", "branch", "kernel --clients", "optimized"),
+        ("quick", "branch", "--deploy", "optimized"),
+        ("quick", "branch", "--kubernetes", "optimized"),
+        ("quick", "branch", "--compatibility", "optimized"),
     ],
 )
-def test_ci_counts_both_runs(checkout: Path, first_run: str, total: str) -> None:
+def test_a_run_builds_and_tests_one_executable(
+    checkout: Path, choice: str, ref_type: str, options: str, build: str
+) -> None:
     script(checkout / "Cluster/previous", "")
-    script(
-        checkout / "Tests/run",
-        f'if [ "$1 $2" = "--full --slice" ]; then echo 10 passed, 0 failed; else {first_run}; fi',
-    )
-    done = run(checkout / ".ci/run")
-    assert (done.stdout.splitlines()[-1], done.returncode == 0) == (total, total.endswith(" 0 failed"))
-
-
-@pytest.mark.parametrize("ref_type, options", [("branch", "--full --slice --after-default"), ("tag", "--full --slice")])
-def test_ci_repeats_the_default_tests_for_a_release(checkout: Path, ref_type: str, options: str) -> None:
-    script(checkout / "Cluster/previous", "")
-    script(checkout / "Tests/run", 'echo "$*"')
-    assert options in run("env", f"GITHUB_REF_TYPE={ref_type}", checkout / ".ci/run").stdout.splitlines()
+    script(checkout / "Sources/Capabilities/Rotation/A.swift", "")
+    (checkout / ".build/choice").write_text(f"{choice}\n")
+    made = "\n".join(calls(checkout, "Tests/run", *options.split(), GITHUB_REF_TYPE=ref_type))
+    assert set(re.findall(r"^build (\w+)", made, re.M)) == set(re.findall(r"/(\w+)/release/conclave ", made)) == {build}
 
 
 @pytest.mark.parametrize("status", [0, 1])
@@ -128,5 +172,6 @@ def test_ci_builds_the_last_release_in_a_plain_clone(checkout: Path, status: int
         checkout / "Cluster/previous", f'[ "$*$CONCLAVE_RELEASES" = "--last --build" ] && touch built && exit {status}'
     )
     script(checkout / "Tests/run", "echo 1 passed, 0 failed")
-    assert run(checkout / ".ci/run").stdout.endswith(f"\n2 passed, {status} failed\n")
+    done = run(checkout / ".ci/run")
+    assert done.stdout.endswith(f"\n{1 - status} passed, {status} failed\n") and done.returncode == status
     assert (checkout / "built").exists()

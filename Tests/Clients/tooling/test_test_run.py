@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import ast
-import importlib
 import re
 import subprocess
 import sys
@@ -71,10 +70,19 @@ def test_each_slow_test_runs_in_exactly_the_slice_that_the_list_names(suite: Pat
     quick = collected()
     expected = [f"--full\tSuite/{test}" for test in quick]
     for number in range(1, SLICES + 1):
-        in_ci = collected(f"--slice={number}")
-        assert in_ci == quick | collected(f"--slice={number}", f"--shard={number}/{SLICES}")
-        expected += [f"--slice {number}\tSuite/{test}" for test in in_ci - quick]
+        part = f"{number}/{SLICES}"
+        in_ci = collected(f"--slice={part}")
+        assert in_ci == quick | collected(f"--slice={part}", f"--shard={part}")
+        expected += [f"--slice {part}\tSuite/{test}" for test in in_ci - quick]
     assert sorted(collected("--list")) == sorted(expected) and len(expected) == 21 * 4
+    assert len(set().union(*(collected(f"--slice={number}/8") for number in range(1, 9)))) == 21 * 4
+
+
+@LONG
+def test_fault_of_an_old_release_is_shown_only_by_all(suite: Path) -> None:
+    (suite / "test_a.py").write_text(SUITE.replace('about("kms")', "old_fault"))
+    assert run(suite, "--slice=1/1") == run(suite, CONCLAVE_LONG="1") == (1, 0, 2)
+    assert run(suite, "--all", CONCLAVE_LONG="1") == (2, 0, 2)
 
 
 @LONG
@@ -165,9 +173,7 @@ def test_lint_finds_promises_without_a_default_test(
 @LONG
 def test_a_new_test_does_not_join_the_default_run(suite: Path) -> None:
     (suite / "test_readme.py").write_text(SUITE + "def test_the_tutorial_works_as_printed(): pass")
-    assert run(suite, "--promises") == run(suite, "--promises", "--also=kms") == (1, 0, 0)
-    assert run(suite, "--promises", "--also=Suite/test_a.py") == (2, 0, 2)
-    assert run(suite, "--promises", "--also=kernel") == (3, 0, 4)
+    assert run(suite, "--promises") == (1, 0, 0)
     assert run(suite, "--promises", "test_a.py") == (1, 0, 2)
 
 
@@ -175,68 +181,12 @@ def test_a_new_test_does_not_join_the_default_run(suite: Path) -> None:
 def test_ci_repeats_a_default_test_only_in_its_slice(suite: Path) -> None:
     (suite / "test_a.py").unlink()
     (suite / "test_readme.py").write_text("def test_the_tutorial_works_as_printed(): pass\ndef test_quick(): pass")
-    own = shard_of_name("test_readme.py")
-    assert [run(suite, "--after-default", f"--slice={number}")[0] for number in (own, own % SLICES + 1)] == [2, 1]
+    own = shard_of_name("test_readme.py", SLICES)
+    counts = [run(suite, "--after-default", f"--slice={number}/{SLICES}")[0] for number in (own, own % SLICES + 1)]
+    assert counts == [2, 1]
 
 
 @LONG
 def test_after_default_keeps_slow_cases(suite: Path) -> None:
     (suite / "test_readme.py").write_text(SUITE.replace("test_slow", "test_the_tutorial_works_as_printed"))
     assert run(suite, "--after-default", "test_readme.py", CONCLAVE_LONG="1") == (2, 0, 2)
-
-
-@pytest.fixture
-def changed(monkeypatch: pytest.MonkeyPatch):
-    monkeypatch.syspath_prepend(REPOSITORY / "Tests/Checks")
-    return importlib.import_module("changed")
-
-
-def test_the_modules_select_every_subject_and_no_unknown_one(changed) -> None:
-    files = [module.relative_to(REPOSITORY) / "A.swift" for module in REPOSITORY.glob("Sources/*/*")]
-    assert set(changed.subjects_of_sources(REPOSITORY, files)) == SUBJECTS
-
-
-def test_changes_select_their_tests(changed, tmp_path: Path) -> None:
-    # Each file with its text, and what a change to it selects.
-    files = {
-        "Sources/Capabilities/Standby/A.swift": ("", "replicas"),
-        "Sources/Capabilities/Backups/A.swift": ("import S3", "backups"),
-        "Sources/Clients/S3/A.swift": ("", "backups kernel"),
-        "Tests/Clients/support/low.py": ("", "Console/test_a.py"),
-        "Tests/Clients/support/high.py": ("from .low import thing", "Console/test_a.py"),
-        "Tests/Console/test_a.py": ("from support import high", "Console/test_a.py"),
-        "Tests/Clients/test_c.py": ("from support.costs import Meter", "Clients/test_c.py kernel"),
-        "Tests/Clients/kms/test_d.py": ("", "Clients/kms/test_d.py Clients/kms/test_e.py"),
-        "Tests/Clients/kms/test_e.py": ("from test_d import key", "Clients/kms/test_e.py"),
-        "Tests/Clients/conftest.py": ("", "Clients/kms/test_d.py Clients/kms/test_e.py Clients/test_c.py kernel"),
-        "Tests/Checks/check.py": ("", "kernel"),
-        "Tests/Chaos/conftest.py": ("", "Chaos/test_b.py"),
-        "Tests/Chaos/test_b.py": ("page = 'docs/a b.md'", "Chaos/test_b.py"),
-        "docs/a b.md": ("", "Chaos/test_b.py Clients/manual/test_readme.py"),
-        "Tests/Base/FilesTests/A.swift": ("", ""),
-        "unknown": ("", "kernel"),
-    }
-
-    def selected(commit):
-        return " ".join(sorted(changed.additions(tmp_path, changed.changed_files(tmp_path, commit))))
-
-    def commit():
-        changed.git(tmp_path, "add", ".")
-        changed.git(tmp_path, "-c", "user.name=test", "-c", "user.email=test@example.org", "commit", "--message=test")
-
-    for name, (text, _) in files.items():
-        (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
-        (tmp_path / name).write_text(text)
-    with pytest.raises(SystemExit, match="needs a git checkout"):
-        selected("HEAD")
-    changed.git(tmp_path, "init")
-    commit()
-    for name, (text, expected) in files.items():
-        (tmp_path / name).write_text(f"{text}\n")
-        assert selected("HEAD") == expected
-        commit()
-        assert (selected("HEAD"), selected("HEAD~")) == ("", expected)
-    (tmp_path / "untracked").touch()
-    assert selected("HEAD") == selected("") == "kernel"
-    with pytest.raises(SystemExit, match="no commit 'nothing'"):
-        selected("nothing")
