@@ -67,7 +67,8 @@ class Saver:
         keys = set()
 
         def once(request: Request) -> Reply | None:
-            if request.operation == "CreateMultipartUpload":
+            # A node that has just started may also begin an upload to probe the store.
+            if request.operation == "CreateMultipartUpload" and ".snapshot?" in request.target:
                 keys.add(request.target)
                 if len(keys) > 1:
                     return error(403, "OneIsEnough")
