@@ -183,7 +183,7 @@ extension WriteAheadLog {
     private func secure(_ segment: FoundSegment<Directory.File>, through end: Int, erasesRest: Bool) throws(LogProblem) {
         let start = min(segment.slot?.syncedEnd ?? SegmentHeader.byteCount, end)
         try files { () throws(FileFault) in
-            var bytes = try segment.file.read(at: start, byteCount: segment.file.byteCount - start)
+            var bytes = try segment.file.readUsedBytes(from: start, through: end)
             let rest = bytes.withUnsafeBytes { wholeRecords(from: end - start, in: $0, nonce: segment.header.nonce, startingAt: start).end }
             bytes.removeLast(bytes.count - (end - start))
             if erasesRest { bytes.append(contentsOf: repeatElement(0, count: max(0, rest - (end - start)))) }

@@ -30,7 +30,11 @@ extension WriteAheadLog {
             let nonce = recordNonce(segment.header.nonce)
             var (offset, chain, isSealed) = (SegmentHeader.byteCount, firstChain(of: segment), false)
             let file = segment.file
-            let bytes = try files { () throws(FileFault) in try file.read(at: 0, byteCount: file.byteCount) }
+            // A segment with a successor is full, while the last one may be nearly empty.
+            let bytes = try files { () throws(FileFault) -> [UInt8] in
+                if limit == nil { return try file.readUsedBytes(from: 0) }
+                return try file.read(at: 0, byteCount: file.byteCount)
+            }
             let end: WalkEnd? = bytes.withUnsafeBytes { bytes in
                 while offset != limit {
                     guard let record = Record.read(at: offset, in: bytes, nonce: nonce, settings),
