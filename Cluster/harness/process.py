@@ -20,6 +20,31 @@ STOP_SECONDS = 60
 LOG_TAIL_BYTES = 64 * 1024
 
 
+def thread_states(pid: int) -> set[str]:
+    """The letters of proc(5), such as R for running, S for sleeping and T for stopped."""
+    states = set()
+    for thread in Path(f"/proc/{pid}/task").glob("*/stat"):
+        # A thread can end at any time.
+        with contextlib.suppress(OSError):
+            states.add(thread.read_text().rpartition(") ")[2][:1])
+    return states
+
+
+def pause_process(pid: int) -> None:
+    """Returns once the process runs none of its code. A thread may still finish a system call that it is in."""
+    os.kill(pid, signal.SIGSTOP)
+    # On a busy machine, the other threads run on until the one that got the signal is scheduled.
+    wait_for(lambda: not thread_states(pid) & {"R", "S"}, STOP_SECONDS, f"process {pid} to pause", every=0.002)
+
+
+def pause_group(group: int) -> None:
+    """Pauses every process of a process group."""
+    for entry in Path("/proc").glob("[0-9]*"):
+        with contextlib.suppress(ProcessLookupError):
+            if os.getpgid(int(entry.name)) == group:
+                pause_process(int(entry.name))
+
+
 class NodeProcess:
     """Starts, signals and ends `conclave serve`. Subclasses choose its arguments."""
 
@@ -105,21 +130,13 @@ class NodeProcess:
             self.process.wait(STOP_SECONDS)
 
     def pause(self) -> None:
-        """Returns once the node runs none of its code. A thread may still finish a system call that it is in."""
+        """Returns once the node runs none of its code."""
         if self.is_running:
-            os.kill(self.pid, signal.SIGSTOP)
             self.is_paused = True
-            # On a busy machine, the other threads run on until the one that got the signal is scheduled.
-            wait_for(lambda: not self.thread_states() & {"R", "S"}, STOP_SECONDS, f"{self} to pause", every=0.002)
+            pause_process(self.pid)
 
     def thread_states(self) -> set[str]:
-        """The letters of proc(5), such as R for running, S for sleeping and T for stopped."""
-        states = set()
-        for thread in Path(f"/proc/{self.pid}/task").glob("*/stat"):
-            # A thread can end at any time.
-            with contextlib.suppress(OSError):
-                states.add(thread.read_text().rpartition(") ")[2][:1])
-        return states
+        return thread_states(self.pid)
 
     def resume(self) -> None:
         if self.is_paused and self.is_running:

@@ -6,6 +6,9 @@ its disk space, lock or port at once.
 
 The body of an exit test has a process of its own, and may do anything. Every other match must be listed in
 isolation.txt. The check reads text, and does not follow calls: it knows product code by the names below.
+
+Also checks that no Python test sends SIGSTOP itself: the signal takes effect some time after the call, so the process
+can still answer a request. The harness waits until the process has stopped.
 """
 
 from __future__ import annotations
@@ -54,9 +57,19 @@ CHECKS = {
     ),
 }
 
+STOP_SIGNAL = re.compile(r"(?:-|-s |SIG)STOP\b")
+PAUSE = "use the node's pause(), or pause_process() of harness.process, which wait until the process has stopped"
 
-def read_tests(root: Path) -> dict[str, str]:
-    return {str(path.relative_to(root)): path.read_text() for path in sorted(root.glob("Tests/**/*.swift"))}
+
+def read_tests(root: Path, suffix: str) -> dict[str, str]:
+    return {str(path.relative_to(root)): path.read_text() for path in sorted(root.glob(f"Tests/**/*.{suffix}"))}
+
+
+def stop_signals(sources: dict[str, str]) -> Iterator[str]:
+    for path, source in sources.items():
+        for number, line in enumerate(source.splitlines(), 1):
+            if not path.startswith("Tests/Checks/") and STOP_SIGNAL.search(line.partition("# ")[0]):
+                yield f"{path}:{number}: the test sends SIGSTOP; {PAUSE}"
 
 
 def shared_code(source: str) -> str:
@@ -87,4 +100,5 @@ def unlisted_sharing(sources: dict[str, str], listing: str) -> Iterator[str]:
 
 
 if __name__ == "__main__":
-    sys.exit("\n".join(unlisted_sharing(read_tests(ROOT), (ROOT / LIST).read_text())) or None)
+    sharing = unlisted_sharing(read_tests(ROOT, "swift"), (ROOT / LIST).read_text())
+    sys.exit("\n".join([*sharing, *stop_signals(read_tests(ROOT, "py"))]) or None)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import unittest
 
-from isolation import CHECKS, unlisted_sharing
+from isolation import CHECKS, stop_signals, unlisted_sharing
 
 SHARING = {
     "process": [
@@ -55,6 +55,12 @@ class IsolationTests(unittest.TestCase):
 
     def test_stale_entry_is_reported(self) -> None:
         self.assertEqual(len(problems("", "lock A.swift 1: reason")), 1)
+
+    def test_sigstop_in_a_python_test_is_reported(self) -> None:
+        for code in ("os.kill(pid, signal.SIGSTOP)", 'run(["kill", "-STOP", pid])', 'shell("kill -s STOP 1")'):
+            with self.subTest(code):
+                (problem,) = stop_signals({"Tests/Clients/test_a.py": f"node.pause()  # no SIGSTOP\n{code}"})
+                self.assertIn("test_a.py:2", problem)
 
 
 if __name__ == "__main__":

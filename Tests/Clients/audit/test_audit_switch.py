@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import signal
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 from threading import Event
@@ -68,12 +67,12 @@ def last_stop_logging_data(node, number):
 @contextmanager
 def paused(*nodes):
     for node in nodes:
-        node.process.send_signal(signal.SIGSTOP)
+        node.pause()
     try:
         yield
     finally:
         for node in nodes:
-            node.process.send_signal(signal.SIGCONT)
+            node.resume()
 
 
 @LONG
@@ -168,16 +167,16 @@ def test_node_that_missed_the_switch_audits_even_without_a_quorum(cluster, absen
     if absence == "stopped":
         away.stop()
     else:
-        away.process.send_signal(signal.SIGSTOP)
+        away.pause()
     try:
         assert switch(leader, "on")[number] == ("unconfirmed", None)
         with paused(leader, other):
             if absence == "stopped":
                 away.start(same_port=True)
-            away.process.send_signal(signal.SIGCONT)
+            away.resume()
             request = read(away, unsigned=STALE)
     finally:
-        away.process.send_signal(signal.SIGCONT)
+        away.resume()
     cluster.wait_until_healthy()
     wait_for(lambda: request in run_admin(leader, "audit", "export").stdout, 30, "the record", every=0.3)
 

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import json
 import os
-import signal
 import subprocess
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
@@ -72,7 +71,7 @@ def test_each_long_command_shows_and_erases_a_progress_line(node, tmp_path):
     data_dir = ("--data-dir", node.data)
     snapshot = tmp_path / "snapshot"
     key = ("--seal-key-file", node.data / "seal.key")
-    (tmp_path / "secrets.json").write_text(json.dumps({"one": "1", "two": "2"}))
+    (tmp_path / "secrets.json").write_text(json.dumps({"app/one": "1", "app/two": "2"}))
     for words, arguments in (
         ("Importing", ("import", "json", tmp_path / "secrets.json")),
         ("Saving the snapshot", ("operator", "snapshot", "save", snapshot, *data_dir)),
@@ -83,7 +82,7 @@ def test_each_long_command_shows_and_erases_a_progress_line(node, tmp_path):
         ),
         (
             "Reading the snapshot",
-            ("operator", "snapshot", "restore-secret", "one", "--from", snapshot, "--as", "back", *data_dir),
+            ("operator", "snapshot", "restore-secret", "app/one", "--from", snapshot, "--as", "back", *data_dir),
         ),
         ("Key rotation", ("operator", "rotate-keys", *data_dir)),
         ("Verifying", ("audit", "verify", *data_dir)),
@@ -94,12 +93,12 @@ def test_each_long_command_shows_and_erases_a_progress_line(node, tmp_path):
 
 def test_progress_updates_while_the_command_waits(node, tmp_path):
     (tmp_path / "secrets.json").write_text(json.dumps({"late": "1"}))
-    os.kill(node.pid, signal.SIGSTOP)
+    node.pause()
     try:
         with on_a_terminal(node, "import", "json", tmp_path / "secrets.json") as (_, screen):
             wait_for(lambda: "Importing (1 s)" in screen.text, 30, "a second to pass")
     finally:
-        os.kill(node.pid, signal.SIGCONT)
+        node.resume()
 
 
 def test_progress_line_is_erased_before_an_error(node, tmp_path):

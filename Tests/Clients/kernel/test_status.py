@@ -166,13 +166,13 @@ def test_unreachable_node_reports_lag_and_no_leader(unreachable_node):
 def test_hung_node_is_reported_at_once_without_blocking_status(cluster):
     leader, (frozen, _) = cluster.leader_and_others()
     subject = f"node {cluster.number(frozen)}"
-    frozen.process.send_signal(signal.SIGSTOP)
+    frozen.pause()
     try:
         assert [(finding["code"], finding["subject"]) for finding in findings.warnings(leader)] == [
             ("node-unreachable", subject)
         ]
     finally:
-        frozen.process.send_signal(signal.SIGCONT)
+        frozen.resume()
     wait_for(lambda: not findings.warnings(leader), 30, "the node to answer again", every=0.5)
 
 

@@ -228,7 +228,7 @@ def test_a_node_whose_clock_is_wrong_does_not_campaign(cluster):
         # timer expires.
         leader = cluster.leader()
         last = next(other for other in cluster.nodes if other not in (node, leader))
-        leader.process.send_signal(signal.SIGSTOP)
+        leader.pause()
         try:
             wait_for(
                 lambda: metrics(last)["conclave_raft_is_leader"],
@@ -237,7 +237,7 @@ def test_a_node_whose_clock_is_wrong_does_not_campaign(cluster):
                 every=0.1,
             )
         finally:
-            leader.process.send_signal(signal.SIGCONT)
+            leader.resume()
         assert not {"candidate", "leader"} & {json.loads(line).get("role") for line in log().splitlines()}
 
 

@@ -6,9 +6,7 @@
 from __future__ import annotations
 
 import json
-import os
 import re
-import signal
 from datetime import UTC, datetime
 
 import pytest
@@ -224,10 +222,10 @@ def test_second_successor_replaces_a_frozen_first_one(scene: Scene, has_new_back
     resume(first)
     scene.assert_replicates(first)
     second = scene.restore(first, None if has_new_backup else snapshot)
-    os.kill(first.pid, signal.SIGSTOP)
+    first.pause()
     resume(second)
     scene.assert_replicates(second)
-    os.kill(first.pid, signal.SIGCONT)
+    first.resume()
     wait_for_finding(first, "cluster-superseded")
 
 

@@ -7,7 +7,6 @@ import os
 import pty
 import select
 import shutil
-import signal
 import subprocess
 import termios
 
@@ -416,7 +415,7 @@ def test_close_persists_across_restarts_and_reaches_nodes_that_were_down(three_n
 @LONG
 def test_close_continues_after_its_command_is_killed(three_nodes):
     leader, (second, hanging) = three_nodes.leader_and_others()
-    hanging.process.send_signal(signal.SIGSTOP)
+    hanging.pause()
     with subprocess.Popen([executable(), "operator", "close", "--data-dir", leader.data]) as command:
         wait_for((leader.data / "closing").exists, 30, "the closing to begin")
         command.kill()

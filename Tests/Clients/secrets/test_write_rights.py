@@ -4,8 +4,6 @@ up-to-date node would.
 
 from __future__ import annotations
 
-import signal
-
 import pytest
 
 from support.cluster import Cluster
@@ -71,13 +69,13 @@ class Writer:
         self.token = new_token()
         members = {"SecretId": self.name, "SecretString": new_value(), "ClientRequestToken": self.token}
         with self.follower.connect() as connection:
-            self.follower.process.send_signal(signal.SIGSTOP)
+            self.follower.pause()
             try:
                 for change in changes:
                     change()
                 connection.send(self.follower.sign("PutSecretValue", members, by=self.signer).render())
             finally:
-                self.follower.process.send_signal(signal.SIGCONT)
+                self.follower.resume()
             answer = connection.read_answer()
         return "ok" if answer.status == 200 else answer.code
 

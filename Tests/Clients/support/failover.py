@@ -12,6 +12,7 @@ from pathlib import Path
 from typing import Any
 
 from harness.network import free_ports
+from harness.process import pause_group
 from harness.proxy import LinkProxies
 from harness.system import die_with_parent
 from support.debian import haproxy_command
@@ -110,7 +111,7 @@ class FailoverSite:
 
     @contextmanager
     def frozen_balancer(self) -> Iterator[None]:
-        os.killpg(self._haproxy_group, signal.SIGSTOP)
+        pause_group(self._haproxy_group)
         yield
         os.killpg(self._haproxy_group, signal.SIGCONT)
 

@@ -14,6 +14,7 @@ from pathlib import Path
 
 import pytest
 
+from harness.process import pause_process
 from support.identities import document
 from support.manual import blocks
 from support.node import MARKER, Node, executable, new_name, new_value
@@ -124,7 +125,7 @@ def test_foreign_cursor_yields_read_again_and_a_node_restart_loses_nothing(node,
         assert running.events(1) == [{"event": "read-again"}]
         other.kill()
         running.wait_for_log_text("cannot watch for changes")
-        running.process.send_signal(signal.SIGSTOP)
+        pause_process(running.process.pid)
         other.start(same_port=True)
         version = put(other, name)
         running.process.send_signal(signal.SIGCONT)
