@@ -116,9 +116,10 @@ extension NodeProcess {
             ClientTrust.Listener(server: server, certificate: settings.certificateFiles == nil ? certificate : nil) {
                 try apiCertificate.reissue()
             })
+        await registerAPIAddress(of: server, with: node.member)
         apiListener.isListening = true
         enableRestartAfterCrash()
-        if !processEvents.isStopping { try announceAPIAddress(server, node.member) }
+        if !processEvents.isStopping { try announceAPIAddress(server) }
         // A node that waits for nobody is ready only now, so that a port conflict fails the unit's start.
         systemd.report(pages.statusLine, isReady: true)
         await apiCertificate.renew(until: processEvents)
@@ -175,7 +176,16 @@ extension NodeProcess {
         return configuration
     }
 
-    private func announceAPIAddress(_ server: HTTPServer, _ member: ClusterMember) throws {
+    /// Registers the address before the node reports that it serves, since sign-ins and tokens list the registered
+    /// addresses. The wait is short, because a node without a majority must start too. The listener answers meanwhile.
+    private func registerAPIAddress(of server: HTTPServer, with member: ClusterMember) async {
+        guard !processEvents.isStopping, let port = server.address.port, let address = settings.apiAddress(port: port)
+        else { return }
+        // Error ignored: the node tries again every second, and reports a lasting failure as `task-failing`.
+        _ = await NodeContext.withTimeout(.seconds(2)) { try await member.register(apiAddress: address) }
+    }
+
+    private func announceAPIAddress(_ server: HTTPServer) throws {
         guard let port = server.address.port else {
             throw CommandFailure("'\(settings.host)' is not an Internet address")
         }
@@ -183,7 +193,6 @@ extension NodeProcess {
         logger.notice(
             "serving the Secrets Manager API",
             metadata: ["address": "\(text)", "event_loops": "\(settings.eventLoopCount)"])
-        if let address = settings.apiAddress(port: port) { member.announce(apiAddress: address) }
         try TextFile.write(text + "\n", to: directory.apiAddressFile)
     }
 }

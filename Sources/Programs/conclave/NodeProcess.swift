@@ -199,7 +199,7 @@ struct NodeProcess {
         configuration.updateClientTrust = { [clientTrust, directory] in
             try await clientTrust.apply($0, in: directory, keyring: keyring)
         }
-        configuration.findingsQueryHandler = { [findings] in findings.encoded }
+        configuration.findingsQueryHandler = { [findings] in await findings.encoded(refreshing: $0) }
         return configuration
     }
 

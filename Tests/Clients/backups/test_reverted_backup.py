@@ -18,7 +18,7 @@ from support.clock import jump_clock, start_with_fake_clock
 from support.cluster import Cluster
 from support.continuous import Backup, contents
 from support.copies import command_output
-from support.findings import findings_with_code, run_advice, wait_for_finding, wait_for_no_finding
+from support.findings import findings_with_code, run_advice, wait_for_finding, wait_for_no_finding, warnings
 from support.keys import SHORT
 from support.marks import LONG
 from support.node import Node, executable
@@ -62,7 +62,9 @@ def test_a_revert_is_critical_and_the_printed_command_recovers_it(start: Start) 
     backup = start()
     node = backup.original
     lose(node)
-    finding = wait_for_finding(node.start(), REVERTED)
+    first_codes = {finding["code"] for finding in warnings(node.start())}
+    assert first_codes & {REVERTED, "node-starting"}, "the first status after the start must not be green"
+    finding = wait_for_finding(node, REVERTED)
     assert finding["severity"] == "critical" and series_of(backup)[0] in finding["text"]
     assert REVERTED in conclave("status", **node.client_environment()).stdout
     assert "add --accept-data-loss" in conclave("operator", "resume", "--data-dir", node.data).stderr
@@ -271,7 +273,7 @@ def test_an_unreadable_snapshot_is_no_all_clear(start: Start, store: Store, prox
 
 @LONG
 def test_a_revert_during_a_held_upgrade_is_recorded_afterwards(start: Start) -> None:
-    backup = start(binary=previous_executable("--last"))
+    backup = start(binary=previous_executable("--0.11"))
     node = backup.original
     command_output(node, "cluster", "upgrade", "--hold")
     lose(node)
@@ -317,6 +319,7 @@ def test_changes_of_leader_are_no_revert_but_old_disks_on_all_nodes_are(tmp_path
 
         restart_all(revert)
         follower = cluster.leader_and_others()[1][0]
+        assert {finding["code"] for finding in warnings(follower)} & {REVERTED, "node-starting"}
         wait_for(lambda: findings_with_code(follower, REVERTED), 30, "the finding")
         assert names(newer_backup(follower)["lost"]) == {"lost0", "lost1", "lost2"}
     finally:

@@ -13,11 +13,9 @@ from http.client import HTTPConnection, HTTPSConnection
 from typing import Any, Callable
 from urllib.parse import parse_qsl, urlencode, urljoin, urlsplit
 
-from harness.program import read_status
 from support.node import Node
 from support.operator import conclave
 from support.sign_in_providers import MockProvider, Provider, ScriptedProvider, SigningKey, challenge_of
-from support.waiting import wait_for
 
 __all__ = [
     "CONSOLE",
@@ -70,12 +68,6 @@ def enable(node: Node, provider: Provider, *more: object, public_url: str | None
         *more,
     )
     assert done.returncode == 0, done.stderr
-
-    # Profiles list the members' addresses, and a node registers its own only within a second after its start.
-    def has_default_address() -> bool:
-        return any(row["api_address"] == "127.0.0.1:8443" for row in read_status(node.data)["nodes"])
-
-    wait_for(lambda: not has_default_address(), 30, "the nodes to register their ports")
 
 
 class Page(HTMLParser):

@@ -147,6 +147,91 @@ struct FindingTests {
         #expect(registry.activeFindings.map(\.code) == ["some-fault"])
     }
 
+    private func startMonitor(
+        _ checks: [FindingMonitor.Check], isRevertUnchecked: Bool = false
+    ) -> (FindingMonitor, FindingRegistry) {
+        let registry = FindingRegistry(logger: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() })
+        let node = FindingMonitor.NodeProbe(id: 1, now: { time(0) }, isServing: { true }, isDiskHanging: { false })
+        let monitor = FindingMonitor(
+            node, checks: checks, registry: registry, checkTimeout: .seconds(600),
+            isRevertUnchecked: { isRevertUnchecked })
+        return (monitor, registry)
+    }
+
+    @Test("a refresh does not count a run that began before it", .timeLimit(.minutes(5)))
+    func refreshNeedsNewRun() async throws {
+        let runCount = Mutex(0)
+        let check = FindingMonitor.Check(name: "Slow") {
+            let number = runCount.withLock { count in
+                count += 1
+                return count
+            }
+            if number == 1 { try await Task.sleep(for: .milliseconds(200)) }
+            return number == 1 ? [] : [finding("new")]
+        }
+        let (monitor, registry) = startMonitor([check])
+        monitor.triggerRound()
+        while runCount.withLock({ $0 }) == 0 { try await Task.sleep(for: .milliseconds(1)) }
+        let findings = await registry.refreshedFindings(timeout: .seconds(200))
+        #expect(findings.map(\.subject) == ["new"])
+        await monitor.close()
+    }
+
+    @Test("concurrent refreshes share runs, which are at least 100 ms apart", .timeLimit(.minutes(5)))
+    func refreshesAreCoalesced() async {
+        let runCount = Mutex(0)
+        let check = FindingMonitor.Check(name: "Counted") {
+            runCount.withLock { $0 += 1 }
+            return []
+        }
+        let began = ContinuousClock.now
+        let (monitor, registry) = startMonitor([check])
+        await withTaskGroup(of: Void.self) { group in
+            for _ in 0..<100 {
+                group.addTask { _ = await registry.refreshedFindings(timeout: .seconds(200)) }
+            }
+        }
+        await monitor.close()
+        let elapsed = ContinuousClock.now - began
+        let runCountMax = 1 + Int(elapsed / .milliseconds(100)) + Int(elapsed / .seconds(2))
+        let count = runCount.withLock { $0 }
+        #expect(count >= 1 && count <= runCountMax)
+    }
+
+    @Test("a refresh names a check that hangs, and an open search for a revert", .timeLimit(.minutes(5)))
+    func refreshNamesWhatIsUnchecked() async {
+        let isHanging = Mutex(true)
+        let check = FindingMonitor.Check(name: "Hanging") {
+            while isHanging.withLock({ $0 }) { try await Task.sleep(for: .milliseconds(5)) }
+            return []
+        }
+        let (monitor, registry) = startMonitor([check], isRevertUnchecked: true)
+        let findings = await registry.refreshedFindings(timeout: .milliseconds(20))
+        #expect(findings.map(\.code) == ["node-starting", "check-failed"])
+        #expect(findings.last?.text.hasSuffix(": Hanging.") == true)
+        #expect(StatusReport(findings: findings).needsAttention)
+        #expect(registry.activeFindings.isEmpty)
+        isHanging.withLock { $0 = false }
+        await monitor.close()
+    }
+
+    @Test("a refresh reports a failed check without its grace period", .timeLimit(.minutes(5)))
+    func refreshReportsFailureAtOnce() async {
+        let isBroken = Mutex(false)
+        let check = FindingMonitor.Check(name: "Failing") {
+            if isBroken.withLock({ $0 }) { throw CommandFailure("a row is damaged") }
+            return []
+        }
+        let (monitor, registry) = startMonitor([check])
+        let before = await registry.refreshedFindings(timeout: .seconds(200))
+        isBroken.withLock { $0 = true }
+        let after = await registry.refreshedFindings(timeout: .seconds(200))
+        #expect(before.isEmpty)
+        #expect(after.map(\.subject) == ["Failing on node 1"])
+        #expect(registry.activeFindings.isEmpty)
+        await monitor.close()
+    }
+
     @Test("only entries committed at least ten seconds ago are due on every node")
     func lag() {
         let history = CommitHistory()

@@ -91,8 +91,8 @@ struct SwitchHandler: Sendable {
         }
     }
 
-    /// Waits for the finding `audit-off` to clear. Nodes refresh findings every two seconds; until then `conclave
-    /// status` would contradict the command.
+    /// Waits for the finding `audit-off` to clear. Nodes refresh findings every two seconds; until then the metric and
+    /// the notifications would contradict the command.
     private func waitForFindingToClear() async throws {
         let deadline = ContinuousClock.now + .seconds(3)
         while .now < deadline,

@@ -58,8 +58,8 @@ package final class ClusterMember: Sendable {
         package var updateClientTrust: @Sendable (ClusterRecord) async throws -> Bool = { _ in true }
         /// Handles another node's ``ClusterMember/queryAudit(of:_:)``.
         package var auditQueryHandler: @Sendable (ByteBuffer) async -> ByteBuffer = { _ in ByteBuffer() }
-        /// Handles another node's ``ClusterMember/queryFindings()``. Called off the event loop.
-        package var findingsQueryHandler: @Sendable () -> ByteBuffer = { ByteBuffer() }
+        /// Handles another node's ``ClusterMember/queryFindings(refreshing:)``. Called off the event loop.
+        package var findingsQueryHandler: @Sendable (_ isRefreshing: Bool) async -> ByteBuffer = { _ in ByteBuffer() }
         /// Nil refuses every node that joins without a join token.
         package var joinAuthenticator: (any JoinAuthenticator)?
 
@@ -192,9 +192,17 @@ package final class ClusterMember: Sendable {
     /// Whether the state is still being migrated to the layout of the cluster's feature level.
     package func isMigrating() throws -> Bool { try store.isMigrating() }
 
-    /// Publishes the API address for clients in this node's registry record.
-    package func announce(apiAddress: NodeAddress) {
-        node.eventLoop.execute { [peerService] in peerService.value.apiAddress = apiAddress }
+    /// Publishes the API address for clients in this node's registry record, and returns once that is applied here and
+    /// stored in the ``KnownNodesFile``. After a failure, the node tries again every second by itself.
+    package func register(apiAddress: NodeAddress) async throws {
+        let news = try await node.eventLoop.submit { [peerService] () -> UpdateNode? in
+            let desk = peerService.value
+            desk.apiAddress = apiAddress
+            return desk.conflict == nil ? desk.ownNews : nil
+        }.get()
+        guard let news else { return }
+        try await proposeAndWait(.cluster(.updateNode(news))).throwIfRefused()
+        try await node.eventLoop.submit { [peerService] in peerService.value.refreshRegistryIfRunning() }.get()
     }
 
     // MARK: Peer queries
@@ -226,8 +234,12 @@ package final class ClusterMember: Sendable {
     }
 
     /// Returns the findings of each peer that responds, by node ID.
-    package func queryFindings() async throws -> [UInt64: ByteBuffer] {
-        try await node.eventLoop.flatSubmit { [peerService] in peerService.value.queryFindings() }.get()
+    ///
+    /// - Parameter isRefreshing: Whether each peer runs its checks first. Releases before 0.13.0 ignore this.
+    package func queryFindings(refreshing isRefreshing: Bool) async throws -> [UInt64: ByteBuffer] {
+        try await node.eventLoop.flatSubmit { [peerService] in
+            peerService.value.queryFindings(refreshing: isRefreshing)
+        }.get()
     }
 
     /// Whether the disk was hung at the latest sample of ``DiskWatchdog``.

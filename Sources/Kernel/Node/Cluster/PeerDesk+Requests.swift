@@ -11,8 +11,9 @@ extension PeerDesk {
     }
 
     /// Requests the findings of all peers. Peers that do not respond are omitted.
-    func queryFindings() -> EventLoopFuture<[UInt64: ByteBuffer]> {
-        let answers = linked.keys.map { peer in sendRequest(peer, .findings, ByteBuffer()).map { (peer.raw, $0) } }
+    func queryFindings(refreshing isRefreshing: Bool) -> EventLoopFuture<[UInt64: ByteBuffer]> {
+        let body = ByteBuffer(repeating: 1, count: isRefreshing ? 1 : 0)
+        let answers = linked.keys.map { peer in sendRequest(peer, .findings, body).map { (peer.raw, $0) } }
         return EventLoopFuture.whenAllComplete(answers, on: node.eventLoop).map {
             Dictionary(uniqueKeysWithValues: $0.compactMap { try? $0.get() })
         }
@@ -39,7 +40,7 @@ extension PeerDesk {
         case .newKeys: return node.eventLoop.makeSucceededFuture(handleNewKeysRequest(for: peer))
         case .findings:
             return node.eventLoop.makeFutureWithTask { [answer = configuration.findingsQueryHandler] in
-                PeerReply(status: 0, body: answer())
+                PeerReply(status: 0, body: await answer(body.readableBytes > 0))
             }
         case .transferLeadership:
             let target = body.getInteger(at: body.readerIndex, as: UInt64.self).map(NodeID.init)

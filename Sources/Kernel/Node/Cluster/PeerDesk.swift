@@ -166,6 +166,7 @@ final class PeerDesk: PeerSender {
 
     func end() {
         beat?.cancel()
+        beat = nil
         updateSteadyClock()
         node.clock.close()
     }
@@ -191,6 +192,11 @@ final class PeerDesk: PeerSender {
     }
 
     // MARK: The registry
+
+    /// Reads the registry without waiting for the next beat. Does nothing after ``end()``, when the store may be closed.
+    func refreshRegistryIfRunning() {
+        if beat != nil { refreshRegistry() }
+    }
 
     private func refreshRegistry() {
         do {

@@ -14,8 +14,8 @@ enum PeerRequestKind: UInt16 {
     /// Requests the new keys of a key rotation. The body is empty; the response is the output of
     /// `Keyring.exportForMember()`.
     case newKeys = 4
-    /// Requests the node's findings. The body is empty; the response comes from
-    /// ``ClusterMember/Configuration/findingsQueryHandler``. Requires level `v0_9`.
+    /// Requests the node's findings. The body is empty, or one byte if the node should run its checks first. The
+    /// response comes from ``ClusterMember/Configuration/findingsQueryHandler``. Requires level `v0_9`.
     case findings = 8
     /// Queries copies of audit trails; see ``ClusterMember/handleAuditCopyQueries(with:)``. Requires level `v0_9`.
     case auditCopies = 9

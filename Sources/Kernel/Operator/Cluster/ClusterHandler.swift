@@ -22,7 +22,7 @@ struct ClusterHandler: Sendable {
     func answer(_ request: ClusterRequest) async throws -> Response {
         switch request {
         case .status: Response(json: try await node.status())
-        case .findings: Response(json: try await node.statusReport())
+        case .findings: Response(json: try await node.statusReport(refreshing: true))
         case .caAdditions: try await caAdditions()
         case .createToken(let seconds): try await createToken(validSeconds: seconds)
         case .listTokens: try await listTokens()

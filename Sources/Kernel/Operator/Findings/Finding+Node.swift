@@ -26,6 +26,23 @@ extension Finding {
             gracePeriod: .seconds(15))
     }
 
+    static func revertUnchecked(on node: UInt64) -> Finding {
+        Finding(
+            NodeFindingCode.nodeStarting, subject: "node \(node)",
+            text: "Node \(node) has not yet compared the cluster with its backup and its regions, so it is unchecked "
+                + "whether the cluster has started from older disks.",
+            advice: "Wait, and run 'conclave status' again. The node waits 20 seconds for a backup or a region that "
+                + "does not answer.")
+    }
+
+    static func checksUnfinished(_ checks: [String], on node: UInt64) -> Finding {
+        Finding(
+            NodeFindingCode.checkFailed, subject: "checks on node \(node)",
+            text: "Node \(node) has not finished these checks in time, so findings may be missing or out of date: "
+                + "\(checks.joined(separator: ", ")).",
+            advice: "Run 'conclave status' again. If this stays, check the load and the disk of node \(node).")
+    }
+
     static func checkFailed(_ check: String, on node: UInt64, reason: String, gracePeriod: Swift.Duration = .zero)
         -> Finding
     {

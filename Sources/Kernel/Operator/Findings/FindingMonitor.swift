@@ -6,10 +6,10 @@ internal import Synchronization
 internal import Threads
 
 /// Runs the checks of the kernel and of all capabilities every two seconds, each in its own task, and records their
-/// findings.
+/// findings. `conclave status` has them run at once.
 ///
-/// Rounds start on a thread that touches neither the disk nor the state, so a hanging disk or check can still be
-/// reported.
+/// Periodic rounds start on a thread that touches neither the disk nor the state, so a hanging disk or check can
+/// still be reported.
 package final class FindingMonitor: Sendable {
     struct Check: Sendable {
         let name: String
@@ -25,8 +25,23 @@ package final class FindingMonitor: Sendable {
         var isDiskSlow: @Sendable () -> Bool = { false }
     }
 
+    /// A finished run of a check.
+    private struct Run {
+        let startedAt: ContinuousClock.Instant
+        let endedAt: ContinuousClock.Instant
+        let failure: String?
+
+        /// When a request may start the check again. The pause grows with the check's cost, so that polling cannot
+        /// keep a node busy.
+        var repeatableAt: ContinuousClock.Instant {
+            let pause: Swift.Duration = (endedAt - startedAt) * 4
+            return endedAt + min(max(pause, .milliseconds(100)), .milliseconds(500))
+        }
+    }
+
     private struct CheckProgress {
         var runningSince: [String: ContinuousClock.Instant] = [:]
+        var lastRuns: [String: Run] = [:]
         /// The checks that have finished or timed out at least once.
         var reportedChecks: Set<String> = []
         /// The checks that have succeeded at least once. Only these get a grace period when they fail, since the others
@@ -41,6 +56,7 @@ package final class FindingMonitor: Sendable {
     private let node: NodeProbe
     private let checks: [Check]
     private let checkTimeout: Swift.Duration
+    private let isRevertUnchecked: @Sendable () -> Bool
     private let progress = Mutex(CheckProgress())
     private let timer = WorkQueue<Never>(countMax: 0, byteCountMax: 0)
     private let thread = Mutex<WorkerThread?>(nil)
@@ -81,15 +97,23 @@ package final class FindingMonitor: Sendable {
         let checks = (kernelChecks + capabilityChecks).map { check in
             Check(name: check.name) { try await check.run().withSafeAdvice(for: node.store.permissions()) }
         }
-        self.init(probe, checks: checks, registry: node.findings, checkTimeout: .seconds(10))
+        self.init(
+            probe, checks: checks, registry: node.findings, checkTimeout: .seconds(10),
+            isRevertUnchecked: { node.isRevertUnchecked })
     }
 
     /// - Parameter checkTimeout: How long a check may run, or keep failing, before that becomes a finding.
-    init(_ node: NodeProbe, checks: [Check], registry: FindingRegistry, checkTimeout: Swift.Duration) {
+    /// - Parameter isRevertUnchecked: Whether the leader's tasks may still find that the cluster was reverted.
+    init(
+        _ node: NodeProbe, checks: [Check], registry: FindingRegistry, checkTimeout: Swift.Duration,
+        isRevertUnchecked: @escaping @Sendable () -> Bool = { false }
+    ) {
         self.node = node
         self.checks = checks
         self.registry = registry
         self.checkTimeout = checkTimeout
+        self.isRevertUnchecked = isRevertUnchecked
+        registry.setRefresher { [weak self] timeout in await self?.refresh(timeout: timeout) ?? [] }
         let worker = WorkerThread("findings") { [self] in
             while !timer.takeAll(waiting: Self.intervalMilliseconds).isClosed { beginRound() }
         }
@@ -111,40 +135,91 @@ package final class FindingMonitor: Sendable {
 
     private func beginRound() {
         let isServing = node.isServing()
-        var processFindings: [Finding] = []
-        if node.isDiskHanging() { processFindings.append(.diskHangs(on: node.id)) }
-        if node.isDiskSlow() { processFindings.append(.diskSlow(on: node.id)) }
-        if !isServing { processFindings.append(.nodeStarting(node.id)) }
-        publish(processFindings, by: "process")
+        publishProcessFindings(isServing: isServing)
         guard isServing else { return }
         for check in checks {
-            let startedAt = progress.withLock { progress in
-                defer { progress.runningSince[check.name] = progress.runningSince[check.name] ?? .now }
-                return progress.runningSince[check.name]
-            }
-            if let startedAt {
-                if .now - startedAt > checkTimeout {
-                    recordOutcome(check, failure: "the check timed out", gracePeriod: .zero)
-                }
-            } else {
-                Task { await run(check) }
+            if let startedAt = start(check), .now - startedAt > checkTimeout {
+                recordOutcome(check, failure: "the check timed out", gracePeriod: .zero)
             }
         }
     }
 
+    /// Waits until every check has finished a run that began after this call. Concurrent calls share their runs.
+    ///
+    /// - Returns: Findings that say what is unchecked. They have no grace period.
+    private func refresh(timeout: Swift.Duration) async -> [Finding] {
+        let deadline = ContinuousClock.now + timeout
+        publishProcessFindings(isServing: node.isServing())
+        // The checks would block on the disk, and `disk-hangs` already says that the node does nothing.
+        guard !node.isDiskHanging() else { return [] }
+        // Read before the checks run, so that they see a revert whose examination has ended.
+        let mayBeReverted = !progress.withLock({ $0.isClosed }) && isRevertUnchecked()
+        // A run that began before that reading does not count.
+        let earliestStart = ContinuousClock.now
+        var unchecked: [Finding] = mayBeReverted ? [.revertUnchecked(on: node.id)] : []
+        while true {
+            let (runs, isClosed) = progress.withLock { ($0.lastRuns, $0.isClosed) }
+            let freshRuns = runs.filter { $0.value.startedAt >= earliestStart }
+            let staleChecks = checks.filter { freshRuns[$0.name] == nil }
+            if staleChecks.isEmpty || isClosed || Task.isCancelled || .now >= deadline {
+                if !staleChecks.isEmpty { unchecked.append(.checksUnfinished(staleChecks.map(\.name), on: node.id)) }
+                for (name, run) in freshRuns {
+                    if let failure = run.failure { unchecked.append(.checkFailed(name, on: node.id, reason: failure)) }
+                }
+                for index in unchecked.indices { unchecked[index].since = node.now() }
+                return unchecked
+            }
+            for check in staleChecks { start(check, respectingPause: true) }
+            try? await Task.sleep(for: .milliseconds(5))
+        }
+    }
+
+    private func publishProcessFindings(isServing: Bool) {
+        var findings: [Finding] = []
+        if node.isDiskHanging() { findings.append(.diskHangs(on: node.id)) }
+        if node.isDiskSlow() { findings.append(.diskSlow(on: node.id)) }
+        if !isServing { findings.append(.nodeStarting(node.id)) }
+        publish(findings, by: "process")
+    }
+
+    /// Starts a check, unless it is running or the monitor is closed.
+    ///
+    /// - Returns: When the check started, if it was already running.
+    @discardableResult
+    private func start(_ check: Check, respectingPause: Bool = false) -> ContinuousClock.Instant? {
+        let now = ContinuousClock.now
+        let (runningSince, isDue) = progress.withLock { progress -> (ContinuousClock.Instant?, Bool) in
+            if let since = progress.runningSince[check.name] { return (since, false) }
+            if progress.isClosed { return (nil, false) }
+            if respectingPause, let last = progress.lastRuns[check.name], now < last.repeatableAt {
+                return (nil, false)
+            }
+            progress.runningSince[check.name] = now
+            return (nil, true)
+        }
+        if isDue { Task { await run(check, startedAt: now) } }
+        return runningSince
+    }
+
     /// Runs a check, and records its findings. A check that fails keeps its earlier findings, since it is unknown
     /// whether they are resolved.
-    private func run(_ check: Check) async {
+    private func run(_ check: Check, startedAt: ContinuousClock.Instant) async {
+        var failure: String?
         do {
             publish(try await check.run(), by: check.name)
             progress.withLock { _ = $0.succeededChecks.insert(check.name) }
             recordOutcome(check, failure: nil, gracePeriod: .zero)
         } catch {
+            failure = "\(error)"
             recordOutcome(
-                check, failure: "\(error)",
+                check, failure: failure,
                 gracePeriod: progress.withLock { $0.succeededChecks.contains(check.name) } ? checkTimeout : .zero)
         }
-        progress.withLock { $0.runningSince[check.name] = nil }
+        let finishedRun = Run(startedAt: startedAt, endedAt: .now, failure: failure)
+        progress.withLock { progress in
+            progress.runningSince[check.name] = nil
+            progress.lastRuns[check.name] = finishedRun
+        }
     }
 
     private func recordOutcome(_ check: Check, failure: String?, gracePeriod: Swift.Duration) {
@@ -171,6 +246,16 @@ package final class FindingMonitor: Sendable {
 }
 
 extension NodeContext {
+    /// Whether this node leads, and is still comparing the cluster with its backup and regions. Below level `v0_12` no
+    /// revert is recorded, and the unfinished upgrade is a warning itself.
+    fileprivate var isRevertUnchecked: Bool {
+        guard member.node.board.facts.role == .leader, store.revertChecks.isVerdictPending(in: store) else {
+            return false
+        }
+        // A state that cannot be read also fails the check `Revert`.
+        do { return try store.level() >= .v0_12 && Finding.revert(in: store).isEmpty } catch { return true }
+    }
+
     fileprivate func clusterFindings(_ commits: CommitHistory) async throws -> [Finding] {
         let view = if let view = member.lastView { view } else { try await member.refreshView() }
         return ClusterFindings(

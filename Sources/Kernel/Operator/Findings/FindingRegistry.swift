@@ -8,6 +8,13 @@ internal import Synchronization
 /// Holds this node's findings. Logs when each begins and ends, and provides them to the metric and to other nodes.
 /// Thread-safe.
 package final class FindingRegistry: Sendable {
+    /// Runs the checks, for at most the given time. Returns findings that say what is still unchecked.
+    typealias Refresher = @Sendable (Swift.Duration) async -> [Finding]
+
+    /// Shorter than the timeout of a request from another node.
+    private static let peerRefreshTimeout = Swift.Duration.milliseconds(2_500)
+
+    private let refresher = Mutex<Refresher?>(nil)
     private let trackersByCheck = Mutex<[String: FindingTracker]>([:])
     private let completeFlag = Atomic(false)
     private let logger: Logger
@@ -44,10 +51,26 @@ package final class FindingRegistry: Sendable {
         trackersByCheck.withLock { $0.values.compactMap { $0.firstSeenTime(of: finding) }.min() }
     }
 
-    /// The findings as sent to other nodes: a JSON array, or `null` until the list is complete.
-    package var encoded: ByteBuffer {
+    func setRefresher(_ refresh: @escaping Refresher) { refresher.withLock { $0 = refresh } }
+
+    /// Returns the active findings, after a run of every check that begins after this call. Further findings say what
+    /// is unchecked. Those are only for the caller, and reach neither the log nor the metric.
+    func refreshedFindings(timeout: Swift.Duration) async -> [Finding] {
+        let refresh = refresher.withLock { $0 }
+        let unchecked = await refresh?(timeout) ?? []
+        let active = activeFindings
+        let identities = Set(active.map(\.identity))
+        return active + unchecked.filter { !identities.contains($0.identity) }
+    }
+
+    /// Returns the findings as sent to other nodes: a JSON array, or `null` until the list is complete.
+    package func encoded(refreshing isRefreshing: Bool) async -> ByteBuffer {
+        var findings: [Finding]?
+        if isComplete {
+            findings = isRefreshing ? await refreshedFindings(timeout: Self.peerRefreshTimeout) : activeFindings
+        }
         // Encoding numbers and strings cannot fail.
-        ByteBuffer(bytes: (try? JSONEncoder().encode(isComplete ? activeFindings : nil)) ?? Data())
+        return ByteBuffer(bytes: (try? JSONEncoder().encode(findings)) ?? Data())
     }
 
     package func addMetrics(to page: inout MetricsPage) {

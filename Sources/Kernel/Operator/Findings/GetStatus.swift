@@ -21,7 +21,7 @@ struct GetStatus: AdminQuery {
         [NodeFindingCode.nodeUnreachable, .nodeCannotConnect, .nodeSealed].map(\.rawValue))
 
     func answer(for viewer: Viewer, on node: NodeContext) async throws -> StatusReport {
-        let report = try await node.statusReport()
+        let report = try await node.statusReport(refreshing: true)
         let canSeeNodes = viewer.isAllowed(anyOf: ["conclave:GetClusterStatus", "conclave:DescribeCluster"])
         let candidates = report.findings.filter { finding in
             guard let account = finding.owner.account else {

@@ -13,14 +13,25 @@ extension NodeContext {
     private static let eventLoopTimeout = Swift.Duration.seconds(4)
 
     /// Merges the findings of all reachable nodes. Needs no quorum, and takes about six seconds at most.
-    package func statusReport() async throws -> StatusReport {
+    ///
+    /// - Parameter isRefreshing: Whether each node runs its checks first, and reports what it could not check.
+    ///   Background work leaves this off, and gets the findings of the last periodic round.
+    package func statusReport(refreshing isRefreshing: Bool = false) async throws -> StatusReport {
         let deadline = ContinuousClock.now + Self.settleTimeout
+        var knownLeader = member.node.board.facts.leader?.raw
         while true {
-            let (summary, reportedFindings, immediateFindings) = try await gatherFindings()
+            let (summary, reportedFindings, immediateFindings) = try await gatherFindings(refreshing: isRefreshing)
             let reportedIdentities = Set(reportedFindings.map(\.identity))
-            if .now >= deadline
-                || immediateFindings.allSatisfy({ $0.gracePeriod == .zero || reportedIdentities.contains($0.identity) })
-            {
+            var isSettled = immediateFindings.allSatisfy {
+                $0.gracePeriod == .zero || reportedIdentities.contains($0.identity)
+            }
+            if isRefreshing, let summary {
+                // Only the leader looks for a revert, and one that was elected meanwhile has answered as a follower.
+                let isStarting = reportedFindings.contains { $0.code == NodeFindingCode.nodeStarting.rawValue }
+                if isStarting || summary.leader != knownLeader { isSettled = false }
+                knownLeader = summary.leader
+            }
+            if isSettled || .now >= deadline {
                 let timestampedFindings = immediateFindings.map { finding in
                     var finding = finding
                     finding.since = findings.firstSeenTime(of: finding) ?? member.node.clock.now
@@ -46,16 +57,20 @@ extension NodeContext {
 
     /// - Returns: In `reported`, the findings that the nodes report. In `immediate`, findings that say why that list
     ///   may be incomplete; they are displayed without waiting for their grace period.
-    private func gatherFindings() async throws -> (
+    private func gatherFindings(refreshing isRefreshing: Bool) async throws -> (
         summary: StatusReport.Summary?, reported: [Finding], immediate: [Finding]
     ) {
         let localNodeID = member.node.id.raw
         guard findings.isComplete else { return (nil, findings.activeFindings, [.nodeStarting(localNodeID)]) }
-        guard
-            let (queriedView, answers) = await Self.withTimeout(Self.eventLoopTimeout, { try await self.queryNodes() })
-        else {
+        async let query = Self.withTimeout(Self.eventLoopTimeout) {
+            try await self.queryNodes(refreshing: isRefreshing)
+        }
+        let refreshedFindings = isRefreshing ? await findings.refreshedFindings(timeout: Self.eventLoopTimeout) : nil
+        let queryResult = await query
+        let localFindings = refreshedFindings ?? findings.activeFindings
+        guard let (queriedView, answers) = queryResult else {
             return (
-                nil, findings.activeFindings,
+                nil, localFindings,
                 [.checkFailed("Nodes", on: localNodeID, reason: "its links to the other nodes do not respond")]
             )
         }
@@ -63,7 +78,7 @@ extension NodeContext {
         if let answers { view.peerStatuses.removeAll { answers[$0.id] == nil } }
         let status = try status(by: view)
         let reachability = ReachabilityFindings(status: status)
-        var reportedFindings = reachability.corrected(findings.activeFindings, reportedBy: localNodeID)
+        var reportedFindings = reachability.corrected(localFindings, reportedBy: localNodeID)
         var incompleteReasons: [Finding] = []
         if let answers {
             for (id, answer) in answers.sorted(by: { $0.key < $1.key }) {
@@ -88,9 +103,9 @@ extension NodeContext {
 
     /// - Returns: The cluster view, and the encoded findings by node ID. The findings are nil until all nodes support
     ///   the request.
-    private func queryNodes() async throws -> (ClusterView, [UInt64: ByteBuffer]?) {
+    private func queryNodes(refreshing isRefreshing: Bool) async throws -> (ClusterView, [UInt64: ByteBuffer]?) {
         guard member.node.board.featureLevel >= .v0_9 else { return (try await member.refreshView(), nil) }
-        async let answers = member.queryFindings()
+        async let answers = member.queryFindings(refreshing: isRefreshing)
         return (try await member.refreshView(), try await answers)
     }
 

@@ -43,8 +43,11 @@ package enum NodeFindingCode: String, FindingCode {
         case .nodeStarting:
             FindingEntry(
                 .warning,
-                meaning: "A node has not caught up with its own joining, and has checked nothing yet.",
-                fix: "Wait. Check that the leader can reach its peer address.")
+                meaning: """
+                    A node has not caught up with its own joining, and has checked nothing yet. Or a leader that has \
+                    just started is still comparing the cluster with its backup and its regions.
+                    """,
+                fix: "Wait. If it stays, check that the leader can reach the node's peer address.")
         case .nodeLagging:
             FindingEntry(
                 .warning,
@@ -73,7 +76,10 @@ package enum NodeFindingCode: String, FindingCode {
         case .checkFailed:
             FindingEntry(
                 .warning,
-                meaning: "A check has failed or hung for 10 seconds. Its earlier findings stay until it works again.",
+                meaning: """
+                    A check has failed or hung for 10 seconds, or did not succeed while `conclave status` waited for \
+                    it. Its earlier findings stay until it works again.
+                    """,
                 fix: "Read the node's log and check its disk; else restart the node.")
         case .taskFailing:
             FindingEntry(

@@ -18,11 +18,23 @@ package final class RevertChecks: Sendable {
     private let checks = Mutex<[Check]>([])
     /// Nil until the first leadership.
     private let deadline = Mutex<ContinuousClock.Instant?>(nil)
+    /// Whether the checks have passed or timed out. A backup or region that is added later has no older history.
+    private let haveEnded = Atomic(false)
 
     package func add(_ check: @escaping Check) { checks.withLock { $0.append(check) } }
 
     /// Starts the timeout again.
-    package func recordProgress() { deadline.withLock { $0 = .now + Self.timeout } }
+    package func recordProgress() {
+        deadline.withLock { $0 = .now + Self.timeout }
+        haveEnded.store(false, ordering: .relaxed)
+    }
+
+    /// Whether a revert may still be recorded, so that `conclave status` cannot rule one out. Only for the leader,
+    /// since the first call starts the timeout.
+    package func isVerdictPending(in store: StateStore) -> Bool {
+        guard haveEnded.load(ordering: .relaxed) else { return areOpen(in: store) }
+        return checks.withLock { $0 }.contains { (try? $0(store)) == .behind }
+    }
 
     fileprivate func areOpen(in store: StateStore) -> Bool {
         let hasTimedOut = deadline.withLock {
@@ -30,10 +42,12 @@ package final class RevertChecks: Sendable {
             $0 = end
             return .now >= end
         }
-        return checks.withLock { $0 }.contains { check in
+        let isAnyOpen = checks.withLock { $0 }.contains { check in
             let status = (try? check(store)) ?? .unanswered
             return status == .behind || status == .unanswered && !hasTimedOut
         }
+        if !isAnyOpen { haveEnded.store(true, ordering: .relaxed) }
+        return isAnyOpen
     }
 }
 
