@@ -120,7 +120,7 @@ enum LookupEvents: Operation {
         guard let key = input.attribute?.key, let value = input.attribute?.value else { return query }
         switch key {
         case "EventId": query.link = AuditID(value) ?? ChainHead.empty.link
-        case "EventName": query.require(value, in: .action)
+        case "EventName": query.require(operation: value)
         case "EventSource": query.require(String(value.prefix { $0 != "." }), in: .service)
         case "Username": query.require(value, in: .callerName)
         case "AccessKeyId": query.require(value, in: .accessKey)
@@ -191,6 +191,8 @@ extension CloudTrailEvent {
     /// the viewer.
     fileprivate func matches(_ attribute: LookupEvents.Attribute) -> Bool {
         switch attribute.key {
+        // A batch that names no resource stands for no single read.
+        case "EventName": name == attribute.value || !resources.isEmpty
         case "EventSource": source == attribute.value
         case "Username", "AccessKeyId": !isCrossAccount
         case "ResourceType": resources.contains { $0.type == attribute.value }

@@ -66,6 +66,12 @@ extension AuditQuery {
     /// A search for a read finds its batches too, since clients choose between the two by themselves.
     private static let batchActions = ["GetSecretValue": "BatchGetSecretValue", "GetParameter": "GetParameters"]
 
+    /// Requires an operation by its exact name, or the batch form of that operation.
+    mutating func require(operation name: String) {
+        guard let batch = Self.batchActions[name] else { return require(name, in: .action) }
+        require(name, batch, in: .action)
+    }
+
     /// - Parameter text: A secret's name, `ssm:` and a parameter's name, an ARN, or a pattern of one of these.
     mutating func require(secret text: String) throws(CommandFailure) {
         if case let selection = NameSelection(text), selection.isForParameters {
@@ -121,13 +127,11 @@ extension AuditQuery {
                 require(service, in: .service)
             }
         }
-        if let (single, batch) = Self.batchActions.first(where: { $0.key.lowercased() == action.name.lowercased() }) {
-            return require(single, batch, in: .action)
-        }
-        guard let knownAction = actions.first(where: { $0.lowercased() == action.name.lowercased() }) else {
+        let names = actions + Array(Self.batchActions.keys)
+        guard let knownAction = names.first(where: { $0.lowercased() == action.name.lowercased() }) else {
             return try require([(.action, action.name)])
         }
-        require(knownAction, in: .action)
+        require(operation: knownAction)
     }
 
     mutating func require(_ alternatives: [(field: AuditField, pattern: String)], ignoringCase: Bool = true)

@@ -1,0 +1,81 @@
+"""A read that was part of a batch is found under the name of the single call."""
+
+from __future__ import annotations
+
+import json
+import shutil
+
+import pytest
+
+from support.audit import AUDITED, records
+from support.launched import program_variables
+from support.manual import Terminal, blocks
+from support.node import Node
+
+pytestmark = pytest.mark.about("audit", "launcher")
+
+SECRETS = ["shop/A", "shop/B", "shop/C"]
+PARAMETERS = ["/shop/A", "/shop/B", "/shop/C"]
+
+
+@pytest.fixture(scope="module")
+def server(tmp_path_factory):
+    """A node on which each secret and parameter has been read once, some of them in batches."""
+    node = Node(tmp_path_factory.mktemp("batches"), options=AUDITED)
+    try:
+        node.init()
+        sm, ssm = node.start().client(), node.client(service="ssm")
+        key = node.client(service="kms").create_key()["KeyMetadata"]["Arn"]
+        for name in ("single", *SECRETS):
+            sm.create_secret(Name=name, SecretString="1", KmsKeyId=key)
+        for name in (*PARAMETERS, "/path/D"):
+            ssm.put_parameter(Name=name, Value="1", Type="SecureString")
+        sm.get_secret_value(SecretId="single")
+        program_variables(node, "--prefix", "shop/")
+        assert node.call("BatchGetSecretValue", {"OptionalSecretIds": ["missing"]}).status == 200
+        program_variables(node, *(f"--env={name[-1]}=ssm:{name}" for name in PARAMETERS))
+        program_variables(node, "--prefix", "ssm:/path/")
+        yield node
+    finally:
+        node.end()
+
+
+def look_up(node, key, value):
+    pages = node.client(service="cloudtrail").get_paginator("lookup_events")
+    attributes = [{"AttributeKey": key, "AttributeValue": value}]
+    return list(pages.paginate(LookupAttributes=attributes, PaginationConfig={"PageSize": 1}).search("Events[]"))
+
+
+def name_of(arn):
+    resource = arn.split(":", 5)[5]
+    return resource[len("secret:") : -7] if resource.startswith("secret:") else resource.removeprefix("parameter")
+
+
+@pytest.mark.parametrize(
+    "single, batch, names",
+    [("GetSecretValue", "BatchGetSecretValue", [*SECRETS, "single"]), ("GetParameter", "GetParameters", PARAMETERS)],
+    ids=["secrets", "parameters"],
+)
+def test_lookup_by_the_single_calls_name_finds_batches(server, single, batch, names):
+    events = look_up(server, "EventName", single)
+    assert [event["EventName"] for event in events] == [batch, single]
+    resources = [resource for event in events for resource in event["Resources"]]
+    assert sorted(name_of(r["ResourceName"]) for r in resources if r["ResourceType"] != "AWS::KMS::Key") == names
+
+    # The event is the same however it is found.
+    found = events[0]
+    assert look_up(server, "EventId", found["EventId"]) == [found]
+    assert found in look_up(server, "ResourceName", name_of(found["Resources"][0]["ResourceName"]))
+    batches = look_up(server, "EventName", batch)
+    assert found in batches and {event["EventName"] for event in batches} == {batch}
+    exported = {record["eventID"]: record for record in records(server, "--action", single)}
+    assert exported[found["EventId"]]["eventName"] == json.loads(found["CloudTrailEvent"])["eventName"] == batch
+
+
+@pytest.mark.skipif(not shutil.which("jq"), reason="jq is missing: apt-get install jq")
+def test_the_guides_filter_lists_every_read(server, tmp_path):
+    (command,) = blocks("docs/run/audit.md", "Filter for reads")
+    lines = Terminal(tmp_path, CONCLAVE_DATA_DIR=str(server.data)).run(command).splitlines()
+    rows = [line.split("\t") for line in lines]
+    assert sorted(name_of(arn) for _, _, arn in rows) == sorted(["single", *SECRETS, *PARAMETERS, "/path/", "/path/D"])
+    assert all(caller.endswith(":root") for _, caller, _ in rows)
