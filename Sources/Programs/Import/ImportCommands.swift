@@ -42,12 +42,20 @@ package struct ImportCommands: AsyncParsableCommand {
 
         @OptionGroup(title: "The cluster, and who writes to it") var identity: IdentityOptions
 
-        func importAll(_ source: some ImportSource, runAdvice: RunAdvice? = nil) async throws {
+        func importAll(_ items: [ImportItem], of file: FileOptions, runAdvice: RunAdvice? = nil) async throws {
+            try await importAll(FileImportSource(items), expectsFolder: file.secret == nil, runAdvice: runAdvice)
+        }
+
+        func importAll(_ source: some ImportSource, expectsFolder: Bool = false, runAdvice: RunAdvice? = nil)
+            async throws
+        {
             let client = try makeClusterClient()
             var importer = SecretImporter(into: client, isDryRun: dryRun, overwrites: overwrite)
             var source = source
             source.setDestination(for: importer.cluster)
-            try await runAndReport(to: client, isParameterImport: false, runAdvice: runAdvice) {
+            try await runAndReport(
+                to: client, isParameterImport: false, expectsFolder: expectsFolder, runAdvice: runAdvice
+            ) {
                 guard let item = try await source.next() else { return nil }
                 var entry = try await importer.importItem(item)
                 if entry.result != .refused, !item.skipped.isEmpty { entry.skipped = item.skipped }
@@ -74,12 +82,13 @@ package struct ImportCommands: AsyncParsableCommand {
 
         /// - Parameter importNext: Imports one item; returns nil when none is left.
         private func runAndReport(
-            to client: APIClient, isParameterImport: Bool, runAdvice: RunAdvice? = nil,
+            to client: APIClient, isParameterImport: Bool, expectsFolder: Bool = false, runAdvice: RunAdvice? = nil,
             _ importNext: () async throws -> ImportReport.Entry?
         )
             async throws
         {
             var report = ImportReport(dryRun: dryRun, isOfParameters: isParameterImport)
+            report.expectsFolder = expectsFolder
             do {
                 let progressLabel = dryRun ? "Comparing" : "Importing"
                 let progress = ProgressLine(progressLabel)
@@ -110,6 +119,7 @@ package struct ImportCommands: AsyncParsableCommand {
         private func show(_ report: ImportReport, of client: APIClient) async {
             if format == .json { return FileHandles.print(JSONText.line(report)) }
             FileHandles.print(report.lines + (await report.denialText(source: client, target: client)) + report.summary)
+            if let warning = report.folderWarning { FileHandles.printToStandardError(warning.text) }
         }
     }
 
@@ -312,7 +322,7 @@ package struct ImportCommands: AsyncParsableCommand {
             for warning in project?.warnings ?? [] { FileHandles.printToStandardError(warning) }
             let advice = RunAdvice(
                 entries, secret: secretName, prefix: file.prefix, arguments: CommandLine.arguments, project: project)
-            try await target.importAll(FileImportSource(items), runAdvice: advice)
+            try await target.importAll(items, of: file, runAdvice: advice)
         }
     }
 
@@ -334,7 +344,7 @@ package struct ImportCommands: AsyncParsableCommand {
             let items = try file.read(as: .json) { reader, text throws(InvalidValue) in
                 try reader.json(text)
             }
-            try await target.importAll(FileImportSource(items))
+            try await target.importAll(items, of: file)
         }
     }
 }

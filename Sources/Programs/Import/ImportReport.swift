@@ -22,11 +22,17 @@ package struct ImportReport: Encodable {
     }
 
     package struct Entry: Encodable {
+        private enum CodingKeys: CodingKey { case name, result, reason, skipped }
+
         let name: String
         package let result: Result
         var reason: String?
         /// What the source has and the copy lacks, such as "its resource policy".
         package var skipped: [String]?
+        /// The secret that was written.
+        var arn: String?
+        /// The version that was current before the write.
+        var replacedVersionID: String?
 
         package init(name: String, result: Result, reason: String? = nil) {
             self.name = name
@@ -35,13 +41,17 @@ package struct ImportReport: Encodable {
         }
     }
 
-    private enum CodingKeys: CodingKey { case dryRun, secrets, parameters, run }
+    private enum CodingKeys: CodingKey { case dryRun, secrets, parameters, run, warning }
 
     private let dryRun: Bool
     /// Whether the entries are parameters rather than secrets.
     private let isOfParameters: Bool
     package var entries: [Entry] = []
     var runAdvice: RunAdvice?
+    /// Whether the user is expected to choose a folder, as for the keys of a file.
+    var expectsFolder = false
+
+    var folderWarning: MissingFolderWarning? { expectsFolder ? MissingFolderWarning(entries, isDryRun: dryRun) : nil }
 
     package init(dryRun: Bool, isOfParameters: Bool = false) {
         self.dryRun = dryRun
@@ -53,6 +63,7 @@ package struct ImportReport: Encodable {
         try container.encode(dryRun, forKey: .dryRun)
         try container.encode(entries, forKey: isOfParameters ? .parameters : .secrets)
         try container.encodeIfPresent(runAdvice, forKey: .run)
+        try container.encodeIfPresent(folderWarning, forKey: .warning)
     }
 
     var isInSync: Bool { entries.allSatisfy(\.result.isInSync) }

@@ -142,7 +142,8 @@ package struct SecretImporter {
         if isNew { try Self.checkCreation(of: secret, name: name) } else { try Self.checkIsNotReplica(of: description) }
         try Self.checkLabelCount(of: description.labels.union(missingLabels), writesHistory: history != nil)
         var writes = Self.planWrites(of: secret, changedLabels: missingLabels + differingLabels)
-        if isNew { try await createWithFirstVersion(secret, takenFrom: &writes, name) }
+        var arn = description.json?["ARN"]?.text
+        if isNew { arn = try await createWithFirstVersion(secret, takenFrom: &writes, name) }
         if isDryRun {
             try await probeWrites(writes.map(\.labels), name)
         } else {
@@ -155,8 +156,11 @@ package struct SecretImporter {
                     + "\(removedMembers.joined(separator: ", ").asOneLine).")
         }
         if let history { try await importHistory(history, name) }
-        return ImportReport.Entry(
+        var entry = ImportReport.Entry(
             name: name, result: isNew ? .created : differingLabels.isEmpty ? .completed : .overwritten)
+        entry.arn = arn
+        entry.replacedVersionID = description.currentVersionID
+        return entry
     }
 
     /// Warns about a new secret whose name ends with a slash, since `diff`, `copy` and `export` take it for a folder.
@@ -195,19 +199,23 @@ package struct SecretImporter {
     }
 
     /// Creates the secret, and leaves in `writes` what PutSecretValue must still write.
+    ///
+    /// - Returns: The secret's ARN; nil in a dry run.
     private mutating func createWithFirstVersion(
         _ secret: ImportedSecret, takenFrom writes: inout [Write], _ name: String
-    ) async throws {
+    ) async throws -> String? {
         let firstWrite = try await takeFirstVersion(from: &writes, isTagged: !secret.tags.isEmpty, name)
+        var arn: String?
         if isDryRun {
             try await probeCreation(of: secret, name)
         } else {
-            try await create(secret, with: firstWrite?.version, name)
+            arn = try await create(secret, with: firstWrite?.version, name)
         }
         if let (version, labels) = firstWrite {
             let unattached = try await attach(labels.filter { $0 != VersionPlan.currentLabel }, to: version, name)
             if !unattached.isEmpty { writes.insert((version, unattached), at: 0) }
         }
+        return arn
     }
 
     /// Returns the labels that the cluster's secret lacks, those that point to a different value there, and the JSON
@@ -278,15 +286,19 @@ package struct SecretImporter {
         }
     }
 
+    /// Returns the new secret's ARN.
+    @discardableResult
     private mutating func create(_ secret: ImportedSecret, with version: ImportedSecret.Version?, _ name: String)
-        async throws
+        async throws -> String?
     {
         let token = version?.id ?? Self.newVersionID()
-        try await cluster.call("CreateSecret") { json in
+        let answer = try await cluster.call("CreateSecret") { json in
             Self.writeCreation(of: secret, name, to: &json)
             json.member("ClientRequestToken", token)
             if let version { Self.writeValue(version.value, to: &json) }
-        }.requireSuccess()
+        }
+        try answer.requireSuccess()
+        return answer.json?["ARN"]?.text
     }
 
     mutating func write(_ version: ImportedSecret.Version, _ labels: [String], _ name: String) async throws {
@@ -351,6 +363,16 @@ extension SecretsAnswer {
     /// - Throws: ``InvalidValue`` with the cluster's error message, unless the request succeeded.
     func requireSuccess() throws(InvalidValue) {
         guard status == 200 else { throw InvalidValue("is refused by the cluster: \(refusal)") }
+    }
+
+    /// The ID of the current version in a DescribeSecret response.
+    fileprivate var currentVersionID: String? {
+        guard case .object(let versions)? = json?["VersionIdsToStages"] else { return nil }
+        for version in versions {
+            guard case .array(let labels) = version.value else { continue }
+            if labels.compactMap(\.text).contains(VersionPlan.currentLabel) { return version.name }
+        }
+        return nil
     }
 
     /// The labels of all versions in a DescribeSecret response.

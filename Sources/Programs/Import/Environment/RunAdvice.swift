@@ -81,6 +81,7 @@ struct RunAdvice: Encodable {
         return arguments.indices.flatMap { index in
             let argument = arguments[index]
             if flags.contains(argument) { return arguments[index...].prefix(2) }
+            if argument == "--job-token" { return [argument] }
             return flags.contains { argument.hasPrefix($0 + "=") } ? [argument] : []
         }
     }

@@ -33,7 +33,7 @@ extension ImportCommands {
                 try reader.kubernetes(text, includesNamespace: includeNamespace)
             }
             for object in skipped { FileHandles.printToStandardError("Skipped " + object.asOneLine + ".") }
-            try await target.importAll(FileImportSource(items))
+            try await target.importAll(items, of: file)
         }
     }
 
@@ -52,7 +52,7 @@ extension ImportCommands {
             let items = try file.read(as: .properties) { reader, text throws(InvalidValue) in
                 try reader.properties(text)
             }
-            try await target.importAll(FileImportSource(items))
+            try await target.importAll(items, of: file)
         }
     }
 
@@ -76,7 +76,7 @@ extension ImportCommands {
             let items = try file.read(as: .yaml) { reader, text throws(InvalidValue) in
                 try reader.yaml(text, keepsTypes: keepTypes)
             }
-            try await target.importAll(FileImportSource(items))
+            try await target.importAll(items, of: file)
         }
     }
 }
