@@ -30,7 +30,7 @@ enum OutsideProjectWarning {
     /// Prefers the source that overrides the others: the `env` map, and then the last folder.
     private static func remedy(for reference: ValueReference, in environment: ProjectFile.Environment) -> String {
         let name = reference.source.id
-        if let variable = environment.variables.first(where: { $0.name == name }) {
+        if let variable = environment.variables.first(where: { $0.name == name && !$0.isEmpty }) {
             let sources = Set(variable.template.references.map(\.source.id)).sorted().joined(separator: ", ")
             return "\(variable.location) sets \(name)"
                 + (sources.isEmpty ? "; change it there." : " from \(sources); change that instead.")

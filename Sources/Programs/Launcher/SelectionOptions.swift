@@ -66,6 +66,7 @@ struct SelectionOptions: ParsableArguments {
         let outer = EnvironmentMarker.inherited
         let inheritedName = environment == nil && outer?.path == file?.canonicalPath ? outer?.name : nil
         let project = try file?.environment(named: environment ?? inheritedName)
+        if let file, let project, inheritedName != nil { try checkIsUnambiguous(inherited: project, in: file) }
         let selection = try SecretSelection(
             env: env, files: try envFile.map { ($0, try TextFile.read($0)) },
             groups: SecretSelection.groupOptions(secrets: secret, prefixes: prefix, orderedAsIn: CommandLine.arguments),
@@ -81,8 +82,7 @@ struct SelectionOptions: ParsableArguments {
             rules.environment = EnvironmentMarker(name: project.name, path: file.canonicalPath)
             logger.notice("using the environment \(project.name) of \(file.path): \(Self.sourceList(of: project))")
             if let inheritedName, let defaultName = file.defaultName, inheritedName != defaultName {
-                logger.log(
-                    level: rules.overridesInherited ? .warning : .notice,
+                logger.notice(
                     "an outer 'conclave run' has chosen \(inheritedName); for the default, \(defaultName), start this command outside of it"
                 )
             }
@@ -99,6 +99,18 @@ struct SelectionOptions: ParsableArguments {
             )
         }
         return (selection, rules, options.connectionVariables)
+    }
+
+    /// Refuses to choose between an outer run's environment and the file's default while `override` is on for either.
+    /// A script may then expect either one, and either one may be production.
+    private func checkIsUnambiguous(inherited: ProjectFile.Environment, in file: ProjectFile) throws(CommandFailure) {
+        guard let defaultName = file.defaultName, defaultName != inherited.name else { return }
+        let isOnInFile = [inherited, try file.environment(named: nil)].contains { $0.options.override == true }
+        guard override ?? isOnInFile else { return }
+        throw CommandFailure(
+            "the environment is ambiguous: an outer 'conclave run' has chosen \(inherited.name), the default of "
+                + "\(file.path) is \(defaultName), and override is on; "
+                + "give --environment \(inherited.name.asShellWord) or --environment \(defaultName.asShellWord)")
     }
 
     /// Names everything that the environment reads, since the file may select any secret that the user can read.

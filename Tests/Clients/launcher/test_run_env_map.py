@@ -12,7 +12,7 @@ import pytest
 
 from support.functions import command
 from support.launched import IDLE, program_variables, run, run_script, startup_error, store
-from support.marks import LONG
+from support.marks import LONG, long_cases
 from support.node import executable
 from support.parameters import new_path, put
 
@@ -119,7 +119,7 @@ def test_colliding_sources_are_named(node, sm, name, write):
     write({"folders": f"{name}/dev/", "secrets": store(sm, {"PORT": 1, "USERNAME": "a", "PASSWORD": "b"})})
     log = program_variables(node, "--quiet")[1]
     assert "PORT is set twice" in log and "login" not in log.replace(name, "")
-    write({"folders": f"{name}/dev/", "env": {"PORT": ""}})
+    write({"folders": f"{name}/dev/", "env": {"PORT": "80"}})
     assert "remove that line" in program_variables(node, "--quiet")[1]
     write({"folders": [f"{name}/common/", f"{name}/dev/"]})
     log = program_variables(node)[1]
@@ -154,11 +154,76 @@ def test_nested_run_keeps_the_environment_or_warns(node, sm, write, override):
         done = run(node, *outer, "--", executable(), "run", "--quiet", *options, "--", "sh", "-c", "echo $A $DEV")
         return done.stdout.decode().strip(), done.stderr.decode()
 
-    output, log = nested()
-    assert output == "prod" and ("has chosen prod" in log if override else not log)
+    assert nested(*["--no-override"] * override) == ("prod", "")
     assert nested("--mask", "--environment=prod") == ("***", "")
     for option in ("--environment=dev", f"--secret={dev}"):
         assert "also inherits the environment prod" in nested(option)[1]
+
+
+@pytest.mark.parametrize("place", ["top", "dev", "prod", "flag"])
+def test_nested_run_with_override_asks_for_the_environment(node, sm, write, place):
+    def options(name):
+        return {"override": True} if place == name else {}
+
+    dev, prod = ({"secrets": store(sm, {"A": name})} | options(name) for name in ("dev", "prod"))
+    write(dev, options("top"), prod=prod)
+
+    def nested(outer, *inner):
+        words = [executable(), "run", "--quiet", *["--override"] * (place == "flag"), *inner]
+        return run(node, "--quiet", "--keep-credentials", "--environment", outer, "--", *words, "--", "printenv", "A")
+
+    done = nested("prod")
+    assert (done.returncode, done.stdout) == (125, b"")
+    assert done.stderr.endswith(b"give --environment prod or --environment dev\n")
+    assert nested("prod", "--environment", "prod").stdout == b"prod\n"
+    if place != "prod":
+        assert nested("prod", "--environment", "dev").stdout == b"dev\n"
+    assert nested("dev").stdout == b"dev\n"
+
+
+def test_empty_literal_yields_to_a_stored_value(node, sm, name, write):
+    path = new_path()
+    store(sm, "secret", f"{name}/SECRET")
+    put(node.client(service="ssm"), f"{path}/PARAMETER", Value="parameter")
+    members = store(sm, {"MEMBER": "member", "NULL": None})
+    expected = {"SECRET": "secret", "PARAMETER": "parameter", "MEMBER": "member", "NULL": "", "UNSTORED": ""}
+    sources = {"folders": [f"{name}/", f"ssm:{path}/"], "secrets": members, "nulls": "omit"}
+    write(sources | {"env": {"SECRET": ""}}, {"env": dict.fromkeys(expected, "")})
+    got, log = program_variables(node, "--quiet")
+    assert expected.items() <= got.items() and log == ""
+
+    nested = ["--quiet", "--keep-credentials", "--", executable(), "run", "--quiet"]
+    got, log = program_variables(node, *nested)
+    assert expected.items() <= got.items() and log == ""
+    got, log = program_variables(node, "--quiet", SECRET="own", MEMBER="")
+    assert (got["SECRET"], got["MEMBER"]) == ("own", "") and log.count("is already set") == 2
+    assert run(node, "--mask", "--", "printenv", "SECRET").stdout == b"***\n"
+
+
+@pytest.mark.parametrize("kind", ["secret", *long_cases("parameter")])
+def test_restart_follows_a_value_behind_an_empty_literal(node, sm, name, write, tmp_path, kind):
+    ssm = node.client(service="ssm")
+    folder = f"{name}/" if kind == "secret" else f"{new_path()}/"
+
+    def add(variable):
+        if kind == "secret":
+            store(sm, "stored", folder + variable)
+        else:
+            put(ssm, folder + variable, Value="stored")
+
+    add("OTHER")
+    write({"folders": folder if kind == "secret" else f"ssm:{folder}", "env": {"KEY": "", "OWN": ""}})
+    options = ["--restart", "--restart-delay-seconds=0", "--quiet"]
+    with run_script(node, tmp_path, *options, script=f'echo "[$KEY][$OWN]"; {IDLE}', through=["env", "OWN="]) as app:
+        app.wait_for("[][]")
+        add("OWN")
+        add("KEY")
+        app.wait_for("[stored][]")
+        if kind == "secret":
+            sm.delete_secret(SecretId=folder + "KEY")
+        else:
+            ssm.delete_parameter(Name=folder + "KEY")
+        app.wait_for("[][]", count=2)
 
 
 @LONG

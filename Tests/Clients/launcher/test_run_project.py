@@ -14,7 +14,7 @@ from support.functions import command
 from support.launched import program_variables, run, startup_error, store
 from support.marks import LONG
 from support.node import executable
-from support.operator import conclave
+from support.operator import conclave, refusal
 from support.parameters import new_path, put
 
 pytestmark = pytest.mark.about("launcher", "import", "everyday")
@@ -73,6 +73,25 @@ def test_empty_values_reach_the_program_and_own_variables_win(node, file, name):
     assert file.read_text() == text
 
 
+def test_a_second_import_fills_an_empty_variable(node, file, name):
+    options = ["--prefix", f"dev/{name}/", "--write-project-file"]
+    for value in ("", "filled"):
+        assert import_env(node, file, f"A=1\nMAIL_KEY={value}\n", *options).returncode == 0
+        variables, log = program_variables(node, "--quiet")
+        assert (variables["MAIL_KEY"], log) == (value, "")
+
+
+def test_import_does_not_hide_a_misspelled_project_file(node, project, name):
+    text = project.read_text()
+    misspelled = project.rename(".conclave.yml")
+    words = ["A=1", "--prefix", f"test/{name}/", "--write-project-file"]
+    for options in (["--dry-run"], []):
+        assert "rename it to .conclave.yaml" in refusal(import_env(node, project, *words, *options))
+    assert not project.exists()
+    misspelled.rename(project)
+    assert "1 created" in import_env(node, project, *words).stdout and project.read_text().startswith(text)
+
+
 def test_import_keeps_the_options_and_variables_of_a_file(node, project, name):
     text = "env: {SHARED: kept}\n" + project.read_text() + "    env:\n      OWN: |\n        dev\n"
     project.write_text(text)
@@ -95,6 +114,7 @@ def test_an_environment_can_merge_another(node, sm, file, name):
         ("folders: dev/shop/, secrets: db", "KEY#a", "conclave secret set 'dev/shop/KEY#a'\n"),
         ("secrets: dev/shop", "KEY", "conclave secret set 'dev/shop#KEY'\n"),
         ("folders: dev/shop/, env: {KEY: '{{secret:dba/db#password}}'}", "KEY", "sets KEY from dba/db"),
+        ("folders: dev/shop/, env: {KEY: ''}", "KEY", "conclave secret set dev/shop/KEY\n"),
         ("folders: dev/shop/", "other/KEY", ""),
         ("secrets: KEY", "KEY#a", ""),
         ("env: {A: '{{secret:KEY}}'}", "KEY", ""),

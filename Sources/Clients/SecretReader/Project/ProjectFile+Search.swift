@@ -15,10 +15,6 @@ extension ProjectFile {
             let path = "\(directory)/\(name)"
             let advice = "if you trust it, give --project-file \(path.asShellWord)"
             if let file = try readOwned(at: path, trustsRoot: true, advice: advice) { return file }
-            // In a monorepo, the search would otherwise continue to the file of another application.
-            guard access(directory + "/.conclave.yml", F_OK) != 0 else {
-                throw CommandFailure("'\(directory)/.conclave.yml' is not read; rename it to \(name)")
-            }
             guard directory != home, access(directory + "/.git", F_OK) != 0,
                 let slash = directory.utf8.lastIndex(of: UInt8(ascii: "/"))
             else { return nil }
@@ -29,6 +25,9 @@ extension ProjectFile {
     /// Reads a file that the user has not named, or returns nil if there is none. Refuses one that another user may
     /// have planted, as in `/tmp`. That holds when root reads it too.
     ///
+    /// Also refuses a `.conclave.yml` in the file's place. Otherwise a search would continue to the file of another
+    /// application in a monorepo, and an import would hide it behind a new file.
+    ///
     /// - Parameter trustsRoot: Whether root may own the file, as in an image. False for a file that is to be rewritten.
     /// - Parameter advice: The remedy with which such a refusal ends.
     package static func readOwned(at path: String, trustsRoot: Bool = false, advice: String) throws(CommandFailure)
@@ -36,8 +35,10 @@ extension ProjectFile {
     {
         var status = stat()
         guard lstat(path, &status) == 0 else {
-            if errno == ENOENT { return nil }
-            throw CommandFailure(attempt: "look for '\(path)'")
+            guard errno == ENOENT else { throw CommandFailure(attempt: "look for '\(path)'") }
+            let misspelled = String(path.dropLast(name.count)) + ".conclave.yml"
+            guard access(misspelled, F_OK) == 0 else { return nil }
+            throw CommandFailure("'\(misspelled)' is not read; rename it to \(name)")
         }
         try checkOwner(status, path, trustsRoot: trustsRoot, advice: advice)
         // Without O_NONBLOCK, opening a FIFO would wait for a writer.

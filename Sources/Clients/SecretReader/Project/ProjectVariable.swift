@@ -12,6 +12,9 @@ package struct ProjectVariable: Sendable {
     /// Has no references if the value is a literal.
     package let template: Template
 
+    /// Whether the value is an empty literal, which yields to a stored value of the same name.
+    package var isEmpty: Bool { text.isEmpty }
+
     init(name: String, value: YAMLValue, line: Int, path: String) throws(CommandFailure) {
         let location = "line \(line) of '\(path)'"
         func failure(_ reason: String) -> CommandFailure { CommandFailure("'\(name)' (\(location)) \(reason)") }

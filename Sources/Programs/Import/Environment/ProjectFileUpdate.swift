@@ -9,7 +9,7 @@ internal import SecretReader
 struct ProjectFileUpdate {
     /// With these, a program gets the variables as the `.env` file had them, and the user's own variables win.
     private static let options = RunOptions(names: .keep, connectionVariables: .drop)
-    private static let envHeading = "env: # these win over secrets of the same name"
+    private static let envHeading = "env: # these win over secrets of the same name, unless they are empty"
     /// The only environments that become the default, since any other name may stand for production.
     private static let developmentNames = ["dev", "development", "local"]
     /// The console recognizes the same names, in stages.js.
@@ -41,8 +41,8 @@ struct ProjectFileUpdate {
         return warnings.lines
     }
 
-    /// - Parameter emptyVariables: Become literals of a new environment. An existing environment gets none, since they
-    ///   would hide the values that its folder has by now.
+    /// - Parameter emptyVariables: Become literals of a new environment. An existing environment stays as its author
+    ///   wrote it, and ``warnings`` names what it lacks.
     init(
         adding source: String, as kind: ProjectFile.SourceKind, emptyVariables: [String] = [], to existing: ProjectFile?
     ) throws(CommandFailure) {

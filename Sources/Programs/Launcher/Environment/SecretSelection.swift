@@ -19,7 +19,7 @@ struct SecretSelection: Sendable {
 
     /// The explicit assignments, sorted by variable name.
     private(set) var explicitAssignments: [VariableAssignment] = []
-    /// The `env` map of the project file, which overrides the groups.
+    /// The `env` map of the project file, which overrides the groups, except with an empty literal.
     let projectVariables: [ProjectVariable]
     /// In the order of the command line. A later group overrides an earlier one.
     private(set) var groups: [Group] = []

@@ -49,6 +49,8 @@ struct SecretVariables: Sendable {
     private(set) var layeredNames: Set<String> = []
     /// The entry with the highest precedence for each variable.
     private var winners: [String: Entry] = [:]
+    /// The variables for which a group has a value, even if that value is left out.
+    private var groupNames: Set<String> = []
     /// The listed secret or parameter behind each variable that has one.
     private(set) var listedSources: [String: ValueReference.Source] = [:]
     /// The names of the variables that the program inherits.
@@ -63,9 +65,9 @@ struct SecretVariables: Sendable {
     /// Sets a variable that the user named explicitly.
     mutating func set(_ entry: Entry) throws(ClientFailure) { try set(entry.name, to: entry) }
 
-    /// Adds an entry of the `env` map, unless the user has named the variable explicitly.
+    /// Adds an entry of the `env` map, unless an explicit assignment or a group that was added before has the variable.
     mutating func addProjectVariable(_ entry: Entry) throws(ClientFailure) {
-        guard winners[entry.name] == nil else { return }
+        guard winners[entry.name] == nil, !groupNames.contains(entry.name) else { return }
         winners[entry.name] = entry
         if admit(entry, as: entry.name) { try set(entry.name, to: entry) }
     }
@@ -91,6 +93,7 @@ struct SecretVariables: Sendable {
             guard let variable = rules.variable(for: entry.name) else {
                 throw ClientFailure("\(origin) gives no name for a variable; rename it")
             }
+            groupNames.insert(variable)
             if let winner = earlierWinners[variable] {
                 reportConflict(over: variable, winner: winner, loser: entry)
                 continue
@@ -137,7 +140,9 @@ struct SecretVariables: Sendable {
         if isUnchanged { maskedValues[variable] = entry.maskedValues(as: variable) }
         // A run takes over the values of an outer run of the same environment, so that --mask and --restart cover them.
         let isNested = rules.environment != nil && rules.environment == EnvironmentMarker.inherited
-        if isUnchanged, isNested || entry.isLiteral { return true }
+        if isUnchanged, isNested { return true }
+        // The user's own empty variable is not taken over, or a value that is stored later would replace it.
+        if isUnchanged, entry.isLiteral { return entry.value.count > 0 }
         if !rules.overridesInherited {
             let advice = rules.environment == nil ? "name it with --env" : "unset it"
             warnings.append(

@@ -30,6 +30,12 @@ struct VariableBuilder {
                 }
             try variables.addGroup(entries)
         }
+        for variable in selection.projectVariables where variable.isEmpty {
+            try variables.addProjectVariable(
+                Entry(
+                    name: variable.name, value: SecretBytes(utf8: ""), origin: variable.location, kind: .projectVariable
+                ))
+        }
     }
 
     private func entry(for assignment: VariableAssignment) throws(ClientFailure) -> Entry {
@@ -43,7 +49,7 @@ struct VariableBuilder {
 
     private func addProjectVariables(to variables: inout SecretVariables) throws(ClientFailure) {
         var byteCount = 0
-        for variable in selection.projectVariables {
+        for variable in selection.projectVariables where !variable.isEmpty {
             var parts: [(value: SecretBytes, reference: ValueReference)] = []
             let value = try variable.template.render(versions) { part, reference in
                 byteCount += part.count
