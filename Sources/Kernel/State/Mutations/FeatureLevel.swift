@@ -24,6 +24,7 @@ package struct FeatureLevel: RawRepresentable, Comparable, Hashable, Sendable {
     /// The release that introduced each level, indexed by raw value.
     private static let releases = [
         "0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0", "0.8.0", "0.9.0", "0.10.0", "0.11.0", "0.12.0",
+        "0.13.0",
     ]
 
     /// The level of the first release.
@@ -53,12 +54,14 @@ package struct FeatureLevel: RawRepresentable, Comparable, Hashable, Sendable {
     /// Every leader refuses a forwarded write that arrives late.
     package static let v0_11 = Self(rawValue: 10)
     /// The rotation of a built-in database function continues when its secret is edited.
+    package static let v0_12 = Self(rawValue: 11)
+    /// Has the formats and rules of ``v0_12``.
     ///
     /// This level is not released, so its formats may change. All earlier levels are frozen.
-    package static let v0_12 = Self(rawValue: 11)
+    package static let v0_13 = Self(rawValue: 12)
 
     /// The highest level that this program supports.
-    package static let newest = v0_12
+    package static let newest = v0_13
 
     // MARK: Releases
 
