@@ -119,7 +119,7 @@ def test_followers_that_could_not_elect_a_leader_make_the_cluster_degraded(start
 
 @LONG
 def test_node_of_0_11_counts_only_while_it_connects_to_its_leader(start):
-    cluster = start(Program(Path(previous_executable("--last"))))
+    cluster = start(Program(Path(previous_executable("--0.11"))))
     _, new, old = cluster.all_nodes()
     wait_for(lambda: read_status(new.data)["health"] == "healthy", START_SECONDS, "a healthy cluster")
     assert read_status(new.data)["tolerated_losses"] == 1

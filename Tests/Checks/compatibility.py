@@ -23,7 +23,7 @@ from pathlib import Path
 import pytest
 
 REPOSITORY = Path(__file__).resolve().parents[2]
-LAST_RELEASE = "0b11a56"
+LAST_RELEASE = "5968c15"
 DIFFERENCES = pytest.StashKey[dict[str, str]]()
 HAS_FAILED = pytest.StashKey[bool]()
 

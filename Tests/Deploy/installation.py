@@ -12,7 +12,8 @@ from support.release import previous_executable
 from support.waiting import wait_for
 
 START_SECONDS = 30
-LAST_RELEASE = "0b11a56"
+# The commit of 0.11.0, the last release whose `setup` made the service depend on the backup's share.
+RELEASE_0_11 = "0b11a56"
 MANUAL_SETUP = "docs/reference/manual-setup.md"
 PRODUCTION = "docs/run/production.md"
 
@@ -36,21 +37,21 @@ def wait_until_serving(machine: Machine) -> None:
 
 
 def released_file(path: str) -> str:
-    """Returns a file of the last release."""
-    return run("git", "-C", REPOSITORY, "show", f"{LAST_RELEASE}:{path}").stdout
+    """Returns a file of release 0.11.0."""
+    return run("git", "-C", REPOSITORY, "show", f"{RELEASE_0_11}:{path}").stdout
 
 
 def build_released_packages(folder: Path) -> Path:
-    """Builds the last release's packages into `folder`, from its executables and its own packaging. The manual pages
-    and completions are empty.
+    """Builds the packages of release 0.11.0 into `folder`, from its executables and its own packaging. The manual
+    pages and completions are empty.
     """
-    executable = Path(previous_executable("--last"))
+    executable = Path(previous_executable("--0.11"))
     tree = folder / "tree"
     tree.mkdir(parents=True)
     run(
         "sh",
         "-ec",
-        f'git -C "$0" archive {LAST_RELEASE}:Deploy debian conclave.yaml runner.env | tar -x',
+        f'git -C "$0" archive {RELEASE_0_11}:Deploy debian conclave.yaml runner.env | tar -x',
         REPOSITORY,
         cwd=tree,
     )

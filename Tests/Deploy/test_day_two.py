@@ -1,4 +1,4 @@
-"""Builds the production guide's cluster with the last release, and keeps it running while an application reads."""
+"""Builds the production guide's cluster with release 0.11.0, and keeps it running while an application reads."""
 
 from __future__ import annotations
 
@@ -40,7 +40,7 @@ def share(tmp_path: Path) -> Iterator[FailingShare]:
 def cluster(
     make_machine: Callable[..., Machine], released_packages: Path, files: Path, share: FailingShare, tmp_path: Path
 ) -> Iterator[Cluster]:
-    """The cluster of the last release's guide. The user `conclave` has another uid on the third node."""
+    """The cluster of the guide of release 0.11.0. The user `conclave` has another uid on the third node."""
     (tmp_path / "guide.md").write_text(released_file(PRODUCTION))
     with empty_site(make_machine, released_packages, share.path, tmp_path) as site:
         site.shell(THIRD, "useradd --system other")

@@ -201,6 +201,10 @@ class TestAdoption:
         log_progress(f"from release {versions[0]} to {versions[1]}, with the same nodes, seal key and CA")
 
 
+class TestAdoptionOfRelease011(TestAdoption):
+    previous = "--0.11"
+
+
 class TestAdoptionOfRelease010(TestAdoption):
     previous = "--0.10"
 

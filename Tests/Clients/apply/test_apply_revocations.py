@@ -172,7 +172,7 @@ def test_revocation_survives_a_promotion(standby, write):
 
 @LONG
 def test_commands_work_during_an_upgrade_and_claim_no_match(make_node, write):
-    node = make_node(binary=previous_executable("--last")).start()
+    node = make_node(binary=previous_executable("--0.11")).start()
     grantee = new_grantee(node, "user")
     file = write(grants=[grantee | {"read": "a"}])
     by_hand(node, "grant", grantee)

@@ -46,7 +46,9 @@ def resume(node: Node) -> dict:
 
 
 @pytest.mark.parametrize(
-    "release", [None, *long_cases("--0.9", "--0.10", "--last")], ids=["this release", "0.9.0", "0.10.0", "last release"]
+    "release",
+    [None, *long_cases("--0.9", "--0.10", "--0.11", "--last")],
+    ids=["this release", "0.9.0", "0.10.0", "0.11.0", "last release"],
 )
 def test_an_expired_parameter_can_be_read_from_a_restored_cluster(make_node, restore, release):
     original = make_node(binary=previous_executable(release) if release else executable()).start()

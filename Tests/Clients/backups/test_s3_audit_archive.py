@@ -230,6 +230,7 @@ FILTERS = [
         pytest.param(None, FILTERS, id="all filters", marks=LONG),
         pytest.param("--0.9", FILTERS, id="0.9.0", marks=LONG),
         pytest.param("--0.10", FILTERS, id="0.10.0", marks=LONG),
+        pytest.param("--0.11", FILTERS, id="0.11.0", marks=LONG),
         pytest.param("--last", FILTERS, id="last release", marks=LONG),
     ],
 )

@@ -315,7 +315,9 @@ def test_a_change_file_that_is_a_symbolic_link_is_refused(backed_up: Node, tmp_p
 
 
 @LONG
-@pytest.mark.parametrize("release", ["--0.9", "--0.10", "--last"], ids=["0.9.0", "0.10.0", "last release"])
+@pytest.mark.parametrize(
+    "release", ["--0.9", "--0.10", "--0.11", "--last"], ids=["0.9.0", "0.10.0", "0.11.0", "last release"]
+)
 def test_undo_and_restore_work_against_the_previous_release(
     make_node: Callable[..., Node], tmp_path: Path, release: str
 ) -> None:

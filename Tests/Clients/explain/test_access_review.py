@@ -404,7 +404,7 @@ def test_the_age_of_a_value_ignores_tags_and_follows_a_rollback(make_node):
 
 @LONG
 def test_sign_ins_of_the_previous_release_leave_the_teams_incomplete(make_node, provider):
-    node = make_node(binary=previous_executable("--last"), options=AUDITED).start()
+    node = make_node(binary=previous_executable("--0.11"), options=AUDITED).start()
     enable(node, provider)
     folder = new_folder(node, "db")
     put_grant(node, Team="shop", Pattern=f"{folder}/*")

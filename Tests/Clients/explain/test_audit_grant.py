@@ -193,7 +193,7 @@ def test_a_file_gives_exports_and_prunes_the_grant(node, provider, tmp_path):
 
 @LONG
 def test_the_grant_requires_a_completed_upgrade(make_node, provider, tmp_path):
-    node = make_node(binary=previous_executable("--last")).start()
+    node = make_node(binary=previous_executable("--0.11")).start()
     assert on_node(node)("cluster", "upgrade", "--hold").returncode == 0
     node.kill()
     node.binary = executable()
@@ -207,7 +207,7 @@ def test_the_grant_requires_a_completed_upgrade(make_node, provider, tmp_path):
 
 @LONG
 def test_an_account_with_auditors_is_not_shared_with_the_previous_release(tmp_path, provider):
-    regions = Regions(tmp_path, away_binary=previous_executable("--last"))
+    regions = Regions(tmp_path, away_binary=previous_executable("--0.11"))
     try:
         enable(regions.home, provider)
         wait_for(

@@ -202,7 +202,7 @@ def test_a_grant_and_job_of_0_11_0_keep_working(node, issuer, tmp_path, platform
     folder = new_name("prod/")
     for name, value in ("AWS_REGION", "eu-west-1"), ("DB_PASSWORD", VALUE):
         node.client().create_secret(Name=f"{folder}/{name}", SecretString=value)
-    grant = [previous_executable("--last"), "access", "grant", *repository.options, "--read", f"{folder}/*"]
+    grant = [previous_executable("--0.11"), "access", "grant", *repository.options, "--read", f"{folder}/*"]
     granted = subprocess.check_output([*grant, "--format", "json"], env=node.client_environment(), timeout=60)
     job = json.loads(granted)["job"]
     assert "AWS_ROLE_ARN" in job

@@ -426,7 +426,7 @@ def test_runner_of_the_last_release_changes_nothing(own_node, database, monkeypa
     with runner_for(own_node, database):
         login = add_person(own_node, create_function(own_node, database, folder), secret)
     with monkeypatch.context() as patch:
-        patch.setenv("CONCLAVE_BINARY", previous_executable("--last"))
+        patch.setenv("CONCLAVE_BINARY", previous_executable("--0.11"))
         with runner_for(own_node, database):
             version = own_node.client().rotate_secret(SecretId=secret)["VersionId"]
             assert "This runner has no function" in wait_for_event(own_node, secret, version, "stepFailed")["Detail"]
@@ -435,7 +435,7 @@ def test_runner_of_the_last_release_changes_nothing(own_node, database, monkeypa
 
 @LONG
 def test_function_is_refused_until_the_upgrade_is_finished(make_node):
-    node = make_node(binary=previous_executable("--last")).start()
+    node = make_node(binary=previous_executable("--0.11")).start()
     assert "held" in conclave("cluster", "upgrade", "--hold", "--data-dir", node.data).stdout
     node.stop()
     node.binary = executable()

@@ -93,7 +93,7 @@ def test_named_values_are_batched_after_the_first(server, tmp_path, kind, way):
 @pytest.mark.parametrize("cause", ["deny", "last release"])
 def test_single_reads_leave_no_refusal(server, tmp_path, request, cause):
     if cause == "last release":
-        server = Node(tmp_path / "old", binary=previous_executable("--last"), options=AUDITED)
+        server = Node(tmp_path / "old", binary=previous_executable("--0.11"), options=AUDITED)
         request.addfinalizer(server.end)
         server.init()
         server.start()

@@ -22,11 +22,15 @@ from support.waiting import wait_for
 pytestmark = pytest.mark.about("kernel")
 
 # The quick case is the last release of a lower level, because only an upgrade that raises the level can be held.
-RELEASES = [pytest.param((), id="first release", marks=LONG), pytest.param(("--0.9",), id="0.9.0", marks=LONG)]
+RELEASES = [
+    pytest.param((), id="first release", marks=LONG),
+    pytest.param(("--0.9",), id="0.9.0", marks=LONG),
+    pytest.param(("--0.10",), id="0.10.0", marks=LONG),
+]
 if LEVEL > RELEASED_LEVEL:
-    RELEASES += [pytest.param(("--last",), id="last release"), pytest.param(("--0.10",), id="0.10.0", marks=LONG)]
+    RELEASES += [pytest.param(("--last",), id="last release"), pytest.param(("--0.11",), id="0.11.0", marks=LONG)]
 else:
-    RELEASES += [pytest.param(("--0.10",), id="last release"), pytest.param(("--last",), id="same level", marks=LONG)]
+    RELEASES += [pytest.param(("--0.11",), id="last release"), pytest.param(("--last",), id="same level", marks=LONG)]
 
 
 @pytest.fixture(scope="module", params=RELEASES)

@@ -35,6 +35,7 @@ pytestmark = pytest.mark.about("replicas")
         (HOME, "both", False, None),
         (HOME, HOME, False, None),
         (AWAY, AWAY, False, None),
+        (HOME, "both", False, "--0.11"),
         (HOME, "both", False, "--last"),
     ],
 )

@@ -342,8 +342,8 @@ def test_a_person_signs_in_and_requests_access(standby, provider):
 
 @LONG
 def test_calls_wait_for_the_standbys_own_upgrade(tmp_path):
-    last = previous_executable("--last")
-    regions = Regions(tmp_path, home_binary=last, away_binary=last)
+    old = previous_executable("--0.11")
+    regions = Regions(tmp_path, home_binary=old, away_binary=old)
     try:
         away = regions.away
         share_accounts(regions)

@@ -186,7 +186,7 @@ def test_primary_that_lost_only_a_key_revocation_goes_on_and_repeats_it(regions:
 
 @LONG
 def test_revert_to_before_an_upgrade_is_resumed_after_it(tmp_path: Path) -> None:
-    with standbys(tmp_path, home_binary=previous_executable("--last")) as regions:
+    with standbys(tmp_path, home_binary=previous_executable("--0.11")) as regions:
         home = regions.home
         write(home, "app", "old")
         regions.wait_until_delivered(home)

@@ -94,7 +94,7 @@ def test_lockout_is_critical_and_one_command_ends_it(own_node, database, cause):
 
 @LONG
 def test_lockouts_of_the_last_release_end_after_the_upgrade(make_node, database, monkeypatch):
-    node = make_node(binary=previous_executable("--last")).start()
+    node = make_node(binary=previous_executable("--0.11")).start()
     stuck, replaced = logins = [RotatedLogin(node, database, **REMOTE) for _ in range(2)]
     with monkeypatch.context() as patch:
         patch.setenv("CONCLAVE_BINARY", node.binary)

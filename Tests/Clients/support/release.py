@@ -13,10 +13,10 @@ from support.programs import skip
 
 FIXTURES = Path(__file__).parents[1] / "releases"
 # The feature level and version of this build.
-LEVEL = 11
-VERSION = "0.12.0"
+LEVEL = 12
+VERSION = "0.13.0"
 # The feature level of `./Cluster/previous --last`.
-RELEASED_LEVEL = 10
+RELEASED_LEVEL = 11
 # The number of log entries that the state hash covers: two of the intervals at which nodes compare their states.
 ENTRIES = 128
 

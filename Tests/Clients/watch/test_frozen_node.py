@@ -130,7 +130,7 @@ def call_count(node) -> float:
 
 @LONG
 def test_idle_polls_of_a_node_without_heartbeats_write_no_cursor(watch, tmp_path, request) -> None:
-    cluster = Cluster(tmp_path, previous_executable("--last"), OPTIONS)
+    cluster = Cluster(tmp_path, previous_executable("--0.11"), OPTIONS)
     request.addfinalizer(cluster.end)
     (old_node,) = cluster.start(1).nodes
     old_node.client().create_secret(Name="prod/db", SecretString="x")
