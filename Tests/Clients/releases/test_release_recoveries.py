@@ -1,4 +1,4 @@
-"""This build finishes the recoveries that a release has begun. `support.samples.recoveries` describes each."""
+"""This build finishes the recoveries that a release has begun. `support.samples` describes each."""
 
 from __future__ import annotations
 
@@ -10,15 +10,20 @@ from pathlib import Path
 import pytest
 
 from support.admin import admin_json, admin_output
+from support.deletions import existing_kinds
+from support.findings import findings_with_code
 from support.identities import client_with_credentials
 from support.keys import new_account_root, outcome
 from support.marks import LONG, long_cases
 from support.node import Node
 from support.regions import ARRIVES_SECONDS
 from support.release import FIXTURES, RELEASED_LEVEL, unpack
-from support.samples.nodes import check_replay, region_nodes
+from support.reverted_backups import FOREIGN, REVERTED, names, newer_backup
+from support.samples.incidents import INCIDENTS, audit_sink
+from support.samples.nodes import BACKUP, check_replay, region_nodes, restore
 from support.samples.recoveries import SCENARIOS, wait_for_code
 from support.samples.reports import recovery, without_new_members
+from support.snapshots import schedule
 from support.standby import secret_value, wait_for_value
 from support.waiting import wait_for
 
@@ -26,6 +31,11 @@ pytestmark = pytest.mark.about("kernel", "replicas")
 
 # Samples have recoveries from level 10 on.
 VERSIONS = [f"0.{level + 1}.0" for level in range(10, RELEASED_LEVEL + 1)]
+# Each release with each scenario that its sample has.
+CASES = [(version, name) for version in VERSIONS for name in SCENARIOS]
+CASES += [(version, name) for version in VERSIONS[1:] for name in INCIDENTS]
+QUICK_CASES = [(VERSIONS[-1], "held-resume"), (VERSIONS[-1], "revert-behind-standby")]
+SINCE_LEVEL_11 = pytest.mark.parametrize("scenario", VERSIONS[1:], indirect=True)
 Scenario = Callable[[str], list[Node]]
 
 
@@ -33,8 +43,9 @@ Scenario = Callable[[str], list[Node]]
 def scenario(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[Scenario]:
     """Yields a function that returns a scenario's nodes, not yet started."""
     unpack(FIXTURES / f"{request.param}.tar.xz", tmp_path)
+    scenarios = SCENARIOS | INCIDENTS
     with ExitStack() as stack:
-        yield lambda name: stack.enter_context(region_nodes(tmp_path / "recoveries" / name, SCENARIOS[name][1]))
+        yield lambda name: stack.enter_context(region_nodes(tmp_path / "recoveries" / name, scenarios[name][1]))
 
 
 def recorded(node: Node) -> dict:
@@ -46,13 +57,23 @@ def access_key_ids(node: Node, user: str) -> list[str]:
     return [key["AccessKeyId"] for key in keys if key["Status"] == "Active"]
 
 
+def wait_for_end(node: Node, code: str) -> None:
+    wait_for(lambda: not findings_with_code(node, code), ARRIVES_SECONDS, f"the end of {code}", every=0.5)
+
+
+def is_compared(node: Node) -> bool:
+    return admin_json(node, "operator", "resume", "--dry-run")[0]["regions"][0]["state"] == "compared"
+
+
 def wait_for_user(node: Node, user: str) -> None:
     iam = node.client(service="iam")
     wait_for(lambda: outcome(iam.get_user, UserName=user) == "ok", ARRIVES_SECONDS, f"the user {user}")
 
 
 @pytest.mark.parametrize(
-    "name", [pytest.param(name, marks=() if name == "held-resume" else LONG) for name in SCENARIOS]
+    "scenario, name",
+    [pytest.param(*case, marks=() if case in QUICK_CASES else LONG) for case in CASES],
+    indirect=["scenario"],
 )
 def test_replaying_an_old_recovery_gives_the_same_state_hash(scenario: Scenario, name: str) -> None:
     for node in scenario(name):
@@ -61,7 +82,7 @@ def test_replaying_an_old_recovery_gives_the_same_state_hash(scenario: Scenario,
 
 
 @LONG
-@pytest.mark.parametrize("name", SCENARIOS)
+@pytest.mark.parametrize("scenario, name", CASES, indirect=["scenario"])
 def test_old_recovery_survives_the_upgrade_and_a_key_rotation(scenario: Scenario, name: str) -> None:
     for node in scenario(name):
         node.start()
@@ -132,3 +153,93 @@ def test_old_and_new_local_revocations_spread_when_sharing_resumes(scenario: Sce
     )
     admin_output(away, "region", "accounts", "replace", away.account, "--accept-data-loss")
     wait_for(lambda: not any(access_key_ids(home, user) for user in users), ARRIVES_SECONDS, "the revocations")
+
+
+@LONG
+@SINCE_LEVEL_11
+def test_old_revert_is_reported_without_the_standby_and_resumed_with_it(scenario: Scenario) -> None:
+    home, away = scenario("revert-behind-standby")
+    wait_for_code(home.start(), REVERTED)
+    assert secret_value(home, "db") == "second"
+    away.start()
+    wait_for(lambda: is_compared(home), ARRIVES_SECONDS, "the link", every=0.5)
+    admin_output(home, "operator", "resume", "--yes")
+    assert secret_value(home, "db") == "third"
+    wait_for_end(home, REVERTED)
+
+
+@LONG
+@SINCE_LEVEL_11
+@pytest.mark.parametrize("name", ["revert-behind-backup", "revert-during-held-upgrade"])
+def test_old_revert_names_what_only_its_backup_has(scenario: Scenario, name: str) -> None:
+    (home,) = scenario(name)
+    wait_for_code(home.start(), REVERTED)
+    admin_output(home, "cluster", "upgrade", "--activate")
+    wait_for_code(home, "rotation-paused")
+    assert names(newer_backup(home)["lost"]) == {"lost"}
+    admin_output(home, "operator", "resume", "--accept-data-loss")
+    wait_for_end(home, REVERTED)
+
+
+@LONG
+@SINCE_LEVEL_11
+def test_old_clone_still_knows_of_its_original(scenario: Scenario) -> None:
+    home, _ = scenario("contested-clone")
+    wait_for_code(home.start(), REVERTED)
+    assert "Another cluster" in findings_with_code(home, REVERTED)[0]["text"]
+
+
+@LONG
+@SINCE_LEVEL_11
+def test_old_foreign_writer_is_a_finding_until_the_operator_confirms(scenario: Scenario) -> None:
+    (home,) = scenario("foreign-writer")
+    wait_for_code(home.start(), FOREIGN)
+    schedule(home, "--every", "1d")
+    wait_for_end(home, FOREIGN)
+
+
+@LONG
+@SINCE_LEVEL_11
+def test_old_backup_beside_a_dismissed_clone_restores_the_original(scenario: Scenario) -> None:
+    (home,) = scenario("dismissed-foreign-writer")
+    assert not findings_with_code(home.start(), FOREIGN)
+    home.kill()
+    restore(home, home, home.directory / BACKUP, "--at", "latest")
+    assert [secret_value(home.start(), "later"), secret_value(home, "only-in-clone")] == ["later", None]
+
+
+@LONG
+@SINCE_LEVEL_11
+def test_old_former_primary_refuses_the_lost_names_until_it_rejoins(scenario: Scenario) -> None:
+    home, away = scenario("takeover")
+    client = home.start().client()
+    assert outcome(client.get_secret_value, SecretId="db") == "ServiceUnavailableException"
+    assert outcome(client.create_secret, Name="db-new") == "ServiceUnavailableException"
+    admin_output(home, "region", "rejoin", away.start().region, "--accept-data-loss")
+    wait_for(lambda: outcome(client.get_secret_value, SecretId="db") == "ok", ARRIVES_SECONDS, "the rejoin", every=0.5)
+    wait_for_value(home, "db", "second")
+
+
+@LONG
+@SINCE_LEVEL_11
+def test_old_jump_of_the_clock_holds_deletions_until_the_operator_confirms(scenario: Scenario) -> None:
+    (home,) = scenario("clock-jump")
+    wait_for_code(home.start(), "clock-jumped")
+    # A damaged file would hold the deletions too, but has no time to compare with.
+    assert "days ahead" in findings_with_code(home, "clock-jumped")[0]["text"]
+    (plan,) = admin_json(home, "operator", "resume", "--dry-run")
+    due = {row["kind"]: row["arn"] for row in plan["clock_jump"]["overdue"]}
+    assert existing_kinds(home, due) == {"secret", "parameter", "key"}
+    admin_output(home, "operator", "resume", "--accept-data-loss")
+    wait_for(lambda: not existing_kinds(home, due), 2 * ARRIVES_SECONDS, "the deletions", every=0.5)
+
+
+@LONG
+@SINCE_LEVEL_11
+def test_records_of_an_old_removed_node_reach_the_sink_from_the_saved_position(scenario: Scenario) -> None:
+    (home,) = scenario("unforwarded-records")
+    with audit_sink(home) as (sink, options):
+        home.start(options=options)
+        wait_for(lambda: "unforwarded" in json.dumps(sink.posted), ARRIVES_SECONDS, "the record", every=0.2)
+    places = [record["conclave"] for record in sink.posted if "conclave" in record]
+    assert min(place["record"] for place in places if place["node"] == 2) > 1

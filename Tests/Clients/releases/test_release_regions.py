@@ -16,6 +16,7 @@ import pytest
 from harness.clock import LIBRARY
 from support.admin import admin_output, run_admin
 from support.findings import findings_with_code
+from support.functions import receive
 from support.grants import DENIED
 from support.keys import outcome
 from support.marks import LONG, long_cases
@@ -26,6 +27,7 @@ from support.release import FIXTURES, RELEASED_LEVEL, unpack
 from support.samples.nodes import RECEIVER_PORT, check_replay, restore, sample_nodes
 from support.samples.reports import (
     RESTRICTED,
+    call_as,
     expiring,
     is_unrotated,
     read_as,
@@ -43,7 +45,8 @@ pytestmark = pytest.mark.about("kernel", "replicas", "backups")
 
 # Samples have regions from level 9 on.
 VERSIONS = [f"0.{level + 1}.0" for level in range(9, RELEASED_LEVEL + 1)]
-SINCE_LEVEL_10 = pytest.mark.parametrize("sample", VERSIONS[1:], indirect=True)
+SINCE_LEVEL_10 = pytest.mark.parametrize("sample", [*long_cases(*VERSIONS[1:-1]), VERSIONS[-1]], indirect=True)
+SINCE_LEVEL_11 = pytest.mark.parametrize("sample", [*long_cases(*VERSIONS[2:-1]), VERSIONS[-1]], indirect=True)
 NEEDS_FAKETIME = pytest.mark.skipif(LIBRARY is None, reason="libfaketime is missing: apt-get install faketime")
 
 
@@ -72,6 +75,18 @@ def sample(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[Sample]:
     folder = tmp_path / "regions"
     with sample_nodes(folder) as nodes:
         yield Sample(folder, nodes, json.loads((folder / "told.json").read_text()))
+
+
+def check_signing_keys(node: Node, calls: list[dict]) -> None:
+    """Asserts that each key accepts what it signed under the release, and what it signs now."""
+    kms = node.client(service="kms")
+    for call in calls:
+        member, create, verify = (
+            ("Mac", kms.generate_mac, kms.verify_mac) if "Mac" in call else ("Signature", kms.sign, kms.verify)
+        )
+        members = {name: value for name, value in call.items() if name != member}
+        for proof in (base64.b64decode(call[member]), create(**members)[member]):
+            assert verify(**members, **{member: proof})[f"{member}Valid"]
 
 
 def test_last_sample_has_rows_of_every_table_and_type(tmp_path: Path) -> None:
@@ -184,6 +199,42 @@ def test_old_replaced_value_is_a_finding_when_it_returns(sample: Sample) -> None
     wait_for(lambda: is_unrotated(node, name), START_SECONDS, "the finding", every=0.5)
 
 
+@pytest.mark.parametrize("role", ["primary", *long_cases("restored")])
+@SINCE_LEVEL_11
+def test_old_signing_keys_verify_old_and_new_signatures(sample: Sample, role: str) -> None:
+    calls = sample.recorded["signing_keys"]
+    assert {call["Message"] for call in calls} >= {"RSA_4096", "ECC_NIST_EDWARDS25519", "HMAC_512"}
+    check_signing_keys(sample.nodes[role].start(), calls)
+
+
+@LONG
+@SINCE_LEVEL_11
+def test_old_revocations_keep_a_file_from_granting_again(sample: Sample, tmp_path: Path) -> None:
+    node, file = sample.nodes["primary"].start(), tmp_path / "revoked.yaml"
+    file.write_text(json.dumps(sample.recorded["revoked_file"]))
+    plan = json.loads(run_admin(node, "apply", file, "--account", node.account, "--dry-run").stdout)
+    assert plan["changes"] == [] and sum("was revoked by" in line for line in plan["drift"]) == 2
+
+
+@LONG
+@NEEDS_FAKETIME
+@SINCE_LEVEL_11
+def test_old_audit_grant_finds_the_teams_of_an_old_sign_in(sample: Sample) -> None:
+    node = sample.start_at_its_date("primary")
+    answer = call_as(node, sample.recorded["session"], "conclave", "Conclave.SearchAuditRecords", action="SignIn")
+    assert answer.status == 200 and b"teams" in answer.body, answer.body
+
+
+@LONG
+@NEEDS_FAKETIME
+@SINCE_LEVEL_11
+def test_old_rotation_goes_on_with_its_revision(sample: Sample) -> None:
+    node, recorded = sample.start_at_its_date("primary"), sample.recorded["revised_rotation"]
+    (invocation,) = wait_for(lambda: receive(node, recorded["function"], wait=1), START_SECONDS, "the next step")
+    event = json.loads(invocation["Payload"])
+    assert (event["Step"], event["ClientRequestToken"]) == ("testSecret", recorded["revision"])
+
+
 @LONG
 @pytest.mark.parametrize("role", ["primary", "standby", "restored"])
 def test_key_rotation_rewraps_every_old_row(sample: Sample, role: str) -> None:
@@ -192,3 +243,5 @@ def test_key_rotation_rewraps_every_old_row(sample: Sample, role: str) -> None:
     admin_output(node, "operator", "rotate-keys")
     admin_output(node, "cluster", "verify")
     sample.check(role, resources)
+    if role != "standby":
+        check_signing_keys(node, sample.recorded.get("signing_keys", []))

@@ -122,9 +122,10 @@ def command(node: Any, *arguments: object) -> subprocess.CompletedProcess:
 class Invocation:
     """Claims one invocation of a function, so that a test can act as the runner."""
 
-    def __init__(self, node: Any, function: str) -> None:
+    def __init__(self, node: Any, function: str, **members: Any) -> None:
+        """`members` are passed to ReceiveInvocations."""
         self.node = node
-        self.invocation = wait_for(lambda: receive(node, function, wait=1), 90, "an invocation")[0]
+        self.invocation = wait_for(lambda: receive(node, function, wait=1, **members), 90, "an invocation")[0]
         self.event = json.loads(self.invocation["Payload"])
 
     def client(self, **options: Any) -> Any:
@@ -164,8 +165,8 @@ class Invocation:
         )
 
 
-def receive(node: Any, function: str, *, wait: int = 0, receipt: str | None = None) -> list[dict]:
-    members = {
+def receive(node: Any, function: str, *, wait: int = 0, receipt: str | None = None, **members: Any) -> list[dict]:
+    members |= {
         "ReceiptId": receipt or new_token(),
         "Functions": [function.split(":")[-1]],
         "WaitSeconds": wait,

@@ -13,7 +13,8 @@ from pathlib import Path
 from support.metric_catalog import collect_metrics
 from support.operator import conclave
 from support.release import FIXTURES
-from support.samples.recoveries import make_recoveries
+from support.samples.incidents import INCIDENTS
+from support.samples.recoveries import SCENARIOS, make_recoveries
 from support.samples.row_types import check_coverage
 from support.samples.single_node import make_single_node
 from support.samples.two_regions import make_two_regions
@@ -47,7 +48,7 @@ def main(executable: str) -> None:
     # Ignores TMPDIR, since the audit trail may record paths.
     with tempfile.TemporaryDirectory(prefix="sample-", dir="/tmp") as name:
         folder = Path(name)
-        parts = make_two_regions(folder / "regions") + make_recoveries(folder / "recoveries")
+        parts = make_two_regions(folder / "regions") + make_recoveries(folder / "recoveries", SCENARIOS | INCIDENTS)
         parts += make_single_node(executable, folder)
         check_coverage(folder)
         pack(folder, parts, FIXTURES / f"{version}.tar.xz")

@@ -22,6 +22,8 @@ SECRET_ACCESS_KEY = "SampleOfARelease".ljust(40, "0")
 PORT_TIMEOUT_SECONDS = 150
 # A copy of a restored node's folder `state`, from which its log can be replayed.
 INITIAL_STATE = "initial-state"
+# The folder with a node's backup, beside its data directory. Only some nodes in `recoveries` have one.
+BACKUP = "backup"
 
 
 def try_bind(holder: socket.socket, address: str | tuple[str, int]) -> bool:
@@ -48,6 +50,11 @@ def reserved_ports() -> Iterator[None]:
         yield
 
 
+def use_backup(node: Node) -> None:
+    if (node.directory / BACKUP).exists():
+        node.options += ["--snapshot-directory", str(node.directory / BACKUP)]
+
+
 @contextmanager
 def region_nodes(folder: Path, regions: Sequence[str], names: Sequence[str] = ()) -> Iterator[list[Node]]:
     """Yields a node for each region, not yet started. Their folders have the regions' names, or `names`."""
@@ -56,6 +63,7 @@ def region_nodes(folder: Path, regions: Sequence[str], names: Sequence[str] = ()
         for name, region, port in zip(names or regions, regions, PEER_PORTS.values()):
             node = Node(folder / name, region=region, peer_address=f"127.0.0.1:{port}", log_level="info")
             node.secret_access_key = SECRET_ACCESS_KEY
+            use_backup(node)
             stack.callback(node.end)
             # A node under libfaketime does not stop gracefully.
             stack.callback(lambda node=node: node.is_running and node.kill())

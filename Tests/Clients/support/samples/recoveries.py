@@ -11,7 +11,7 @@ from support.findings import findings_with_code
 from support.node import Node
 from support.regions import AWAY, HOME, THIRD
 from support.samples import reports
-from support.samples.nodes import INITIAL_STATE, region_nodes, restore
+from support.samples.nodes import BACKUP, INITIAL_STATE, region_nodes, restore
 from support.samples.two_regions import (
     TIMEOUT_SECONDS,
     compact_and_stop,
@@ -124,11 +124,12 @@ def record(nodes: list[Node]) -> dict:
     return recorded
 
 
-def make_recoveries(folder: Path) -> list[Path]:
+def make_recoveries(folder: Path, scenarios: dict) -> list[Path]:
     """Returns the paths that belong in the sample."""
-    for name, (run, regions) in SCENARIOS.items():
+    for name, (run, regions) in scenarios.items():
         with region_nodes(folder / name, regions) as nodes:
             start_with_standbys(*nodes)
             run(*nodes)
             (folder / name / "told.json").write_text(json.dumps(record(nodes)))
-    return sorted(path for part in ("told.json", "*/data", f"*/{INITIAL_STATE}") for path in folder.glob(f"*/{part}"))
+    parts = ("told.json", "*/data", f"*/{INITIAL_STATE}", f"*/{BACKUP}")
+    return sorted(path for part in parts for path in folder.glob(f"*/{part}"))

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from typing import Any
 
+from botocore.exceptions import ClientError
+
 from support.admin import admin_json
 from support.contents import all_secrets, as_json
 from support.findings import findings_with_code
@@ -12,6 +14,7 @@ from support.identities import dump_identities
 from support.node import Node, with_options
 from support.release import all_parameters
 from support.snapshots import schedule
+from support.wire import Answer
 
 # The prefix of secrets that change by themselves, because their rotation or deletion becomes due.
 SCHEDULED = "prod/scheduled/"
@@ -91,25 +94,40 @@ def expiring(node: Node) -> dict:
     return without_volatile(found)
 
 
+def secrets_or_refusal(node: Node) -> list | str:
+    """Returns the secrets, or the error code with which a former primary refuses those that were taken over."""
+    try:
+        return sorted(all_secrets(node.client(), excluded=("noise/",)).items())
+    except ClientError as error:
+        if error.response["Error"]["Code"] != "ServiceUnavailableException":
+            raise
+        return "ServiceUnavailableException"
+
+
 def recovery(node: Node) -> dict:
     """Returns how far a region's recovery has come, which does not change while the other regions are down."""
     regions = admin_json(node, "region", "list")[0]["regions"]
     found = run_commands(node, "region accounts show") | {
         "regions": [select(region, "region", "cluster_id", "promotion", "needs_rejoin") for region in regions],
         "paused": [region["region"] for region in regions if region["state"] == "paused"],
-        "secrets": sorted(all_secrets(node.client(), excluded=("noise/",)).items()),
+        "secrets": secrets_or_refusal(node),
         "identities": dump_identities(node),
     }
     return without_volatile(as_json(found))
 
 
-def read_as(node: Node, session: dict, name: str) -> str:
-    """Reads a secret with an access key or a session, signing by the node's clock. Returns "ok" or the error."""
+def call_as(node: Node, session: dict, service: str, target: str, **members: Any) -> Answer:
+    """Makes a call with an access key or a session, signing by the node's clock."""
     signer = with_options(
-        node.signer, access_key_id=session["AccessKeyId"], secret_access_key=session["SecretAccessKey"]
+        node.signer, access_key_id=session["AccessKeyId"], secret_access_key=session["SecretAccessKey"], service=service
     )
     token = [("X-Amz-Security-Token", session["SessionToken"])] if "SessionToken" in session else []
-    answer = node.call("GetSecretValue", {"SecretId": name}, by=signer, signed=token)
+    return node.call(None, members, by=signer, signed=[("X-Amz-Target", target), *token])
+
+
+def read_as(node: Node, session: dict, name: str) -> str:
+    """Reads a secret with `call_as`. Returns "ok" or the error."""
+    answer = call_as(node, session, "secretsmanager", "secretsmanager.GetSecretValue", SecretId=name)
     return "ok" if answer.status == 200 else answer.code
 
 

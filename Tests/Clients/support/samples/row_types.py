@@ -1,4 +1,4 @@
-"""The row types of the last release, and a check that its sample has each of them."""
+"""The row types and rare files of the last release, and a check that its sample has each of them."""
 
 from __future__ import annotations
 
@@ -23,11 +23,12 @@ KEY_PATTERNS = {
     "alarms": numbered("rotation invocation upload", offset=8),
     "audit": {"AuditAnchor": rb"\x00", "PendingAuditRecords": rb"\x01"},
     "cluster": named(
-        "account audit backups backupsBeforeRestore cluster history pods provider-keys provider-rule rekeying "
-        "resumedAt rotationsPaused seals sessionKeys timeline"
+        "account audit backups backupsBeforeRestore cluster foreignWriter history pods provider-keys provider-rule "
+        "rekeying resumedAt revert rotationsPaused seals sessionKeys timeline"
     ),
     "identities": numbered(
-        "account user group role policy instanceProfile openIDProvider lastUse providerKeys grant", offset=8
+        "account user group role policy instanceProfile openIDProvider lastUse providerKeys grant grantRevocation",
+        offset=8,
     ),
     "keys": numbered("key alias grant"),
     "listing": numbered("created changed accessed name", offset=8),
@@ -92,6 +93,16 @@ ABSENT = {
     ("regions", "stagedRow"): "exists only until the last part of a large account has arrived",
 }
 
+# Patterns of the files that a data directory or a backup has only after an incident, or with a certain setting.
+RARE_FILES = (
+    "data/clock-jump",
+    "data/audit/forwarded-copies",
+    "changes/*-revert-*",
+    "changes/*-writer-*-confirmed",
+    "changes/*-writer-*-contested",
+    "changes/*-writer-*-mixed",
+)
+
 
 def row_types(data: Path) -> dict[tuple[str, str], bool]:
     """Returns whether a data directory has a row of each table and type. Fails if a row has no known type."""
@@ -108,7 +119,9 @@ def row_types(data: Path) -> dict[tuple[str, str], bool]:
 
 
 def check_coverage(sample: Path) -> None:
-    """Asserts that the states of an unpacked sample together lack only the types in `ABSENT`."""
+    """Asserts that the states of an unpacked sample together lack only the types in `ABSENT`, and no rare file."""
+    missing_files = [pattern for pattern in RARE_FILES if not any(sample.rglob(pattern))]
+    assert not missing_files, f"missing files: {missing_files}"
     states = [row_types(data) for data in sample.rglob("data")]
     missing = {row_type for row_type in states[0] if not any(state[row_type] for state in states)}
     assert missing == ABSENT.keys(), f"missing: {missing - ABSENT.keys()}; not absent: {ABSENT.keys() - missing}"

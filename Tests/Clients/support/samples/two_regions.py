@@ -10,6 +10,7 @@ from harness.program import read_status
 from support import functions, grants, identities
 from support.account_replicas import OTHER, Pair
 from support.admin import admin_json, admin_output
+from support.contents import as_json
 from support.continuous import now
 from support.denials import session
 from support.identity_provider import IdentityProvider
@@ -20,6 +21,7 @@ from support.samples import reports
 from support.samples.nodes import PROVIDER_PORT, RECEIVER_PORT, restore, sample_nodes
 from support.samples.single_node import store_parameters
 from support.sign_in import ScriptedProvider, enable
+from support.signing_keys import MAC_SPECS, SIGNING_ALGORITHMS, signing_key
 from support.snapshots import schedule, wait_until_shipped
 from support.standby import wait_for_value
 from support.standby_access import create_key, policy, wait_for_decryption, wait_for_read
@@ -159,6 +161,36 @@ def apply_file(node: Node, provider: ScriptedProvider, receiver: Receiver) -> No
     admin_output(node, "apply", file, "--account", node.account, "--yes")
 
 
+def revoke_declared_grants(node: Node) -> dict:
+    """Revokes a team's and a user's grant that a file declares. Returns the file's content."""
+    grantees = {"team": "revoked", "user": "denied"}
+    declared = {"name": "revoked", "grants": [{kind: name, "read": "revoked/*"} for kind, name in grantees.items()]}
+    file = private_file(node.directory / "revoked.yaml", json.dumps(declared))
+    admin_output(node, "apply", file, "--account", node.account, "--yes")
+    for kind, name in grantees.items():
+        grants.access(node, "revoke", f"--{kind}", name, "--read", "revoked/*")
+    return declared
+
+
+def create_signing_keys(node: Node) -> list[dict]:
+    """Creates a key of each spec that signs or computes MACs. Returns the members of a call that verifies under each."""
+    kms = node.client(service="kms")
+    calls = []
+    for spec in (*SIGNING_ALGORITHMS, *MAC_SPECS):
+        members = {"KeyId": signing_key(kms, spec), "Message": spec}
+        if spec in MAC_SPECS:
+            members["MacAlgorithm"] = spec.replace("_", "_SHA_")
+            members["Mac"] = kms.generate_mac(**members)["Mac"]
+        else:
+            members["SigningAlgorithm"] = SIGNING_ALGORITHMS[spec][-1]
+            members["Signature"] = kms.sign(**members)["Signature"]
+        calls.append(as_json(members))
+    key = calls[0]["KeyId"]
+    kms.create_alias(AliasName="alias/signing", TargetKeyId=key)
+    kms.create_grant(KeyId=key, GranteePrincipal=f"arn:aws:iam::{node.account}:root", Operations=["Sign", "Verify"])
+    return calls
+
+
 def replace_read_value(node: Node, provider: ScriptedProvider) -> str:
     """Has a named approver approve a read, and replaces the value after the access. Returns the secret's name."""
     name = f"{grants.new_folder(node, 'db')}/db"
@@ -175,11 +207,15 @@ def replace_read_value(node: Node, provider: ScriptedProvider) -> str:
 
 
 def store_local(node: Node) -> None:
-    """Stores a replica in another account, and the operator's tokens and settings."""
+    """Stores a replica in another account, a function for personal logins, and the operator's tokens and settings."""
     (other,) = admin_json(node, "operator", "account", "create", OTHER)
     pair = Pair(node, {"AccessKeyId": other["access_key_id"], "SecretAccessKey": other["secret_access_key"]})
     pair.associate()
     pair.wait_for_status("InSync")
+    functions.register(node, "conclave.postgresql-personal-user", variables={"MEMBER_OF": "people"})
+    admin_output(node, "cluster", "token", "create")
+    (revoked,) = admin_json(node, "cluster", "token", "list")[0]["tokens"]
+    admin_output(node, "cluster", "token", "revoke", revoked["id"])
     for command in ("cluster token create", "region token create", f"cluster account set {node.account}"):
         admin_output(node, *command.split())
     issuer = IdentityProvider(node.directory, "kubernetes.example.org")
@@ -193,6 +229,7 @@ def grant_access(node: Node, provider: ScriptedProvider) -> dict:
     enable(node, provider)
     scene = grants.OnRequest(node, provider, RotateAfter=True)
     grants.put_grant(node, Person=scene.person.email, Pattern="prod/*")
+    grants.put_grant(node, Person=scene.person.email, Right="audit")
     # The secret has no rotation, so the end of this access leaves an unrotated value.
     ended = scene.approved(scene.api)
     assert scene.person.read(scene.api) == "ok"
@@ -214,6 +251,27 @@ def grant_access(node: Node, provider: ScriptedProvider) -> dict:
         "approved": scene.db,
         "requested": scene.api,
     }
+
+
+def revise_rotation(node: Node) -> dict:
+    """Edits a login during its rotation, and writes the revision as a database function does. Two steps are left."""
+    client, name = node.client(), "noise/revised"
+    function = functions.register(node, "conclave.postgresql-single-user", Timeout=900)
+    client.create_secret(Name=name, SecretString="current")
+    client.rotate_secret(SecretId=name, RotationLambdaARN=function)
+    functions.Invocation(node, function).perform_step("pending").end()
+    client.put_secret_value(SecretId=name, SecretString="edited")
+    step = functions.Invocation(node, function, SupportsRevisions=True)
+    revision = step.invocation["RevisionPrefix"] + "0" * 16
+    step.client().put_secret_value(
+        SecretId=name,
+        ClientRequestToken=revision,
+        SecretString="revised",
+        VersionStages=["AWSPENDING"],
+        RotationToken=step.event["RotationToken"],
+    )
+    step.end()
+    return {"function": function, "revision": revision}
 
 
 def leave_work_pending(node: Node) -> None:
@@ -287,6 +345,8 @@ def make_two_regions(folder: Path) -> list[Path]:
         told["key_users"] = restrict_kms_keys(primary, standby)
         revoke_access_keys(primary)
         apply_file(primary, provider, receiver)
+        told["revoked_file"] = revoke_declared_grants(primary)
+        told["signing_keys"] = create_signing_keys(primary)
         wait_for(lambda: receiver.posts, TIMEOUT_SECONDS, "a notification")
         wait_until_delivered(primary)
         told["standby"] = report(standby) | hash_state(standby)
@@ -294,6 +354,7 @@ def make_two_regions(folder: Path) -> list[Path]:
 
         told["before_undelivered"] = now()
         leave_work_pending(primary)
+        told["revised_rotation"] = revise_rotation(primary)
         told["primary"] = report(primary) | hash_state(primary)
         wait_until_shipped(primary)
         compact_and_stop(primary)
