@@ -40,6 +40,9 @@ package enum EnvironmentVariables {
         getenv(name).map { String(cString: $0) }.flatMap { $0.isEmpty ? nil : $0 }
     }
 
+    /// Whether the variable is set, but to an empty string.
+    package static func isEmpty(_ name: String) -> Bool { getenv(name)?.pointee == 0 }
+
     package static func secret(_ name: String) -> SecretBytes? {
         guard let value = getenv(name), value.pointee != 0 else { return nil }
         return SecretBytes(copying: UnsafeRawBufferPointer(start: value, count: strlen(value)))

@@ -31,6 +31,7 @@ struct LoginOptions: ParsableArguments {
             source.selectOwnProfile(
                 RawSetting(text: profile ?? ClientSettingsSource.fallbackProfileName, origin: "--profile"))
         }
+        if let refusal = source.fallbackRefusal { throw refusal }
         return (try LoginProfile(source), source)
     }
 }

@@ -21,11 +21,14 @@ package struct ServiceEndpoints: Sendable {
 }
 
 extension ClientSettingsSource {
+    private static let nodesVariable = EnvironmentVariables.name(of: "endpoints")
+
     /// The cluster's nodes, which are the endpoints of Secrets Manager.
     ///
     /// - Throws: ``CommandFailure`` if none is configured. There is no default, so that AWS is never called by mistake.
     package func clusterEndpoints() throws(CommandFailure) -> ServiceEndpoints {
         if let endpoints = try configuredEndpoints(for: .secretsManager) { return endpoints }
+        if let fallbackRefusal { throw fallbackRefusal }
         if let setting = settingThatIgnoresEndpoints {
             throw CommandFailure(
                 "no cluster to ask: \(setting.origin) hides the endpoints in variables and profiles; unset it, or give --endpoint-url"
@@ -43,7 +46,7 @@ extension ClientSettingsSource {
         }
         do { return try clusterEndpoints() } catch {
             guard hasFallbackProfile, profileName != Self.fallbackProfileName, !isIndependentOfAWS,
-                !isProfileFromFlag, flags["endpoint-url"] == nil, file == nil
+                !isProfileFromFlag, flags["endpoint-url"] == nil, file == nil, fallbackRefusal == nil
             else { throw error }
             let name = Self.fallbackProfileName
             throw CommandFailure("\(error); to use the profile \(name), set \(EnvironmentVariables.profile)=\(name)")
@@ -64,6 +67,38 @@ extension ClientSettingsSource {
             return try profileEndpointSetting(for: .secretsManager) == nil && endpointSettings.allSatisfy { $0 == nil }
                 && (try? mainEndpoints()) == nil
         } catch { return false }
+    }
+
+    /// The error for a variable that is meant to select a cluster, but does not. A script whose `$STAGING_URL` is unset
+    /// must not write to the fallback profile's cluster.
+    var conflictWithFallback: CommandFailure? {
+        let name = Self.fallbackProfileName
+        let selectors =
+            [EnvironmentVariables.profile, "AWS_ENDPOINT_URL", Self.nodesVariable]
+            + AWSService.allCases.map(\.endpointVariable)
+        let empty = selectors.filter(EnvironmentVariables.isEmpty)
+        if !empty.isEmpty {
+            let names = empty.joined(separator: " and ")
+            return CommandFailure(
+                "no cluster to ask: \(names) \(empty.count == 1 ? "is" : "are") empty; "
+                    + "name a cluster in AWS_ENDPOINT_URL or \(EnvironmentVariables.profile), "
+                    + "or unset \(names) to use the profile \(name)")
+        }
+        guard let list = variableSetting(Self.nodesVariable) else { return nil }
+        let listedNodes = (try? list.endpoints()) ?? []
+        if fallbackNodes.contains(where: listedNodes.contains) { return nil }
+        return CommandFailure(
+            "no cluster to ask: \(list.origin) lists no node of the profile \(name); set AWS_ENDPOINT_URL to one of "
+                + "the listed nodes, or unset \(list.origin) to use that profile")
+    }
+
+    /// The addresses that the fallback profile has for its cluster.
+    private var fallbackNodes: [APIEndpoint] {
+        var source = self
+        source.selectOwnProfile(RawSetting(text: Self.fallbackProfileName, origin: "default"))
+        let endpoints = (try? source.profileEndpointSetting(for: .secretsManager)?.endpoints()) ?? []
+        let listedNodes = (try? source.profile?[SharedConfig.nodesKey]?.endpoints()) ?? []
+        return endpoints.contains(where: listedNodes.contains) ? endpoints + listedNodes : endpoints
     }
 
     /// The selected profile or else the fallback, if it names the cluster that is being called.
@@ -163,7 +198,7 @@ extension ClientSettingsSource {
     }
 
     private var nodeLists: [RawSetting] {
-        let lists = [variableSetting(EnvironmentVariables.name(of: "endpoints")), profile?[SharedConfig.nodesKey]]
+        let lists = [variableSetting(Self.nodesVariable), profile?[SharedConfig.nodesKey]]
         return (isProfileFromFlag ? lists.reversed() : lists).compactMap(\.self)
     }
 

@@ -34,6 +34,8 @@ package struct ClientSettingsSource {
     private(set) var profiles = SharedProfiles(configFile: nil, credentialsFile: nil)
     /// The selected profile; nil if it does not exist.
     private(set) var profile: SharedProfiles.Profile?
+    /// Why the fallback profile is not used, although it exists and no other setting names an endpoint.
+    package private(set) var fallbackRefusal: CommandFailure?
 
     package init(
         flags: [String: String] = [:], variable: @escaping (String) -> String? = { _ in nil },
@@ -53,6 +55,8 @@ package struct ClientSettingsSource {
         if let setting = variableSetting(EnvironmentVariables.profile) {
             selectOwnProfile(setting)
         } else if needsFallbackProfile {
+            fallbackRefusal = conflictWithFallback
+            guard fallbackRefusal == nil else { return }
             selectOwnProfile(RawSetting(text: Self.fallbackProfileName, origin: "default"))
         }
     }
@@ -60,6 +64,7 @@ package struct ClientSettingsSource {
     /// Takes a profile whole, without any of AWS's variables.
     package mutating func selectOwnProfile(_ setting: RawSetting) {
         hideAWSVariables()
+        fallbackRefusal = nil
         ownProfile = setting
         profile = profiles.profile(named: setting.text)
     }

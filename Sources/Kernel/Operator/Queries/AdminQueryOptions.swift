@@ -51,6 +51,7 @@ package struct QueryTargetOptions: ParsableArguments {
                 "The node of CONCLAVE_DATA_DIR does not answer; asking the nodes of CONCLAVE_ENDPOINTS.")
         }
         let source = try identity.settingsSource()
+        if let refusal = source.fallbackRefusal { throw refusal }
         guard source.hasClusterSettings else {
             let remoteHint = "from another machine give --endpoint-url, or AWS_ENDPOINT_URL"
             guard identity.firstSetFlag == nil, try PackagedNode.asDefault() != nil else {
