@@ -18,6 +18,7 @@ from harness.disasters.script import GRAMMAR, Script
 from harness.program import REPOSITORY
 from support.marks import LONG
 from support.release import previous_executable
+from support.sandbox import require_sandbox
 
 pytestmark = [pytest.mark.about("replicas", "backups", "rotation"), pytest.mark.timeout(900)]
 
@@ -27,6 +28,7 @@ SHORT_SEED, SHORT_STEPS = 2479, 6
 
 def run_disasters(*options, tolerates=None, **environment):
     """A failed run fails the test, unless its output has the text `tolerates`."""
+    require_sandbox()
     with subprocess.Popen(
         [REPOSITORY / "Cluster/chaos", "--disasters", *map(str, options)],
         env={**os.environ, **environment},
@@ -61,9 +63,10 @@ def test_script_passes(script):
 
 
 @LONG
+@pytest.mark.old_fault
 @pytest.mark.parametrize(("release", "fault"), [(key, name) for key, faults in KNOWN_FAULTS.items() for name in faults])
 def test_script_shows_its_fault_in_its_release(release, fault):
-    executable = previous_executable({"0.10.0": "--0.10", "0.11.0": "--last"}[release])
+    executable = previous_executable({"0.10.0": "--0.10", "0.11.0": "--0.11"}[release])
     (script,) = (script for script in SCRIPTS if script.stem == fault)
     missed = f"the expected failure {fault} did not occur"
     # Some faults need a copy to win a race with its original, which it usually does.
@@ -78,6 +81,12 @@ def test_script_shows_its_fault_in_its_release(release, fault):
 @pytest.mark.parametrize("role", ["primary", "standby"])
 def test_region_of_the_last_release_causes_only_its_known_faults(role):
     run_disasters("--seed", SHORT_SEED, "--previous", previous_executable("--last"), "--previous-in", role)
+
+
+@LONG
+@pytest.mark.parametrize("role", ["primary", "standby"])
+def test_region_of_0_11_0_causes_only_its_known_faults(role):
+    run_disasters("--seed", SHORT_SEED, "--previous", previous_executable("--0.11"), "--previous-in", role)
 
 
 @LONG
