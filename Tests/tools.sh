@@ -15,7 +15,7 @@ missing_tools() {
         has_file '/usr/lib/*/ossl-modules/tpm2.so' || echo tpm2-openssl
         has_file '/usr/lib/*/libtss2-tcti-swtpm.so.0' || echo libtss2-tcti-swtpm0
     fi
-    ! is_chosen clients || ! is_about launcher || has_program jq || echo jq
+    ! is_chosen clients || ! { is_about launcher || is_about audit; } || has_program jq || echo jq
     if is_chosen clients && is_about import && [[ -n "${CONCLAVE_LONG:-}$slice" ]]; then
         has_program jq || echo jq
         has_program kubectl || echo kubernetes-client
