@@ -73,6 +73,32 @@ struct EmptyPartTests {
         #expect(recovered.isDamaged && recovered.lastIndex == LogIndex(1))
     }
 
+    @Test(arguments: 1...8 as ClosedRange<UInt64>)
+    mutating func `the used bytes have every record that the whole file has, whatever is wiped`(seed: UInt64) throws {
+        random = SplitMix(seed: seed)
+        let log = try open().log
+        for index in 1...5 as ClosedRange<UInt64> {
+            try append(index, zeroCount: Int(random.next() % 150_000), to: log)
+        }
+        let file = log.segments[0].file
+        for _ in 0..<3 {
+            let zeros = [UInt8](repeating: 0, count: Int(random.next() % 200_000))
+            try file.write(zeros, at: Int(random.next() % UInt64(log.position)))
+        }
+        func recordOffsets(in bytes: [UInt8]) -> [Int] {
+            bytes.withUnsafeBytes { bytes in
+                stride(from: 0, to: bytes.count, by: 8).filter { offset in
+                    Record.header(at: offset, in: bytes).map { offset + $0.byteCount <= bytes.count } ?? false
+                }
+            }
+        }
+        let whole = try file.read(at: 0, byteCount: file.byteCount)
+        let used = try file.readUsedBytes(from: 0)
+        let isSame = used + [UInt8](repeating: 0, count: whole.count - used.count) == whole
+        #expect(isSame && used.count < whole.count)
+        #expect(recordOffsets(in: used) == recordOffsets(in: whole))
+    }
+
     @Test(arguments: [5 * 65_536 - 1, 5 * 65_536, 1_048_575] as [Int])
     mutating func `a single byte far into the empty part is read`(offset: Int) throws {
         let file = try open().log.segments[0].file

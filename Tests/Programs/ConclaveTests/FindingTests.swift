@@ -215,6 +215,16 @@ struct FindingTests {
         await monitor.close()
     }
 
+    @Test("a restricted viewer learns that something is unchecked, but not where or why")
+    func restrictedViewerLearnsOfUncheckedFindings() {
+        #expect(GetStatus.uncheckedWarning(for: [finding("other")]).isEmpty)
+        for cause in [Finding.revertUnchecked(on: 7), .checkFailed("Backups", on: 7, reason: "7 rows are damaged")] {
+            let shown = GetStatus.uncheckedWarning(for: [cause, .checksUnfinished(["State"], on: 7)])
+            #expect(shown.map(\.code) == [cause.code] && StatusReport(findings: shown).needsAttention)
+            #expect(!shown.contains { ($0.subject + $0.text + $0.advice).contains("7") })
+        }
+    }
+
     @Test("a refresh reports a failed check without its grace period", .timeLimit(.minutes(5)))
     func refreshReportsFailureAtOnce() async {
         let isBroken = Mutex(false)

@@ -31,8 +31,8 @@ package final class FindingMonitor: Sendable {
         let endedAt: ContinuousClock.Instant
         let failure: String?
 
-        /// When a request may start the check again. The pause grows with the check's cost, so that polling cannot
-        /// keep a node busy.
+        /// When a request may start the check again. The pause limits the load of polling. It grows with the check's
+        /// cost, up to a time that still fits into the request's deadline.
         var repeatableAt: ContinuousClock.Instant {
             let pause: Swift.Duration = (endedAt - startedAt) * 4
             return endedAt + min(max(pause, .milliseconds(100)), .milliseconds(500))

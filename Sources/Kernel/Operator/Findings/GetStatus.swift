@@ -19,6 +19,8 @@ struct GetStatus: AdminQuery {
     /// Codes for callers who may list the nodes, and so can already see which are down.
     private static let nodeFaultCodes = Set(
         [NodeFindingCode.nodeUnreachable, .nodeCannotConnect, .nodeSealed].map(\.rawValue))
+    /// Codes that say that findings may be missing, including those that every account sees.
+    private static let uncheckedCodes = Set([NodeFindingCode.nodeStarting, .checkFailed].map(\.rawValue))
 
     func answer(for viewer: Viewer, on node: NodeContext) async throws -> StatusReport {
         let report = try await node.statusReport(refreshing: true)
@@ -56,6 +58,7 @@ struct GetStatus: AdminQuery {
             visibleFindings = visibleFindings.filter { !isFromSource($0) } + permittedFindings.merged.truncated
             hasHiddenFindings = hasHiddenFindings || permittedFindings.count < totalCount
         }
+        if !viewer.canSeeCluster { visibleFindings += Self.uncheckedWarning(for: report.findings) }
         var answer = StatusReport(cluster: viewer.canSeeCluster ? report.cluster : nil, findings: visibleFindings)
         if !viewer.canSeeCluster {
             answer.notice = Viewer.restrictedViewNotice
@@ -63,6 +66,17 @@ struct GetStatus: AdminQuery {
             answer.notice = "Findings on secrets that you may not describe are left out."
         }
         return answer
+    }
+
+    /// Returns at most one finding, which says that something is unchecked, and names no node or cause.
+    static func uncheckedWarning(for findings: [Finding]) -> [Finding] {
+        guard let cause = findings.first(where: { uncheckedCodes.contains($0.code) }) else { return [] }
+        let warning = Finding(
+            existingCode: cause.code, severity: cause.severity,
+            text: "The cluster has not finished its checks, so findings may be missing or out of date.",
+            advice: "Run 'conclave status' again in half a minute. If this stays, tell the cluster's operator.",
+            since: cause.since)
+        return [warning]
     }
 
     private static func filterDescribable(_ findings: [Finding], by viewer: Viewer) async -> [Finding] {

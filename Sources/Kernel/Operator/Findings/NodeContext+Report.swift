@@ -20,7 +20,8 @@ extension NodeContext {
         let deadline = ContinuousClock.now + Self.settleTimeout
         var knownLeader = member.node.board.facts.leader?.raw
         while true {
-            let (summary, reportedFindings, immediateFindings) = try await gatherFindings(refreshing: isRefreshing)
+            let (summary, reportedFindings, gaps) = try await gatherFindings(refreshing: isRefreshing)
+            var immediateFindings = gaps
             let reportedIdentities = Set(reportedFindings.map(\.identity))
             var isSettled = immediateFindings.allSatisfy {
                 $0.gracePeriod == .zero || reportedIdentities.contains($0.identity)
@@ -29,6 +30,9 @@ extension NodeContext {
                 // Only the leader looks for a revert, and one that was elected meanwhile has answered as a follower.
                 let isStarting = reportedFindings.contains { $0.code == NodeFindingCode.nodeStarting.rawValue }
                 if isStarting || summary.leader != knownLeader { isSettled = false }
+                if let leader = summary.leader, leader != knownLeader {
+                    immediateFindings.append(.revertUnchecked(on: leader))
+                }
                 knownLeader = summary.leader
             }
             if isSettled || .now >= deadline {
