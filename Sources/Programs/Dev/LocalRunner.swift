@@ -61,7 +61,8 @@ struct LocalRunner {
         }
         FileHandles.printToStandardError(
             "Warning: built-in rotation of database passwords cannot work here, nor can your own programs as functions. "
-                + problem)
+                + "\(problem)\nEverything else works. To rotate, give this machine what docs/use/functions.md#the-runner "
+                + "lists, and start again.")
         try TextFile.write(problem + "\n", to: noSandboxMarker)
     }
 

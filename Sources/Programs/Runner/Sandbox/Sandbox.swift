@@ -57,7 +57,7 @@ final class Sandbox: Sendable {
         guard result.exitStatus == .exited(0) else {
             let reason = result.lines.last ?? "it gives no reason"
             throw FunctionFailure.unavailable(
-                "The runner cannot make a sandbox, which takes bubblewrap 0.8 and user namespaces: \(reason)\(Self.appArmorAdvice)"
+                "The runner cannot make a sandbox, which needs bubblewrap 0.8 and user namespaces: \(reason)\(Self.appArmorAdvice)"
             )
         }
         hasPassedCheck.store(true, ordering: .relaxed)
