@@ -25,8 +25,9 @@ from support.wire import Answer
 MIB = 1 << 20
 # The limit of "about 50 ms", with headroom for machines with shared CPU caches.
 HOLD_SECONDS = 0.075
-# How many times longer a quick build may hold an event loop.
-QUICK_BUILD_SLOWNESS = 30
+# How many times longer a quick build may hold an event loop. Its slowest call takes 10 times HOLD_SECONDS on fast
+# cores, and slow ones need twice as long.
+QUICK_BUILD_SLOWNESS = 25
 CALL_BYTES = 100 * MIB
 # The calibration workload: this many TLS handshakes with P-384 take an event loop this long on the machine that
 # HOLD_SECONDS is set for.

@@ -123,7 +123,9 @@ def is_selected(test: pytest.Item) -> bool:
     is_named = any(word.endswith((f"::{test.originalname}", f"::{test.name}")) for word in test.config.args)
     is_in_slice = options.slice and shard_of_test(test, options.slice[1]) == options.slice[0]
     may_be_long = IS_LONG or options.real or is_named or is_in_slice
-    is_repeated = options.after_default and shortest_run(test) == "default" and not (is_in_slice or is_named)
+    # The default run has no part with three nodes.
+    follows_default = options.after_default and not getattr(options, "cluster", False)
+    is_repeated = follows_default and shortest_run(test) == "default" and not (is_in_slice or is_named)
     return (
         (is_promised(test) or not has_chosen_list(test.config))
         and (may_be_long or not test.get_closest_marker("long"))
