@@ -21,8 +21,8 @@ package enum QueryForm {
     static func value(of name: String, in body: RawSpan) -> String? {
         var value: String?
         forEachPair(in: body) { pair in
-            guard PercentDecoder(remaining: pair.name).elementsEqual(name.utf8) else { return true }
-            value = text(PercentDecoder(remaining: pair.value).prefix(valueByteCountMax))
+            guard PercentDecoder(pair.name).elementsEqual(name.utf8) else { return true }
+            value = text(PercentDecoder(pair.value).prefix(valueByteCountMax))
             return false
         }
         return value
@@ -36,9 +36,9 @@ package enum QueryForm {
             count += 1
             // Unknown parameters are ignored anyway. Drop overlong and non-ASCII names early, because comparing them is
             // slow.
-            let name = Array(PercentDecoder(remaining: pair.name).prefix(nameByteCountMax + 1))
+            let name = Array(PercentDecoder(pair.name).prefix(nameByteCountMax + 1))
             if name.count <= nameByteCountMax, name.allSatisfy({ $0 < 0x80 }) {
-                parameters.append(QueryParameter(name: text(name), value: text(PercentDecoder(remaining: pair.value))))
+                parameters.append(QueryParameter(name: text(name), value: text(PercentDecoder(pair.value))))
             }
             return count <= parametersMax
         }
@@ -49,14 +49,14 @@ package enum QueryForm {
     static func pairs(in query: RawSpan) -> [(name: String, value: String)] {
         var pairs: [(name: String, value: String)] = []
         forEachPair(in: query) { pair in
-            pairs.append((text(PercentDecoder(remaining: pair.name)), text(PercentDecoder(remaining: pair.value))))
+            pairs.append((text(PercentDecoder(pair.name)), text(PercentDecoder(pair.value))))
             return true
         }
         return pairs
     }
 
     static func decoded(_ encoded: Substring) -> String {
-        Array(encoded.utf8).withUnsafeBytes { text(PercentDecoder(remaining: $0[...])) }
+        Array(encoded.utf8).withUnsafeBytes { text(PercentDecoder($0[...])) }
     }
 
     private typealias Bytes = Slice<UnsafeRawBufferPointer>
@@ -66,12 +66,21 @@ package enum QueryForm {
         body.withUnsafeBytes { bytes in
             var remaining = bytes[...]
             while !remaining.isEmpty {
-                let pair = remaining.prefix { $0 != UInt8(ascii: "&") }
+                let pair = prefix(of: remaining, before: UInt8(ascii: "&"))
                 remaining = remaining[pair.endIndex...].dropFirst()
-                let name = pair.prefix { $0 != UInt8(ascii: "=") }
+                let name = prefix(of: pair, before: UInt8(ascii: "="))
                 guard pair.isEmpty || visit((name, pair[name.endIndex...].dropFirst())) else { return }
             }
         }
+    }
+
+    /// Like ``PercentDecoder``, this indexes the buffer: a slice's generic methods would hold the event loop of a quick
+    /// build for half a second on the largest policy.
+    private static func prefix(of bytes: Bytes, before separator: UInt8) -> Bytes {
+        let (buffer, limit) = (bytes.base, bytes.endIndex)
+        var end = bytes.startIndex
+        while end < limit, buffer[end] != separator { end += 1 }
+        return bytes[..<end]
     }
 
     /// Decodes UTF-8, replacing invalid bytes with U+FFFD as browsers do (WHATWG URL, section 5.1).
@@ -80,16 +89,21 @@ package enum QueryForm {
     /// Percent-decodes bytes lazily. A `+` becomes a space. A `%` that is not followed by two hexadecimal digits is
     /// kept as is.
     private struct PercentDecoder: Sequence, IteratorProtocol {
-        var remaining: Bytes
+        private let bytes: UnsafeRawBufferPointer
+        private var offset = 0
+
+        init(_ encoded: Bytes) { bytes = UnsafeRawBufferPointer(rebasing: encoded) }
 
         mutating func next() -> UInt8? {
-            guard let byte = remaining.popFirst() else { return nil }
+            guard offset < bytes.count else { return nil }
+            let byte = bytes[offset]
+            offset += 1
             if byte == UInt8(ascii: "+") { return UInt8(ascii: " ") }
-            guard byte == HTTPCharacters.percent, remaining.count >= 2,
-                let high = PercentEncoding.value(of: remaining[remaining.startIndex]),
-                let low = PercentEncoding.value(of: remaining[remaining.startIndex + 1])
+            guard byte == HTTPCharacters.percent, offset + 2 <= bytes.count,
+                let high = PercentEncoding.value(of: bytes[offset]),
+                let low = PercentEncoding.value(of: bytes[offset + 1])
             else { return byte }
-            remaining = remaining.dropFirst(2)
+            offset += 2
             return high << 4 | low
         }
     }
