@@ -15,5 +15,6 @@ def conclave(*arguments: object, **environment: str) -> subprocess.CompletedProc
 def refusal(done: subprocess.CompletedProcess) -> str:
     """The one sentence with which a command says why not."""
     assert done.returncode != 0 and not done.stdout.strip(), done.stdout
-    assert len(done.stderr.strip().splitlines()) == 1, done.stderr
-    return done.stderr.strip()
+    lines = [line for line in done.stderr.strip().splitlines() if "This is a quick build" not in line]
+    assert len(lines) == 1, done.stderr
+    return lines[0]
