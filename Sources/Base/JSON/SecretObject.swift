@@ -17,13 +17,7 @@ package struct SecretObject: Sendable {
 
     package var json: JSONValue { .object(members) }
 
-    package var text: SecretBytes {
-        var writer = JSONWriter()
-        json.write(to: &writer)
-        let buffer = writer.finish()
-        defer { JSONWriter.wipe(buffer) }
-        return SecretBytes(copying: buffer.readableBytesSpan)
-    }
+    package var text: SecretBytes { json.serialized }
 
     package func secret(_ name: String) -> SecretBytes? {
         if case .secret(let bytes)? = json[name] { bytes } else { nil }
@@ -40,6 +34,20 @@ package struct SecretObject: Sendable {
             members.append(member)
         }
     }
+}
+
+extension JSONValue {
+    /// The value as compact JSON text.
+    package var serialized: SecretBytes {
+        var writer = JSONWriter()
+        write(to: &writer)
+        let buffer = writer.finish()
+        defer { JSONWriter.wipe(buffer) }
+        return SecretBytes(copying: buffer.readableBytesSpan)
+    }
+
+    /// A secret string without its quotes and escapes, or any other type as JSON.
+    package var memberText: SecretBytes { if case .secret(let text) = self { text } else { serialized } }
 }
 
 extension SecretBytes {

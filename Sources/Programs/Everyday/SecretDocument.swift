@@ -8,15 +8,6 @@ internal import SecretReader
 
 /// The text of a secret that is a JSON object. Changing a member keeps every other byte.
 struct SecretDocument {
-    /// Where one member or element is in the text.
-    private struct Child {
-        /// The white space before it.
-        var indent: Range<Int>
-        /// The colon after a member's name, with its white space.
-        var separator: Range<Int>
-        var value: Range<Int>
-    }
-
     let members: [JSONMember]
     private let text: SecretBytes
 
@@ -85,96 +76,43 @@ struct SecretDocument {
     }
 
     func replacing(at positions: [Int], with value: JSONValue) -> SecretBytes {
-        applying([(range(at: positions), value.serialized)])
+        text.replacing([(range(at: positions), value.serialized)])
     }
 
     func adding(_ member: JSONMember, toObjectAt positions: [Int]) -> SecretBytes {
-        applying([appending([member], toObjectAt: range(at: positions).lowerBound)])
+        text.replacing([appending([member], toObjectAt: range(at: positions).lowerBound)])
     }
 
     /// Replaces or adds top-level members.
     func setting(_ changes: [JSONMember]) -> SecretBytes {
         let ranges = Dictionary(
-            uniqueKeysWithValues: zip(members.map { Array($0.name.utf8) }, children(at: rootStart).map(\.value)))
+            uniqueKeysWithValues: zip(members.map { Array($0.name.utf8) }, layout.children(at: layout.rootStart).map(\.value)))
         let replacements = changes.compactMap { change in
             ranges[Array(change.name.utf8)].map { ($0, change.value.serialized) }
         }
         let additions = changes.filter { ranges[Array($0.name.utf8)] == nil }
-        return applying(replacements + [appending(additions, toObjectAt: rootStart)])
+        return text.replacing(replacements + [appending(additions, toObjectAt: layout.rootStart)])
     }
 
     private typealias Edit = (range: Range<Int>, text: SecretBytes)
 
-    /// A byte order mark and white space may come before the object.
-    private var rootStart: Int { text.withUnsafeBytes { $0.firstIndex(of: UInt8(ascii: "{")) ?? 0 } }
+    private var layout: JSONLayout { JSONLayout(text) }
 
     private func range(at positions: [Int]) -> Range<Int> {
-        positions.reduce(rootStart..<text.count) { children(at: $0.lowerBound)[$1].value }
+        positions.reduce(layout.rootStart..<text.count) { layout.children(at: $0.lowerBound)[$1].value }
     }
 
     /// Lays the new members out like the object's last one.
     private func appending(_ additions: [JSONMember], toObjectAt start: Int) -> Edit {
-        let last = children(at: start).last
+        let last = layout.children(at: start).last
         let pieces = additions.enumerated().flatMap { index, member in
             [
-                SecretBytes(utf8: last == nil && index == 0 ? "" : ","), slice(last?.indent ?? 0..<0),
-                JSONValue.string(member.name).serialized, last.map { slice($0.separator) } ?? SecretBytes(utf8: ":"),
+                SecretBytes(utf8: last == nil && index == 0 ? "" : ","), text.slice(last?.indent ?? 0..<0),
+                JSONValue.string(member.name).serialized, last.map { text.slice($0.separator) } ?? SecretBytes(utf8: ":"),
                 member.value.serialized,
             ]
         }
         let end = last?.value.upperBound ?? start + 1
         return (end..<end, SecretBytes(joining: pieces))
-    }
-
-    private func applying(_ edits: [Edit]) -> SecretBytes {
-        var pieces: [SecretBytes] = []
-        var position = 0
-        for edit in edits.sorted(by: { $0.range.lowerBound < $1.range.lowerBound }) {
-            pieces += [slice(position..<edit.range.lowerBound), edit.text]
-            position = edit.range.upperBound
-        }
-        return SecretBytes(joining: pieces + [slice(position..<text.count)])
-    }
-
-    private func slice(_ range: Range<Int>) -> SecretBytes {
-        text.withUnsafeBytes { SecretBytes(copying: UnsafeRawBufferPointer(rebasing: $0[range])) }
-    }
-
-    /// Splits the object or array that begins at `start`. The text is known to be valid JSON.
-    private func children(at start: Int) -> [Child] {
-        text.withUnsafeBytes { bytes in
-            func trimmed(_ range: Range<Int>) -> Range<Int> {
-                let indices = range.lazy.filter { !" \t\r\n".utf8.contains(bytes[$0]) }
-                return indices.first.map { $0..<(indices.last ?? $0) + 1 } ?? range.upperBound..<range.upperBound
-            }
-            var children: [Child] = []
-            var childStart = start + 1
-            var colon: Int?
-            var depth = 0
-            var index = start + 1
-            while depth >= 0 {
-                let character = Unicode.Scalar(bytes[index])
-                switch character {
-                case "\"":
-                    index += 1
-                    while bytes[index] != UInt8(ascii: "\"") { index += bytes[index] == UInt8(ascii: "\\") ? 2 : 1 }
-                case "{", "[": depth += 1
-                case "}", "]": depth -= 1
-                case ":" where depth == 0: colon = index
-                default: break
-                }
-                if depth < 0 || (depth == 0 && character == ",") {
-                    let value = trimmed((colon.map { $0 + 1 } ?? childStart)..<index)
-                    let nameEnd = colon.map { trimmed(childStart..<$0).upperBound } ?? value.lowerBound
-                    let indent = childStart..<trimmed(childStart..<index).lowerBound
-                    if !value.isEmpty {
-                        children.append(Child(indent: indent, separator: nameEnd..<value.lowerBound, value: value))
-                    }
-                    (childStart, colon) = (index + 1, nil)
-                }
-                index += 1
-            }
-            return children
-        }
     }
 }

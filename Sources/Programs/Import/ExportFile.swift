@@ -71,12 +71,3 @@ package enum ExportFile {
             + flags.joined(separator: " and ")
     }
 }
-
-extension SecretBytes {
-    package convenience init(joining pieces: [SecretBytes]) {
-        self.init(count: pieces.reduce(0) { $0 + $1.count }) { output in
-            var cursor = ByteCursor(output)
-            for piece in pieces { piece.withUnsafeBytes { cursor.append($0) } }
-        }
-    }
-}

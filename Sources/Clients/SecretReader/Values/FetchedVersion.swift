@@ -56,18 +56,6 @@ package struct FetchedVersion: Sendable {
 }
 
 extension JSONValue {
-    /// The value as compact JSON text.
-    package var serialized: SecretBytes {
-        var writer = JSONWriter()
-        write(to: &writer)
-        let buffer = writer.finish()
-        defer { buffer.wipe() }
-        return SecretBytes(copying: buffer.readableBytesSpan)
-    }
-
-    /// A secret string without its quotes and escapes, or any other type as JSON.
-    package var memberText: SecretBytes { if case .secret(let text) = self { text } else { serialized } }
-
     fileprivate var isNull: Bool { if case .null = self { true } else { false } }
 
     /// An object's members, or a list's elements with their indexes as names.
