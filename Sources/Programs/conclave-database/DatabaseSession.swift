@@ -43,9 +43,24 @@ protocol DatabaseSession {
 
     /// Fails if `ensureAlternateUser` would fail. Changes nothing.
     func dryRunEnsureAlternateUser(_ alternateUser: String, clonedFrom sourceSession: Self) throws(Failure) -> Warnings
+
+    /// Logs in as the administrator of alternating users.
+    static func openAsAdministrator(_ login: Login) throws(Failure) -> Self
+
+    /// In an administrator's session that was refused, returns the statements with which a superuser gives it the
+    /// rights that `ensureAlternateUser` needs. Changes nothing.
+    func statementsForMissingRights(toCreate alternateUser: String, clonedFrom sourceSession: Self) throws(Failure)
+        -> [String]
 }
 
 extension DatabaseSession {
+    static func openAsAdministrator(_ login: Login) throws(Failure) -> Self { try open(login, as: "the administrator") }
+
+    /// Redshift's administrator is a superuser.
+    func statementsForMissingRights(toCreate alternateUser: String, clonedFrom sourceSession: Self) throws(Failure)
+        -> [String]
+    { [] }
+
     /// PostgreSQL and Redshift refuse an expired password.
     var isPasswordExpired: Bool { false }
 
@@ -63,9 +78,9 @@ extension DatabaseSession {
         } catch {
             let isTLSError =
                 error.stage == .connection && (error.reason.contains("SSL") || error.reason.contains("certificate"))
-                && !error.reason.hasSuffix(Trust.advice)
+                && !error.reason.hasSuffix(login.turningTLSOff)
             var failure = Failure(
-                error.stage, "\(label) at \(login.server): \(error.reason)\(isTLSError ? ". " + Trust.advice : "")")
+                error.stage, "\(label) at \(login.server): \(error.reason)\(isTLSError ? ". " + login.tlsAdvice : "")")
             failure.isWrongPassword = error.isWrongPassword
             throw failure
         }

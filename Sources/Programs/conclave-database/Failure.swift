@@ -22,6 +22,8 @@ struct Failure: Error, CustomStringConvertible {
     /// Whether a login failed because of the password, so that another password might work. False for a locked account
     /// or a missing database.
     var isWrongPassword = false
+    /// Whether Valkey's ACL forbids a command.
+    var isForbiddenCommand = false
 
     /// Flattens `reason` to one line of limited length, since it may come from the server.
     init(_ stage: Stage, _ reason: String) {

@@ -21,17 +21,23 @@ struct Login {
     let isRedshift: Bool
     /// PostgreSQL: the secret asks for an MD5 hash, for clients that cannot do SCRAM.
     let wantsMD5: Bool
+    let format: LoginFormat
+    private let engine: Engine
 
     /// - Parameter name: How error messages refer to the value.
     init(_ value: DatabaseSecret?, named name: String, for engine: Engine) throws(Failure) {
         guard let members = value?.members else { throw Failure(.secret, "\(name) is missing") }
+        let format = value?.format ?? .json
+        self.format = format
+        self.engine = engine
+        func field(_ key: String) -> String { format.hasMembers ? "\"\(key)\"" : key == "dbname" ? "database" : key }
         func invalidField(_ key: String, _ rule: String) -> Failure {
             let hasLineBreak = if case .text(let text)? = members[key] { text.last?.isNewline == true } else { false }
             let hint = hasLineBreak ? ", but ends with a line break; set it with printf instead of echo" : ""
-            return Failure(.secret, "\"\(key)\" in \(name) must be \(rule)\(hint)")
+            return Failure(.secret, "\(format.hasMembers ? "" : "the ")\(field(key)) in \(name) must be \(rule)\(hint)")
         }
         func text(_ key: String) throws(Failure) -> String {
-            guard let member = members[key] else { throw Failure(.secret, "\(name) has no \"\(key)\"") }
+            guard let member = members[key] else { throw Failure(.secret, "\(name) has no \(field(key))") }
             guard case .text(let text) = member, !text.isEmpty, !text.utf8.contains(0) else {
                 throw invalidField(key, "text, not empty and without NUL")
             }
@@ -72,7 +78,7 @@ struct Login {
             guard Trust.explicitFile != nil else {
                 throw Failure(
                     .secret,
-                    #""ssl": "verify-ca" in \#(name) needs a runner that has the server's CA as its --trust-file"#)
+                    "\(format.verifyCASetting(in: name)) needs a runner that has the server's CA as its --trust-file")
             }
             encryption = .verifiedCA
         default: throw invalidField("ssl", #"true, false or "verify-ca""#)
@@ -86,6 +92,9 @@ struct Login {
     }
 
     var server: String { host.contains(":") ? "[\(host)]:\(port)" : "\(host):\(port)" }
+
+    var tlsAdvice: String { format.tlsAdvice(for: engine) }
+    var turningTLSOff: String { format.turningTLSOff(for: engine) }
 
     func connectsLike(_ other: Login) -> Bool { encryption == other.encryption && database == other.database }
 

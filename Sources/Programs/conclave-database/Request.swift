@@ -11,15 +11,19 @@ struct Request: Decodable {
     let users: UserMode
     let action: Action
     /// The values of the secret's AWSCURRENT, AWSPENDING and AWSPREVIOUS versions.
-    let current: DatabaseSecret
-    let pending: DatabaseSecret?
-    let previous: DatabaseSecret?
+    private(set) var current: DatabaseSecret
+    private(set) var pending: DatabaseSecret?
+    private(set) var previous: DatabaseSecret?
     /// The values of abandoned rotations, whose password the database may have.
     let abandoned: [DatabaseSecret]?
     /// Whether a dry run is for a secret that has no rotation function yet.
     let isFirstRotation: Bool?
-    /// The value of the secret that `masterarn` names. For a personal user, the function names it.
-    let administrator: DatabaseSecret?
+    /// The value of the secret that the function or `masterarn` names.
+    private(set) var administrator: DatabaseSecret?
+    /// How the application's login is stored: `json`, `url`, `members` or `password`. Nil if the function names no shape.
+    let shape: String?
+    /// How the administrator's login is stored: `json` or `url`.
+    let administratorShape: String?
     /// For a personal user: the secret's account and name, and the role of which the user is a member.
     let owner: String?
     let role: String?
@@ -32,7 +36,15 @@ struct Request: Decodable {
             throw Failure(.request, "it must be a JSON object with engine, users, action and current")
         }
         self = request
+        let format: LoginFormat = shape == nil ? .json : shape == "json" ? .jsonWithOptions : .inPlace
+        current.format = format
+        pending?.format = format
+        previous?.format = format
+        if administratorShape == "url" { administrator?.format = .administratorURL }
     }
+
+    /// How messages refer to the administrator's secret.
+    var administratorName: String { "the administrator's secret" + (shape == nil ? #" ("masterarn")"# : "") }
 }
 
 enum Engine: String, Decodable {
@@ -70,7 +82,8 @@ struct DatabaseSecret: Decodable {
     }
 
     /// The JSON members, except null ones.
-    let members: [String: Member]
+    var members: [String: Member]
+    var format = LoginFormat.json
 
     /// Redshift uses PostgreSQL's protocol, so the PostgreSQL rotation functions handle it.
     var isRedshift: Bool { if case .text("redshift") = members["engine"] { true } else { false } }

@@ -60,9 +60,24 @@ struct RotationSteps<Database: DatabaseSession> {
                 ["AWSCURRENT is refused, so the two users' rights were not compared"])
         }
         try checkSettings(of: pending, with: currentLogin)
-        return report(
-            "The new password is set.",
-            try Database.open(administrator, as: "the administrator").ensureAlternateUser(pending, clonedFrom: session))
+        let warnings = try asAdministrator(administrator, of: session) { administrator throws(Failure) in
+            try administrator.ensureAlternateUser(pending, clonedFrom: session)
+        }
+        return report("The new password is set.", warnings)
+    }
+
+    /// Runs `work` in the administrator's session. If the server refuses it, says how to grant what is missing.
+    private func asAdministrator(
+        _ login: Login, of userSession: Database, _ work: (Database) throws(Failure) -> Warnings
+    ) throws(Failure) -> Warnings {
+        let session = try Database.openAsAdministrator(login)
+        do throws(Failure) {
+            return try work(session)
+        } catch  where error.stage == .permissions {
+            let statements = try? session.statementsForMissingRights(
+                toCreate: currentLogin.alternateUser, clonedFrom: userSession)
+            throw error.advising(statements ?? [])
+        }
     }
 
     /// Fails unless the pending version's settings reach the server, since testSecret and applications will use them.
@@ -106,8 +121,9 @@ struct RotationSteps<Database: DatabaseSession> {
         }
         let administrator = try administratorLogin()
         let session = try logIn(currentLogin, .current)
-        let warnings = try Database.open(administrator, as: "the administrator").dryRunEnsureAlternateUser(
-            currentLogin.alternateUser, clonedFrom: session)
+        let warnings = try asAdministrator(administrator, of: session) { administrator throws(Failure) in
+            try administrator.dryRunEnsureAlternateUser(currentLogin.alternateUser, clonedFrom: session)
+        }
         return report(
             "\(connectionSummary(session, .current)) Rights: the administrator may set up the other user.", warnings
         )
@@ -118,8 +134,8 @@ struct RotationSteps<Database: DatabaseSession> {
         var warnings = warnings
         if request.users == .single, request.current.members["masterarn"] != nil {
             warnings.append(
-                "this function rotates one user, and ignores \"masterarn\". To alternate, run 'conclave function create NAME "
-                    + "--kind \(request.engine)-alternating-users --secret SECRET --read-secret MASTERARN', and rotate with --function NAME"
+                "this function rotates one user, and ignores \"masterarn\". To alternate, run "
+                    + LoginFormat.administratorCommand
             )
         }
         return message + warnings.asNotes
@@ -191,7 +207,7 @@ struct RotationSteps<Database: DatabaseSession> {
 
     private func administratorLogin() throws(Failure) -> Login {
         var administrator = try loginOnSameServer(
-            request.administrator, named: "the administrator's secret (\"masterarn\")")
+            request.administrator, named: request.administratorName)
         guard !administrator.hasUser(currentLogin.user), !administrator.hasUser(currentLogin.alternateUser) else {
             throw Failure(.secret, "the administrator is one of the two users, and would lose its own password")
         }

@@ -105,10 +105,11 @@ final class ServerStream {
         let cause = lastIOFailure.reason
         let verifyResult = SSL_get_verify_result(tls)
         guard verifyResult != X509_V_OK else {
-            throw Failure(.connection, "\(cause). Is this the server's tls-port? \"ssl\": false turns TLS off")
+            throw Failure(
+                .connection, "\(cause). Is this the server's tls-port? As a last resort, \(login.turningTLSOff)")
         }
         throw Failure(
-            .connection, "TLS: \(String(cString: X509_verify_cert_error_string(verifyResult))). \(Trust.advice)")
+            .connection, "TLS: \(String(cString: X509_verify_cert_error_string(verifyResult))). \(login.tlsAdvice)")
     }
 
     /// Connects to the first of the host's addresses that accepts.

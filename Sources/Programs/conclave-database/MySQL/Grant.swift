@@ -25,6 +25,21 @@ struct Grant {
             || words[granteeKeywordIndex...].contains(["ADMIN", "OPTION"])
     }
 
+    /// The roles, or the privileges without their columns.
+    var itemNames: [String] {
+        StatementTokenizer.split(itemList, at: ",").map { item in
+            StatementTokenizer.split(item).filter { $0.utf8.first != UInt8(ascii: "(") }.joined(separator: " ")
+        }
+    }
+
+    /// What follows ON in a grant that includes this one, and that works even if its table or routine was dropped: the
+    /// whole database, `*.*`, or the account of a PROXY grant. Nil for a grant of roles.
+    var scope: String? {
+        guard let object, itemList != "PROXY" else { return object }
+        let name = StatementTokenizer.split(object).last ?? object
+        return StatementTokenizer.split(name, at: ".").first.map { "\($0).*" }
+    }
+
     /// One trait per privilege, column and role, since the server groups them into lines arbitrarily.
     var traits: [AccountTrait] {
         if verb == "SET" {

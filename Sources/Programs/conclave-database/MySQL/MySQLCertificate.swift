@@ -27,7 +27,8 @@ enum MySQLCertificate {
         // After the server's version come a NUL, the connection's ID, eight bytes of the challenge, and filler.
         let capabilities = greeting.drop { $0 != 0 }.dropFirst(1 + 4 + 8 + 1)
         guard let flags = capabilities.dropFirst().first, flags & supportsTLS != 0 else {
-            throw Failure(.connection, #"the server offers no TLS; turn it on there, or set "ssl": false"#)
+            throw Failure(
+                .connection, "the server offers no TLS; turn it on there. As a last resort, \(login.turningTLSOff)")
         }
         try stream.write(tlsRequest)
         try stream.beginTLS(for: login, caFile: caFile)

@@ -5,7 +5,7 @@ import CMariaDB
 struct MySQLPair: UserPair {
     /// Errors for a grant on a dropped table, column or routine. The server keeps such a grant but refuses to issue it
     /// again.
-    private static let missingObjectCodes = [ER_NO_SUCH_TABLE, ER_BAD_FIELD_ERROR, ER_SP_DOES_NOT_EXIST]
+    static let missingObjectCodes = [ER_NO_SUCH_TABLE, ER_BAD_FIELD_ERROR, ER_SP_DOES_NOT_EXIST]
     private static let passwordHistoryErrorCode: Int32 = 3638
 
     private let connection: MySQLConnection
@@ -63,7 +63,7 @@ struct MySQLPair: UserPair {
             (comparison.missingTraits, names.current, currentUser), (comparison.extraTraits, names.other, otherUser),
         ] {
             // Repeating a global grant would remove its partial revokes.
-            let hasPartialRevokes = try traits(of: user).contains { $0.name.hasPrefix("REVOKE") }
+            let hasPartialRevokes = try traits(of: user).hasPartialRevokes
             for trait in differences {
                 guard let addition = trait.addStatement, addition.prefix != "ALTER USER",
                     !hasPartialRevokes || trait.isOnObject
@@ -76,6 +76,16 @@ struct MySQLPair: UserPair {
             }
         }
         return try comparison.warnings + warnings + staleGrantWarnings()
+    }
+
+    /// Adds what the administrator needs to remove the differences between the two users.
+    func addMissingRights(to rights: inout MySQLMissingRights) throws(Failure) {
+        let comparison = try compare()
+        try rights.add(
+            for: comparison.missingTraits, of: currentUser,
+            hasPartialRevokes: traits(of: names.current).hasPartialRevokes)
+        try rights.add(
+            for: comparison.extraTraits, of: otherUser, hasPartialRevokes: traits(of: names.other).hasPartialRevokes)
     }
 
     func compare() throws(Failure) -> UserComparison {
@@ -204,6 +214,10 @@ struct MySQLPair: UserPair {
         guard connection.isMariaDB else { return connection.lastErrorCode == Self.passwordHistoryErrorCode }
         return try connection.rows("SHOW WARNINGS").contains { $0.last?.contains("password_reuse_check") == true }
     }
+}
+
+extension [AccountTrait] {
+    var hasPartialRevokes: Bool { contains { $0.name.hasPrefix("REVOKE") } }
 }
 
 extension AccountTrait {

@@ -44,6 +44,34 @@ struct MySQLSession: DatabaseSession {
         try pair(of: sourceSession, and: alternateUser).dryRun()
     }
 
+    /// Statements about accounts need no database, and a new administrator may not use the application's yet.
+    static func openAsAdministrator(_ login: Login) throws(Failure) -> Self {
+        do throws(Failure) {
+            return try open(login, as: "the administrator")
+        } catch  where error.stage == .login && !error.isWrongPassword && login.database != nil {
+            var loginWithoutDatabase = login
+            loginWithoutDatabase.database = nil
+            return try open(loginWithoutDatabase, as: "the administrator")
+        }
+    }
+
+    func statementsForMissingRights(toCreate alternateUser: String, clonedFrom sourceSession: Self) throws(Failure)
+        -> [String]
+    {
+        let account = try connection.account(sourceSession.login.user, at: sourceSession.ownAccount().hostPattern)
+        var rights = try MySQLMissingRights(
+            connection, grantee: connection.account(login.user, at: ownAccount().hostPattern), account: account)
+        do throws(Failure) {
+            try pair(of: sourceSession, and: alternateUser).addMissingRights(to: &rights)
+        } catch  where error.stage == .permissions {
+            // The administrator may not read the accounts yet, but the user may read its own grants.
+            let grants = try sourceSession.connection.run("SHOW GRANTS FOR \(account)")
+            let traits = grants.compactMap { Grant($0) }.flatMap(\.traits)
+            try rights.add(for: traits, of: account, hasPartialRevokes: traits.hasPartialRevokes)
+        }
+        return rights.statements
+    }
+
     private func pair(of sourceSession: Self, and alternateUser: String) throws(Failure) -> MySQLPair {
         try checkNotExpired()
         return try MySQLPair(

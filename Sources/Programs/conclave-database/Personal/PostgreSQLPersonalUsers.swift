@@ -154,7 +154,12 @@ struct PostgreSQLPersonalUsers: PersonalUsers {
     }
 
     private func grant(_ role: String, to name: String) throws(Failure) {
-        try PostgreSQLPair.checkHasAdminOption(role, connection)
+        // The server's own error does not say what to do.
+        if try connection.lacksAdminOption(on: role) {
+            let administrator = try connection.run("SELECT quote_ident(current_user)").joined().joined()
+            throw Failure(.permissions, "the administrator may not grant '\(role)'")
+                .advising(["GRANT \(role.asIdentifier) TO \(administrator) WITH ADMIN OPTION"])
+        }
         try connection.run("GRANT \(role.asIdentifier) TO \(name.asIdentifier)")
     }
 

@@ -102,16 +102,8 @@ struct PostgreSQLPair: UserPair {
     }
 
     /// Checks for ADMIN OPTION up front, since the server's own error says only "permission denied to alter role".
-    static func checkHasAdminOption(_ user: String, _ connection: PostgreSQLConnection) throws(Failure) {
-        let rows = try connection.run(
-            """
-            SELECT quote_ident(current_user) FROM pg_roles WHERE rolname = \(user.asLiteral)
-                AND current_setting('server_version_num')::int >= 160000 AND NOT pg_has_role(oid, 'MEMBER WITH ADMIN OPTION')
-            """)
-        guard let administrator = rows.first?.first else { return }
-        throw Failure(
-            .permissions,
-            "the administrator may not alter '\(user)'. Run: GRANT \(user.asIdentifier) TO \(administrator) WITH ADMIN OPTION"
-        )
+    private static func checkHasAdminOption(_ user: String, _ connection: PostgreSQLConnection) throws(Failure) {
+        guard try connection.lacksAdminOption(on: user) else { return }
+        throw Failure(.permissions, "the administrator may not alter '\(user)'")
     }
 }

@@ -91,6 +91,26 @@ struct PostgreSQLSession: DatabaseSession {
         return try pairWarnings + loginWarnings + poolerWarnings()
     }
 
+    static func openAsAdministrator(_ login: Login) throws(Failure) -> Self {
+        do throws(Failure) {
+            return try open(login, as: "the administrator")
+        } catch  where error.stage == .login && error.reason.contains("42501") {
+            // SQLSTATE 42501 means a missing privilege.
+            let database = (login.database ?? "postgres").asIdentifier
+            throw error.advising(["GRANT CONNECT ON DATABASE \(database) TO \(login.user.asIdentifier)"])
+        }
+    }
+
+    func statementsForMissingRights(toCreate alternateUser: String, clonedFrom sourceSession: Self) throws(Failure)
+        -> [String]
+    {
+        try connection.run("ROLLBACK")
+        try begin()
+        let statements = try connection.statementsForMissingRights(toAlter: [sourceSession.login.user, alternateUser])
+        try connection.run("ROLLBACK")
+        return statements
+    }
+
     /// A random throwaway password for dry runs.
     static var dryRunPassword: String { String(UInt128.random(in: .min ... .max), radix: 36) }
 
@@ -137,9 +157,11 @@ struct PostgreSQLSession: DatabaseSession {
             )
         }
         if !login.wantsMD5, try connection.run("SHOW password_encryption") == [["md5"]] {
-            warnings.append(
-                #"the server prefers MD5, but gets SCRAM; for clients without SCRAM, add "password_encryption": "md5" to the secret"#
-            )
+            let advice =
+                login.format.hasMembers
+                ? #"for clients without SCRAM, add "password_encryption": "md5" to the secret"#
+                : "upgrade any client that lacks SCRAM"
+            warnings.append("the server prefers MD5, but gets SCRAM; \(advice)")
         }
         return warnings
     }

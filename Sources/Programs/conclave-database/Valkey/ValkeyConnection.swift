@@ -76,7 +76,10 @@ final class ValkeyConnection {
         let reply = try send([command, subcommand] + arguments)
         guard case .refusal(let message) = reply else { return reply }
         let reason = message.firstRange(of: ", with args").map { message[..<$0.lowerBound] } ?? message[...]
-        throw Failure(.permissions, "\(login.server) refuses '\(login.user)' \(command) \(subcommand): \(reason)")
+        var failure = Failure(
+            .permissions, "\(login.server) refuses '\(login.user)' \(command) \(subcommand): \(reason)")
+        failure.isForbiddenCommand = message.hasPrefix("NOPERM")
+        throw failure
     }
 
     /// Sends a command and returns an error reply instead of throwing it, for callers that inspect the reply.

@@ -6,6 +6,10 @@ struct ValkeyServer {
     /// The command that persists users across a restart.
     private typealias SaveCommand = (command: String, subcommand: String)
 
+    /// The ACL rules that allow every command of a rotation, except CONFIG REWRITE.
+    static let administratorRules =
+        "+info +config|get +client|list +cluster|nodes +acl|getuser +acl|setuser +acl|save +acl|dryrun"
+
     private let connection: ValkeyConnection
     private let infoFields: [String: String]
     private let saveCommand: SaveCommand
@@ -32,7 +36,8 @@ struct ValkeyServer {
             // then fail to start.
             let rewriteHint =
                 infoFields["config_file"] == nil
-                ? "" : ", or allow CONFIG REWRITE with \"rewriteconfig\": true in the administrator's secret"
+                ? ""
+                : ", or allow CONFIG REWRITE with \"rewriteconfig\": true in \(connection.login.placeOfServerSettings)"
             throw Failure(
                 .secret, "\(name) would forget a new password at its next restart; give it an aclfile\(rewriteHint)")
         }
@@ -112,7 +117,10 @@ struct ValkeyServer {
         for words in [["ACL", "SETUSER", user], [saveCommand.command, saveCommand.subcommand]] {
             let verdict = try connection.run("ACL", "DRYRUN", [login.user] + words).text ?? ""
             guard verdict == "OK" else {
-                throw Failure(.permissions, "\(name) would refuse '\(login.user)' \(words[0]) \(words[1]): \(verdict)")
+                var failure = Failure(
+                    .permissions, "\(name) would refuse '\(login.user)' \(words[0]) \(words[1]): \(verdict)")
+                failure.isForbiddenCommand = true
+                throw failure
             }
         }
         return true
@@ -128,8 +136,9 @@ struct ValkeyServer {
         try checkClusterNodes(servers)
     }
 
-    private static let listingAdvice =
-        "users are not replicated, so name every server in \"servers\" of the administrator's secret"
+    private var listingAdvice: String {
+        "users are not replicated, so name every server in \"servers\" of \(login.placeOfServerSettings)"
+    }
 
     private static func checkDistinct(_ servers: [ValkeyServer]) throws(Failure) {
         var serverNameByRunID: [String: String] = [:]
@@ -152,7 +161,8 @@ struct ValkeyServer {
                 let primary = "\(server.infoFields["master_host"] ?? ""):\(server.infoFields["master_port"] ?? "")"
                 throw Failure(
                     .secret,
-                    "\(server.name) is a replica of \(primary), which is not named or not copied yet; \(listingAdvice)")
+                    "\(server.name) is a replica of \(primary), which is not named or not copied yet; \(server.listingAdvice)"
+                )
             }
             let connectedReplicaCount = group.reduce(0) {
                 $0 + Int(UInt16($1.infoFields["connected_slaves"] ?? "") ?? 0)
@@ -161,7 +171,7 @@ struct ValkeyServer {
             guard named >= connectedReplicaCount else {
                 throw Failure(
                     .secret,
-                    "\(server.name) has replicas that are not named or not in sync yet (\(connectedReplicaCount - named)); \(listingAdvice)"
+                    "\(server.name) has replicas that are not named or not in sync yet (\(connectedReplicaCount - named)); \(server.listingAdvice)"
                 )
             }
         }
@@ -182,7 +192,18 @@ struct ValkeyServer {
         }
         let named = Set(clusterNodes.filter(\.isItself).map(\.id))
         if let other = clusterNodes.first(where: { !named.contains($0.id) }) {
-            throw Failure(.secret, "the cluster has the node \(other.address), which is not named; \(listingAdvice)")
+            throw Failure(
+                .secret, "the cluster has the node \(other.address), which is not named; \(servers[0].listingAdvice)")
         }
+    }
+}
+
+extension Login {
+    /// Where `servers` and `rewriteconfig` belong, if this login administers the servers.
+    fileprivate var placeOfServerSettings: String {
+        format.hasMembers
+            ? "the administrator's secret"
+            : #"an administrator's secret. Store that as JSON, with "engine", "host", "port", "username" and "password", and run "#
+                + LoginFormat.administratorCommand
     }
 }

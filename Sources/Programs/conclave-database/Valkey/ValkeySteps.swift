@@ -4,8 +4,6 @@
 /// To avoid failed logins, the steps read the user's ACL over the admin connection first, and log in as the user only
 /// with a password that the ACL lists.
 struct ValkeySteps {
-    private static let administratorSecretLabel = "the administrator's secret (\"masterarn\")"
-
     private let request: Request
     private let currentLogin: Login
 
@@ -16,6 +14,30 @@ struct ValkeySteps {
 
     /// Returns what was done, in words.
     func perform() throws(Failure) -> String {
+        do throws(Failure) {
+            return try performAction()
+        } catch  where error.isForbiddenCommand {
+            throw Failure(error.stage, "\(error.reason). \(try rightsAdvice())")
+        }
+    }
+
+    /// Lists all rules, since adding one twice does no harm. An application's user is not told to take them, because ACL
+    /// SETUSER can grant any right.
+    private func rightsAdvice() throws(Failure) -> String {
+        let rules = try ValkeyServer.administratorRules + (canRewriteConfiguration() ? " +config|rewrite" : "")
+        let saving = "Save that with ACL SAVE or in the configuration"
+        guard request.administrator != nil else {
+            return
+                "Create an administrator with: ACL SETUSER keeper on >PASSWORD \(rules) (on each server). \(saving), "
+                + "store its login in a secret, and run \(LoginFormat.administratorCommand)"
+        }
+        let user = try administratorLogins()[0].user
+        let escapedUser = user.replacing("\\", with: "\\\\").replacing("\"", with: "\\\"")
+        return
+            "As a user with all rights, run: ACL SETUSER \"\(escapedUser)\" \(rules) (on each server). \(saving), and check again"
+    }
+
+    private func performAction() throws(Failure) -> String {
         guard request.action == .set || request.action == .test else { return try dryRun() }
         do throws(Failure) {
             return request.action == .set ? try setPasswords() : try testPendingPassword()
@@ -151,9 +173,10 @@ struct ValkeySteps {
         var logins = [try loginOnSameServer(value, named: name)]
         if request.administrator != nil {
             guard !logins[0].hasUser(currentLogin.user) else {
-                throw Failure(
-                    .secret,
-                    "the administrator is the user itself, and would lose its password; leave \"masterarn\" out")
+                let advice =
+                    request.shape == nil
+                    ? #"leave "masterarn" out"# : "name another user in \(LoginFormat.administratorCommand)"
+                throw Failure(.secret, "the administrator is the user itself, and would lose its password; \(advice)")
             }
             for member in ["servers", "rewriteconfig"] where request.current.members[member] != nil {
                 throw Failure(.secret, "\"\(member)\" belongs in \(name)")
@@ -181,7 +204,7 @@ struct ValkeySteps {
 
     /// The secret used for administration: the administrator's if there is one, otherwise the user's own.
     private var administratorSecret: (value: DatabaseSecret, name: String) {
-        request.administrator.map { ($0, Self.administratorSecretLabel) } ?? (request.current, "AWSCURRENT")
+        request.administrator.map { ($0, request.administratorName) } ?? (request.current, "AWSCURRENT")
     }
 
     private func loginOnSameServer(_ value: DatabaseSecret?, named name: String) throws(Failure) -> Login {
@@ -200,14 +223,11 @@ struct ValkeySteps {
         else {
             throw Failure(.secret, "each of \"servers\" in \(name) must be HOST:PORT or [ADDRESS]:PORT")
         }
-        var members = value?.members ?? [:]
+        var value = value
         let host = address[..<colon]
-        members["host"] = .text(String(host.hasPrefix("[") && host.hasSuffix("]") ? host.dropFirst().dropLast() : host))
-        members["port"] = .text(String(address[colon...].dropFirst()))
-        return try Login(DatabaseSecret(members: members), named: "\"servers\" of \(name)", for: .valkey)
+        value?.members["host"] = .text(
+            String(host.hasPrefix("[") && host.hasSuffix("]") ? host.dropFirst().dropLast() : host))
+        value?.members["port"] = .text(String(address[colon...].dropFirst()))
+        return try Login(value, named: "\"servers\" of \(name)", for: .valkey)
     }
-}
-
-extension DatabaseSecret {
-    fileprivate init(members: [String: Member]) { self.members = members }
 }
