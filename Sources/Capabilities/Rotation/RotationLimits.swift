@@ -9,6 +9,8 @@ enum RotationLimits {
             [
                 .seconds(RotationSchedule.hoursApartMin * 3_600, "Shortest interval of a rotation schedule"),
                 .seconds(RotationSchedule.daysApartMax * 86_400, "Longest interval of a rotation schedule"),
+                .count(ReadableSecrets.valuesMax, "Secrets in which a plan looks for copies of a password"),
+                .count(ReadableSecrets.environmentsMax, "Other environments in which it looks"),
                 .count(FunctionCode.functionsMax, "Functions of an account"),
                 .bytes(FunctionCode.byteCountMax, "A function's zip file"),
                 .bytes(FunctionCode.accountByteCountMax, "All code of an account"),

@@ -1,4 +1,5 @@
 package import AWSClient
+internal import Crypto
 internal import Encodings
 internal import HTTPClient
 package import JSON
@@ -27,6 +28,23 @@ package struct NewFunction {
         self.handler = handler
         rotatedSecrets = rotating
         readSecrets = reading
+    }
+
+    /// Returns the name of the function that rotates one secret. The ARN's random suffix keeps secrets with similar names
+    /// apart, and the length leaves room in the role's name, which adds the region and has at most 64 characters.
+    ///
+    /// - Parameter details: What sets this function apart from the secret's others, if anything.
+    package static func generatedName(for secret: String, arn: String, details: [String] = []) -> String {
+        let digest =
+            details.isEmpty
+            ? "" : "-" + SHA256.hash(Array(details.joined(separator: "\n").utf8).span.bytes).hex.prefix(6)
+        let stem = secret.map { $0.isLetter || $0.isNumber ? $0 : "-" }.suffix(28 - digest.count)
+        return String(stem.drop { $0 == "-" }) + arn.suffix(7) + digest
+    }
+
+    package static func isGeneratedName(_ name: String, for secret: String, arn: String) -> Bool {
+        name == generatedName(for: secret, arn: arn)
+            || name.dropLast(6) == generatedName(for: secret, arn: arn, details: [""]).dropLast(6)
     }
 
     private var path: String { "/" + name.percentEncoded }
@@ -64,7 +82,9 @@ package struct NewFunction {
     package func createOrComplete(using client: APIClient) async throws -> FunctionView {
         guard let view = try await existing(using: client) else { return try await create(using: client) }
         let generatedRole = RotationRole(function: name, client: client)
-        guard BuiltInFunction.prefix + view.kind == handler, generatedRole.matches(arn: view.role) else {
+        guard BuiltInFunction.prefix + view.kind == handler, generatedRole.matches(arn: view.role),
+            (try? LoginShape(variables: view.variables)) == (try? LoginShape(variables: variables))
+        else {
             throw ClientFailure("another function is called '\(name)'; delete it, or choose one with --function")
         }
         _ = try await generatedRole.create(rotating: rotatedSecrets, reading: readSecrets)
@@ -106,12 +126,26 @@ package struct FunctionView: Encodable {
     package let arn: String
     package let kind: String
     package let role: String
+    package let variables: [String: String]
+
+    private enum CodingKeys: CodingKey { case name, arn, kind, role }
 
     package init(_ json: JSONValue) {
         func text(_ name: String) -> String { json[name]?.text ?? "" }
         name = text("FunctionName")
         arn = text("FunctionArn")
         role = text("Role")
-        kind = BuiltInFunction.allCases.first { $0.handler == text("Handler") }?.rawValue ?? text("Runtime")
+        variables = json["Environment"]?["Variables"]?.textMembers ?? [:]
+        kind = BuiltInFunction(handler: text("Handler"))?.rawValue ?? text("Runtime")
+    }
+}
+
+extension JSONValue {
+    /// The members of an object that are strings.
+    package var textMembers: [String: String] {
+        guard case .object(let members) = self else { return [:] }
+        return Dictionary(members.compactMap { member in member.value.text.map { (member.name, $0) } }) { first, _ in
+            first
+        }
     }
 }

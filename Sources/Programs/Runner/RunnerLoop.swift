@@ -110,6 +110,7 @@ struct RunnerLoop: Sendable {
             json.member("MaxResults", Int64(count))
             json.member("WaitSeconds", Self.longPollSeconds)
             json.member("SupportsRevisions", true)
+            json.member("SupportsLoginShapes", true)
             json.member("Runner", cluster.settings.sessionName)
             if !functionNames.isEmpty { json.member("Functions", value: .array(functionNames.map(JSONValue.string))) }
         }

@@ -25,6 +25,8 @@ enum ReceiveInvocations: Operation {
         let waitSeconds: Int64
         /// Whether the runner's database functions write a ``PendingRevision``, as they do since release 0.12.0.
         let supportsRevisions: Bool
+        /// Whether they follow a ``LoginShape``, as they do since release 0.13.0.
+        let supportsLoginShapes: Bool
 
         init(reading members: inout Members) {
             receiptID = members.required("ReceiptId", Shapes.clientRequestToken)
@@ -33,6 +35,7 @@ enum ReceiveInvocations: Operation {
             maxResults = Int(members.optional("MaxResults", IntegerShape(range: 1...32)) ?? 1)
             waitSeconds = members.optional("WaitSeconds", IntegerShape(range: 0...20)) ?? 0
             supportsRevisions = members.flag("SupportsRevisions")
+            supportsLoginShapes = members.flag("SupportsLoginShapes")
         }
     }
 
@@ -50,7 +53,8 @@ enum ReceiveInvocations: Operation {
 
     static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<Output> {
         let runner = RunnerRegistry.Runner(
-            name: input.runnerName, caller: call.principal.arn, functions: input.functions)
+            name: input.runnerName, caller: call.principal.arn, functions: input.functions,
+            supportsLoginShapes: input.supportsLoginShapes)
         call.services.state.component(RunnerRegistry.self).recordPoll(runner, of: call.account)
         // While rotations are paused, return nothing, not even invocations that the original cluster had assigned to
         // this runner.
@@ -77,7 +81,8 @@ enum ReceiveInvocations: Operation {
                 // from the leader's ``RotationScheduler``.
                 return try call.wait(until: .now() + .seconds(min(input.waitSeconds, waitSecondsMax))) {
                     try $0.functions.waitingInvocations(
-                        of: call.account, functions: input.functions, limit: 1, hold: try call.rotationHold()
+                        of: call.account, functions: input.functions, limit: 1, hold: try call.rotationHold(),
+                        includingLoginShapes: input.supportsLoginShapes
                     ).first
                 }.map { _ in Output() }
             }
@@ -86,7 +91,8 @@ enum ReceiveInvocations: Operation {
 
     private static func claimCommands(for input: Input, _ call: Call, _ store: StateStore) throws -> [FunctionCommand] {
         let waiting = try store.functions.waitingInvocations(
-            of: call.account, functions: input.functions, limit: input.maxResults, hold: try call.rotationHold())
+            of: call.account, functions: input.functions, limit: input.maxResults, hold: try call.rotationHold(),
+            includingLoginShapes: input.supportsLoginShapes)
         // Events of direct invocations may be large, so a response contains at most one.
         let count = waiting.prefix { $0.secret != nil }.count + 1
         return try waiting.prefix(count).map { invocation in
@@ -189,6 +195,11 @@ struct InvocationAssignment: OutputStructure {
         let role = try FunctionRole(of: function, call)
         self.id = id
         self.function = try role.withDecryptedEnvironment(function, call)
+        // Variables under a KMS key show their shape only now.
+        guard input.supportsLoginShapes || !self.function.hasLoginShape else {
+            throw APIError(
+                .invalidRequest, "This runner cannot rotate a login of this shape. Upgrade it to release 0.13.0.")
+        }
         let claim = try call.runnerClaim(on: id, of: invocation.key.account)
         session = try role.session(
             for: claim, until: deadline, rotating: invocation.secret.map(call.state.arn(of:)), call)

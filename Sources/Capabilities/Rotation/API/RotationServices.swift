@@ -11,12 +11,12 @@ extension Service {
         name: "conclave", format: .json(targetPrefix: "Conclave."),
         operations: [
             ListRotations.self, DescribeRotation.self, RetryRotation.self, AbandonRotation.self, TestRotation.self,
-            DescribeRotationSchedule.self,
+            DescribeRotationSchedule.self, PlanRotation.self,
             ListRunners.self, ReceiveInvocations.self, GetFunctionCode.self, CompleteInvocation.self,
         ],
         writeMode: .afterBarrier,
         recordedParameters: RecordedParameters(
-            "ClientRequestToken CodeSha256 FunctionName IsError MaxResults Runner SecretId"),
+            "AdminSecretId ClientRequestToken CodeSha256 FunctionName IsError MaxResults Runner SecretId"),
         secretMembers: Shapes.secretMembers,
         requiredComponents: secretComponents + [FunctionSessions.self, RunnerRegistry.self]
     ).servingFailover(except: [

@@ -98,6 +98,7 @@ struct FunctionSettings: InputStructure {
         }
         try Self.checkEnvironment(environment ?? [:])
         function.content = content
+        try function.checkLoginShape(in: environment ?? content.environment, call)
         try function.setEnvironment(environment, keyARN: keyARN, call)
         if role != nil { _ = try FunctionRole(of: function, call) }
     }

@@ -7,13 +7,14 @@ internal import NIOHTTP1
 internal import RotationClient
 internal import SecretReader
 
-/// Checks a database login before its first rotation, so that a wrong setting leaves no failing rotation behind.
+/// Checks a database login before a function first rotates it, so that a wrong setting leaves no failing rotation behind.
 struct FirstRotationCheck {
     enum Outcome: Equatable {
         case passed
         case failed(cause: String, kind: BuiltInFunction)
-        /// The check does not apply, or the caller may not run it.
-        case skipped
+        /// The function rotates no database login.
+        case notNeeded
+        case skipped(reason: String)
         /// No runner has answered in time.
         case timedOut
     }
@@ -25,21 +26,19 @@ struct FirstRotationCheck {
     let client: APIClient
 
     func run(function: String, until deadline: ContinuousClock.Instant) async throws -> Outcome {
-        guard secret.json["RotationLambdaARN"] == nil, let kind = try await databaseKind(of: function) else {
-            return .skipped
-        }
+        guard let kind = try await client.function(function).flatMap({ BuiltInFunction(rawValue: $0.kind) }),
+            kind != .generated, kind != .url
+        else { return .notNeeded }
         for action in ["conclave:TestRotation", "conclave:DescribeRotation"]
         where try await client.lacksPermission(action, on: secret.arn) {
-            FileHandles.printToStandardError("Warning: the login is not checked first, since that needs \(action).")
-            return .skipped
+            return .skipped(reason: ", since that needs \(action).")
         }
         let test: RotationTest
         do {
             test = try await RotationTest(of: secret.arn, function: function, client: client)
         } catch let refusal as ClientFailure where refusal.code != nil && !refusal.isRetryable {
             // RotateSecret may still succeed: for example, it finishes a version that was staged by hand.
-            FileHandles.printToStandardError("Warning: the login is not checked first: \(refusal)")
-            return .skipped
+            return .skipped(reason: ": \(refusal)")
         }
         let progress = ProgressLine("Checking the login")
         defer { progress.end() }
@@ -49,10 +48,13 @@ struct FirstRotationCheck {
         return event?["Kind"]?.text == "testSucceeded" || detail.contains(Self.repairablePhrase)
             ? .passed : .failed(cause: detail.asOneLine, kind: kind)
     }
+}
 
-    private func databaseKind(of function: String) async throws -> BuiltInFunction? {
-        guard try await !client.lacksPermission("lambda:GetFunctionConfiguration", on: function) else { return nil }
-        let handler = try await client.lambda(.GET, "/\(function.percentEncoded)/configuration").json?["Handler"]?.text
-        return BuiltInFunction.allCases.first { $0.handler == handler && $0 != .generated && $0 != .url }
+extension APIClient {
+    /// Returns nil if the function does not exist, or the caller may not read its configuration.
+    func function(_ arn: String) async throws -> FunctionView? {
+        guard try await !lacksPermission("lambda:GetFunctionConfiguration", on: arn) else { return nil }
+        let answer = try await lambda(.GET, "/\(arn.percentEncoded)/configuration")
+        return answer.status == 200 ? answer.json.map(FunctionView.init) : nil
     }
 }

@@ -1,12 +1,11 @@
 internal import Crypto
 internal import JSON
+internal import RotationClient
 
 /// Rotates a database user's password. This type handles the secrets; ``DatabaseHelper`` talks to the database.
 struct DatabaseStrategy: LoginStrategy {
     enum Engine: String { case postgresql, mysql }
     enum UserMode: String { case single, alternating }
-
-    private static let cloneSuffix = "_clone"
 
     let engine: Engine
     let userMode: UserMode
@@ -15,50 +14,41 @@ struct DatabaseStrategy: LoginStrategy {
     var alternatesUsers: Bool { userMode == .alternating }
 
     func newValue(for secret: RotatingSecret) async throws -> SecretBytes {
-        var value = try await secret.currentValue()
+        let value = try await secret.currentBytes()
+        let login = try secret.login(in: value)
         // Validate first: a pending value cannot be changed later, so it must not inherit a missing field.
-        for name in ["host", "username", "password"] + (userMode == .alternating ? ["masterarn"] : [])
-        where value.secret(name) == nil {
-            throw Self.missingField(name)
-        }
-        if userMode == .alternating {
-            value.set("username", .string(try alternateUser(than: value, secret.invocation)))
-        }
-        value.set(
-            "password",
-            .secret(
-                Self.isRedshift(value) ? try await Self.redshiftPassword(for: secret) : try await secret.newPassword()))
-        return value.text
+        try login.require("host", "username", "password")
+        if alternatesUsers, try secret.shape.administrator == nil { try login.require("masterarn") }
+        let user = try pendingUser(for: login, secret.invocation)
+        let password =
+            login.isRedshift ? try await Self.redshiftPassword(for: secret) : try await secret.newDatabasePassword()
+        return try secret.writing(user: user, password: password, into: value)
     }
 
-    func pendingUser(for current: SecretObject, _ invocation: ClaimedInvocation) throws -> String? {
-        alternatesUsers ? try alternateUser(than: current, invocation) : current.string("username")
+    func pendingUser(for current: DatabaseLogin, _ invocation: ClaimedInvocation) throws -> String? {
+        alternatesUsers ? try alternateUser(than: current, invocation) : current.user
     }
 
     func testCurrent(_ secret: RotatingSecret) async throws {
-        let current = try await secret.currentValue()
+        let current = try await secret.currentLogin()
         _ = try await helper.send(
-            request("login", .single, current: current, pending: current).text, for: secret.invocation)
+            request("login", .single, secret, current: current, pending: current).text, for: secret.invocation)
     }
 
-    private func request(_ action: String, _ users: UserMode, current: SecretObject, pending: SecretObject)
-        -> SecretObject
+    private func request(
+        _ action: String, _ users: UserMode, _ secret: RotatingSecret, current: DatabaseLogin, pending: DatabaseLogin
+    )
+        throws -> SecretObject
     {
-        var request = SecretObject()
-        request.set("engine", .string(engine.rawValue))
-        request.set("users", .string(users.rawValue))
-        request.set("action", .string(action))
-        request.set("current", current.json)
-        request.set("pending", pending.json)
+        var request = try secret.helperRequest(action, engine: engine.rawValue, users: users.rawValue, current: current)
+        request.set("pending", pending.object.json)
         return request
     }
-
-    private static func isRedshift(_ value: SecretObject) -> Bool { value.string("engine") == "redshift" }
 
     /// Generates a password that meets Redshift's rules. Redshift receives only a hash, so it cannot enforce them
     /// itself.
     private static func redshiftPassword(for secret: RotatingSecret) async throws -> SecretBytes {
-        let password = try await secret.newPassword(without: #"'"\/@"#)
+        let password = try await secret.newDatabasePassword(without: #"'"\/@"#)
         let hasEachClass = ["AZ", "az", "09"].map { Array($0.utf8) }.allSatisfy { bounds in
             password.withUnsafeBytes { bytes in bytes.contains { bounds[0] <= $0 && $0 <= bounds[1] } }
         }
@@ -70,26 +60,23 @@ struct DatabaseStrategy: LoginStrategy {
         return password
     }
 
-    private static func missingField(_ name: String) -> FunctionFailure {
-        .configuration("The secret's JSON has no string '\(name)'.")
-    }
-
-    private func alternateUser(than value: SecretObject, _ invocation: ClaimedInvocation) throws(FunctionFailure)
+    private func alternateUser(than login: DatabaseLogin, _ invocation: ClaimedInvocation) throws(FunctionFailure)
         -> String
     {
-        guard let user = value.string("username") else { throw Self.missingField("username") }
-        if user.hasSuffix(Self.cloneSuffix) { return String(user.dropLast(Self.cloneSuffix.count)) }
-        let clone = user + Self.cloneSuffix
-        let tooLongMessage = "With '\(Self.cloneSuffix)' the user's name is longer than"
+        try login.require("username")
+        let user = login.user ?? ""
+        let clone = DatabaseLogin.otherUser(than: user)
+        guard clone.count > user.count else { return clone }
+        let tooLongMessage = "With '_clone' the user's name is longer than"
         switch engine {
         case .postgresql:
             // PostgreSQL would silently truncate a longer name, possibly to the original user's name.
-            let limit = Self.isRedshift(value) ? 127 : 63
+            let limit = login.isRedshift ? 127 : 63
             guard clone.utf8.count <= limit else { throw .configuration("\(tooLongMessage) \(limit) bytes.") }
         case .mysql:
             let limit =
                 try invocation.intVariable("USERNAME_CHARACTER_LIMIT", in: 1...128)
-                ?? (value.string("engine") == "mariadb" ? 80 : 32)
+                ?? (login.engine == .mariadb ? 80 : 32)
             guard clone.unicodeScalars.count <= limit else {
                 throw .configuration("\(tooLongMessage) \(limit) characters (USERNAME_CHARACTER_LIMIT).")
             }
@@ -102,31 +89,32 @@ struct DatabaseStrategy: LoginStrategy {
     func dryRun(_ secret: RotatingSecret) async throws -> String { try await runHelper("check", secret) }
 
     private func runHelper(_ action: String, _ secret: RotatingSecret) async throws -> String {
-        let current = try await secret.currentValue()
+        let value = try await secret.currentBytes()
+        let current = try secret.login(in: value)
         let isDryRun = secret.invocation.isDryRun
         let pendingBytes = isDryRun ? try await secret.pendingValueOfAnyVersion() : try await secret.pendingValue()
-        guard let pending = pendingBytes.flatMap(SecretObject.init) ?? (isDryRun ? current : nil) else {
-            throw FunctionFailure.configuration("The secret's pending version does not hold a JSON object.")
+        guard let pending = pendingBytes.flatMap({ try? secret.login(in: $0) }) ?? (isDryRun ? current : nil) else {
+            let form = try secret.shape.form == .json ? "a JSON object" : "a login like that of the current one"
+            throw FunctionFailure.configuration("The secret's pending version does not hold \(form).")
         }
-        if action != "check", secret.invocation.revisionPrefix != nil, alternatesUsers,
-            pending.string("username") == current.string("username")
-        {
+        if action != "check", secret.invocation.revisionPrefix != nil, alternatesUsers, pending.user == current.user {
             // The users are swapped and AWSCURRENT is refused, so only a password that is set already can help.
             return try await helper.send(
-                request("test", .single, current: current, pending: pending).text, for: secret.invocation)
+                request("test", .single, secret, current: current, pending: pending).text, for: secret.invocation)
         }
-        var request = request(action, userMode, current: current, pending: pending)
-        if action == "set" { request.set("abandoned", .array(await secret.abandonedValues().map(\.json))) }
+        var request = try request(action, userMode, secret, current: current, pending: pending)
+        if action == "set" { request.set("abandoned", try secret.credentials(in: await secret.abandonedValues())) }
         if action == "check" { request.set("isFirstRotation", .bool(try await !secret.hasRotationFunction())) }
-        if let previous = try await secret.previousValue().flatMap(SecretObject.init) {
-            request.set("previous", previous.json)
+        if let previous = try await secret.previousValue().flatMap({ try? secret.login(in: $0) }) {
+            request.set("previous", previous.object.json)
         }
-        if userMode == .alternating {
-            guard let arn = current.string("masterarn") else { throw Self.missingField("masterarn") }
-            request.set(
-                "administrator",
-                try await secret.secrets.currentObject(of: arn, called: "The secret that masterarn names").json)
+        if alternatesUsers {
+            if try secret.shape.administrator == nil { try current.require("masterarn") }
+            if let administrator = try await secret.administrator(of: current) {
+                request.setAdministrator(administrator)
+            }
         }
         return try await helper.send(request.text, for: secret.invocation)
+            + (action == "test" ? "" : secret.staleMemberNote(for: value))
     }
 }

@@ -2,6 +2,7 @@ internal import AWSClient
 internal import Crypto
 internal import Encodings
 internal import JSON
+internal import RotationClient
 
 /// Rotates a personal login: an administrator ends the user's sessions and sets its password. The function's variables
 /// name the administrator's secret and the role, so a writer of the secret chooses neither them nor the server.
@@ -11,7 +12,7 @@ struct PersonalUserStrategy: RotationStrategy {
 
     func newValue(for secret: RotatingSecret) async throws -> SecretBytes {
         var value = try await nextSettings(for: secret)
-        value.set("password", .secret(try await secret.newPassword()))
+        value.set("password", .secret(try await secret.newDatabasePassword()))
         return value.text
     }
 
@@ -54,7 +55,7 @@ struct PersonalUserStrategy: RotationStrategy {
         else {
             throw FunctionFailure.configuration(#"The secret must be a JSON object like {"username": "alice"}."#)
         }
-        let administrator = try await administrator(for: secret).json
+        let administrator = try await administrator(for: secret).login.object.json
         let defaultPort = JSONValue.string(engine == .postgresql ? "5432" : "3306")
         for name in ["engine", "host", "port", "ssl"] {
             if let member = administrator[name] ?? (name == "port" ? defaultPort : nil) { value.set(name, member) }
@@ -63,9 +64,9 @@ struct PersonalUserStrategy: RotationStrategy {
         return value
     }
 
-    private func administrator(for secret: RotatingSecret) async throws -> SecretObject {
+    private func administrator(for secret: RotatingSecret) async throws -> AdministratorLogin {
         let name = try Self.variable(BuiltInFunction.administratorVariable, of: secret.invocation)
-        return try await secret.secrets.currentObject(of: name, called: "The administrator's secret '\(name)'")
+        return try await secret.administrator(name, called: "The administrator's secret '\(name)'")
     }
 
     private static func variable(_ name: String, of invocation: ClaimedInvocation) throws(FunctionFailure) -> String {
@@ -92,7 +93,7 @@ struct PersonalUserStrategy: RotationStrategy {
         request.set("action", .string(action))
         request.set("owner", .string(try Self.owner(of: secret.invocation)))
         request.set("role", .string(try Self.variable(BuiltInFunction.roleVariable, of: secret.invocation)))
-        request.set("administrator", try await administrator(for: secret).json)
+        request.setAdministrator(try await administrator(for: secret))
         request.set("current", current.json)
         if let pending { request.set("pending", pending.json) }
         return try await helper.send(request.text, for: secret.invocation)

@@ -1,7 +1,9 @@
 internal import AWSClient
 internal import Crypto
+internal import Encodings
 internal import HTTPClient
 internal import JSON
+internal import ValueScanning
 
 extension RotatingSecret {
     /// Maps the environment variables of AWS's rotation templates to GetRandomPassword parameters.
@@ -12,6 +14,21 @@ extension RotatingSecret {
     ]
     /// Characters that would terminate a password inside a URL or a quoted string.
     private static let defaultExcludedCharacters = #":/@"'\"#
+    /// All punctuation but `-_.`, which no URL, connection string, shell or template needs to escape.
+    private static let charactersNeedingEscapes = ##"!"#$%&'()*+,/:;<=>?@[\]^`{|}~"##
+
+    /// Generates a database password that needs no escaping, unless the function names the characters to exclude. It
+    /// begins with a letter, so that it is neither an option nor YAML's syntax.
+    func newDatabasePassword(without excludedCharacters: String = "") async throws -> SecretBytes {
+        guard invocation.environmentVariables["EXCLUDE_CHARACTERS"] == nil else {
+            return try await newPassword(without: excludedCharacters)
+        }
+        return try await newPassword(without: Self.charactersNeedingEscapes).rewritten { input, output in
+            let start = input.firstIndex { $0.isLowercase || $0.isUppercase } ?? 0
+            output.append(input.part(start..<input.count))
+            output.append(input.part(0..<start))
+        }
+    }
 
     /// Generates a password according to the function's environment variables.
     ///

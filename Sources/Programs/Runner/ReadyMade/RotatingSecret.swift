@@ -17,6 +17,8 @@ protocol RotationStrategy: Sendable {
     var alternatesUsers: Bool { get }
     /// Returns the value that must replace the pending one after an edit, or nil if that still fits the current value.
     func revision(for secret: RotatingSecret) async throws -> SecretBytes?
+    /// Fails if what the rotation was set up with no longer holds. Called before each attempt and each dry run.
+    func checkSetup(of secret: RotatingSecret) async throws
     /// Called when the createSecret step of a real rotation has failed. Returns a sentence to add to the error.
     func handleFailedCreation(of secret: RotatingSecret) async -> String?
 }
@@ -25,6 +27,8 @@ extension RotationStrategy {
     var alternatesUsers: Bool { false }
 
     func revision(for secret: RotatingSecret) async throws -> SecretBytes? { nil }
+
+    func checkSetup(of secret: RotatingSecret) async throws {}
 
     func handleFailedCreation(of secret: RotatingSecret) async -> String? { nil }
 }
@@ -36,12 +40,12 @@ struct RotatingSecret: Sendable {
     let invocation: ClaimedInvocation
     let secrets: FunctionSecretsClient
     private let step: Step
-    private let secretID: String
+    let secretID: String
     /// The ID of the version that this rotation creates.
     private var versionID: String
     private let rotationToken: String?
     /// Replaces the current value during a dry run, if an unfinished rotation has already set its new password.
-    private var currentOverride: SecretObject?
+    private var currentOverride: SecretBytes?
     /// Replaces the pending value during a dry run, which must not store a revision.
     private var pendingOverride: SecretBytes?
 
@@ -63,15 +67,15 @@ struct RotatingSecret: Sendable {
     }
 
     func currentValue() async throws -> SecretObject {
-        if let currentOverride {
-            currentOverride
-        } else {
-            try await secrets.currentObject(of: secretID, called: "The secret")
+        guard let object = SecretObject(try await currentBytes().withoutByteOrderMark) else {
+            throw FunctionFailure.configuration("The secret does not hold a JSON object.")
         }
+        return object
     }
 
     func currentBytes() async throws -> SecretBytes {
-        try await secrets.currentValue(of: secretID, called: "The secret")
+        if let currentOverride { return currentOverride }
+        return try await secrets.currentValue(of: secretID, called: "The secret")
     }
 
     func pendingValue() async throws -> SecretBytes? {
@@ -80,12 +84,12 @@ struct RotatingSecret: Sendable {
     }
 
     /// Skips versions that cannot be read, since a rotation rarely needs them.
-    func abandonedValues() async -> [SecretObject] {
+    func abandonedValues() async -> [SecretBytes] {
         var values: [SecretBytes?] = []
         for version in invocation.abandonedVersionIDs {
             values.append(try? await secrets.value(of: secretID, stage: nil, version: version))
         }
-        return values.compactMap { $0.flatMap(SecretObject.init) }
+        return values.compactMap { $0 }
     }
 
     func hasRotationFunction() async throws -> Bool {
@@ -93,11 +97,11 @@ struct RotatingSecret: Sendable {
     }
 
     func previousValue() async throws -> SecretBytes? {
-        try await secrets.value(of: secretID, stage: "AWSPREVIOUS")?.withoutByteOrderMark
+        try await secrets.value(of: secretID, stage: "AWSPREVIOUS")
     }
 
-    /// Returns the values of the `count` newest versions and of all labelled versions.
-    func newestValues(_ count: Int) async throws -> [SecretBytes] {
+    /// Returns the values of all labelled versions, and then of the newest others until they are enough.
+    func newestValues(until isEnough: ([SecretBytes]) -> Bool) async throws -> [SecretBytes] {
         var versions: [(date: Double, id: String)] = []
         var token: String?
         repeat {
@@ -118,7 +122,9 @@ struct RotatingSecret: Sendable {
         } while token != nil
         var values: [SecretBytes] = []
         let labelledVersionIDs = Set(try await versionsByLabel().values)
-        for version in labelledVersionIDs.union(versions.sorted { $0.date > $1.date }.prefix(count).map(\.id)) {
+        let otherIDs = versions.sorted { $0.date > $1.date }.map(\.id).filter { !labelledVersionIDs.contains($0) }
+        for version in Array(labelledVersionIDs) + otherIDs
+        where labelledVersionIDs.contains(version) || !isEnough(values) {
             do {
                 if let value = try await secrets.value(of: secretID, stage: nil, version: version) {
                     values.append(value)
@@ -147,6 +153,7 @@ struct RotatingSecret: Sendable {
     private func performStep(_ strategy: any RotationStrategy) async throws -> String {
         let versionIDs = try await versionsByLabel()
         if invocation.isDryRun {
+            try await strategy.checkSetup(of: self)
             // The value is discarded; generating it proves that the password rules can be met.
             _ = try await strategy.newValue(for: self)
             var revised = self
@@ -158,6 +165,7 @@ struct RotatingSecret: Sendable {
             throw FunctionFailure(
                 "Function.InvalidEvent", "The version of this rotation does not have the label AWSPENDING.")
         }
+        if step == .createSecret { try await strategy.checkSetup(of: self) }
         var secret = self
         if let prefix = invocation.revisionPrefix, let value = try await revision(by: strategy) {
             secret.versionID = prefix + UUID().uuidString.lowercased()
@@ -203,7 +211,7 @@ struct RotatingSecret: Sendable {
             return "\(testMessage) \(try await strategy.dryRun(self))"
         }
         var rotated = self
-        rotated.currentOverride = SecretObject(pending)
+        rotated.currentOverride = pending
         func relabelled(_ text: String) -> String { text.replacing("AWSCURRENT", with: "AWSPENDING") }
         do { return relabelled(try await strategy.dryRun(rotated)) } catch let failure as FunctionFailure {
             // Somebody may have set the database back to the current password.

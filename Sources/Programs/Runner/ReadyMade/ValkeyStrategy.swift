@@ -1,32 +1,27 @@
 internal import Crypto
 internal import JSON
+internal import RotationClient
+internal import ValueScanning
 
 /// Rotates a Valkey or Redis user, which has two passwords at a time. This type handles the secrets; ``DatabaseHelper``
 /// talks to the servers.
 struct ValkeyStrategy: LoginStrategy {
     /// How many recent versions to read. Editing the secret or abandoning a rotation leaves a password on the server
     /// whose version has no label.
-    private static let versionsMax = 10
+    private static let versionCounts = 10...100
+    /// Edits of other members repeat the password, so more versions are read until they have this many different ones.
+    private static let passwordCountMin = 3
 
     let helper: DatabaseHelper
 
     func newValue(for secret: RotatingSecret) async throws -> SecretBytes {
-        var value = try await secret.currentValue()
+        let value = try await secret.currentBytes()
         // Validate first: a pending value cannot be changed later, so it must not inherit a missing field.
-        for name in ["engine", "host", "username", "password"] where value.secret(name) == nil {
-            throw Self.missingField(name)
-        }
-        value.set("password", .secret(try await secret.newPassword()))
-        return value.text
+        try secret.login(in: value).require("engine", "host", "username", "password")
+        return try secret.writing(user: nil, password: try await secret.newDatabasePassword(), into: value)
     }
 
-    private static func missingField(_ name: String) -> FunctionFailure {
-        .configuration("The secret's JSON has no string '\(name)'.")
-    }
-
-    func pendingUser(for current: SecretObject, _ invocation: ClaimedInvocation) -> String? {
-        current.string("username")
-    }
+    func pendingUser(for current: DatabaseLogin, _ invocation: ClaimedInvocation) -> String? { current.user }
 
     func testCurrent(_ secret: RotatingSecret) async throws { _ = try await dryRun(secret) }
     func set(_ secret: RotatingSecret) async throws -> String { try await runHelper("set", secret) }
@@ -34,31 +29,42 @@ struct ValkeyStrategy: LoginStrategy {
     func dryRun(_ secret: RotatingSecret) async throws -> String { try await runHelper("check", secret) }
 
     private func runHelper(_ action: String, _ secret: RotatingSecret) async throws -> String {
-        let current = try await secret.currentValue()
-        var request = SecretObject()
-        request.set("engine", .string("valkey"))
-        request.set("users", .string("single"))
-        request.set("action", .string(action))
-        request.set("current", current.json)
-        if !secret.invocation.isDryRun, let pending = try await secret.pendingValue().flatMap(SecretObject.init) {
-            request.set("pending", pending.json)
+        let value = try await secret.currentBytes()
+        let current = try secret.login(in: value)
+        var request = try secret.helperRequest(action, engine: "valkey", users: "single", current: current)
+        if !secret.invocation.isDryRun,
+            let pending = try await secret.pendingValue().flatMap({ try? secret.login(in: $0) })
+        {
+            request.set("pending", pending.object.json)
         }
-        let versions = try await secret.newestValues(Self.versionsMax) + secret.abandonedValues().map(\.text)
-        request.set("versions", .array(versions.compactMap(Self.passwordOnly)))
-        switch current.json["masterarn"] {
-        case nil, .null?: break
-        default:
-            guard let arn = current.string("masterarn") else { throw Self.missingField("masterarn") }
-            request.set(
-                "administrator",
-                try await secret.secrets.currentObject(of: arn, called: "The secret that masterarn names").json)
-        }
+        request.set(
+            "versions",
+            .array(
+                try await recentPasswords(of: secret).map {
+                    .object([JSONMember(name: "password", value: .secret($0))])
+                }))
+        if let administrator = try await secret.administrator(of: current) { request.setAdministrator(administrator) }
         return try await helper.send(request.text, for: secret.invocation)
+            + (action == "test" ? "" : secret.staleMemberNote(for: value))
     }
 
-    private static func passwordOnly(of value: SecretBytes) -> JSONValue? {
-        SecretObject(value.withoutByteOrderMark)?.secret("password").map {
-            .object([JSONMember(name: "password", value: .secret($0))])
+    private func recentPasswords(of secret: RotatingSecret) async throws -> [SecretBytes] {
+        let shape = try secret.shape
+        var passwords: [SecretBytes] = []
+        func collect(_ values: some Sequence<SecretBytes>) {
+            for case let password? in values.map({ shape.credentials(in: $0)?.password })
+            where !passwords.contains(where: password.hasSameBytes) {
+                passwords.append(password)
+            }
         }
+        var seenCount = 0
+        let values = try await secret.newestValues { values in
+            collect(values.dropFirst(seenCount))
+            seenCount = values.count
+            return seenCount > Self.versionCounts.upperBound
+                || seenCount > Self.versionCounts.lowerBound && passwords.count >= Self.passwordCountMin
+        }
+        collect(values.dropFirst(seenCount) + (await secret.abandonedValues()))
+        return passwords
     }
 }

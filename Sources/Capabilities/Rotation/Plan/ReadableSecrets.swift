@@ -1,0 +1,97 @@
+internal import API
+internal import Crypto
+internal import NIOCore
+internal import RotationClient
+internal import Secrets
+internal import State
+
+/// The secrets that one caller may read. It omits the others silently, as a search does, and reads none twice.
+struct ReadableSecrets {
+    /// Keeps the call's audit record, which lists every value, within its size limit.
+    static let valuesMax = 400
+    /// More folders than this at one level are taken for applications, unless that is the top level.
+    static let environmentsMax = 20
+
+    private let call: Call
+    private var values: [String: SecretBytes?] = [:]
+    /// Whether a listing, or the reading, has stopped at its limit.
+    private(set) var isTruncated = false
+
+    init(_ call: Call) { self.call = call }
+
+    /// Runs a step of the call on its event loop.
+    func perform<Value: Sendable>(_ step: @escaping @Sendable (Call) throws -> Reply<Value>) async throws -> Value {
+        let reply = try await call.eventLoop.submit { [call] in try step(call) }.get()
+        switch reply {
+        case .now(let value): return value
+        case .later(let future): return try await future.get()
+        }
+    }
+
+    /// - Throws: GetSecretValue's error.
+    mutating func require(_ id: String) async throws -> DecryptedValue {
+        let value = try await perform {
+            try $0.services.authorizer.value(ofSecret: id, VersionSelector(label: .current), $0)
+        }
+        if value.stored.arn.account == call.account { values[value.stored.arn.name.rawValue] = value.bytes }
+        return value
+    }
+
+    /// Returns nil if the secret is missing, or the caller may not read it.
+    mutating func find(_ id: String) async throws -> DecryptedValue? {
+        do { return try await require(id) } catch let error as APIError where error.code.jsonForm.status < 500 {
+            return nil
+        }
+    }
+
+    mutating func values(of names: [String]) async throws -> NamedValues {
+        for name in names where values[name] == nil {
+            if values.count < Self.valuesMax {
+                values[name] = .some(try await find(name)?.bytes)
+            } else {
+                isTruncated = true
+            }
+        }
+        return NamedValues(names.compactMap { name in values[name]?.map { (name, $0) } })
+    }
+
+    /// Returns the names in the folder of `name`, without its subfolders.
+    mutating func namesInFolder(of name: String) async throws -> [String] {
+        var query = NameQuery(account: call.account, prefix: name.folder, text: "")
+        query.folderGrouping = .folders
+        let page = try await search(query)
+        if page.hasMore { isTruncated = true }
+        return page.names
+    }
+
+    /// Returns the names that differ from `name` in one folder, as `dev/shop/URL` does from `prod/shop/URL`.
+    mutating func namesakes(of name: String) async throws -> [String] {
+        let segments = name.split(separator: "/", omittingEmptySubsequences: false)
+        var namesakes: [String] = []
+        for depth in segments.indices.dropLast().prefix(4) {
+            let prefix = segments[..<depth].map { $0 + "/" }.joined()
+            let suffix = segments[(depth + 1)...].map { "/" + $0 }.joined()
+            let page = try await search(NameQuery(account: call.account, prefix: prefix, text: suffix))
+            let names = page.names.filter {
+                $0 != name && $0.hasSuffix(suffix) && !$0.dropFirst(prefix.count).dropLast(suffix.count).contains("/")
+            }
+            let isComplete = !page.hasMore && names.count <= Self.environmentsMax
+            if isComplete || depth == 0 { namesakes += names.prefix(Self.environmentsMax) }
+            if !isComplete, depth == 0 { isTruncated = true }
+        }
+        return namesakes
+    }
+
+    private func search(_ query: NameQuery) async throws -> (names: [String], hasMore: Bool) {
+        var query = query
+        query.limit = Self.valuesMax
+        let scan = NameScan(query, in: SecretNameIndex(includesScheduled: false), from: [])
+        let page = try await perform { try $0.searchSecrets(scan) }
+        return (page.records.map(\.name.rawValue), page.nextCursor != nil)
+    }
+}
+
+extension String {
+    /// A secret's name up to and including its last slash.
+    var folder: String { lastIndex(of: "/").map { String(self[...$0]) } ?? "" }
+}

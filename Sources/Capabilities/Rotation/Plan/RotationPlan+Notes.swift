@@ -1,0 +1,38 @@
+internal import RotationClient
+
+extension RotationPlan.Login {
+    /// Returns what the caller should know before the first rotation of the secret `name`.
+    func notes(for name: String, isTruncated: Bool) -> [String] {
+        var notes: [String] = []
+        if !shape.siblings.isEmpty {
+            notes.append(
+                "The server and the user are confirmed now, from \(shape.siblings.joined(separator: ", ")). If those "
+                    + "change, the password stops rotating until you confirm them again.")
+        }
+        let isUserGiven = shape.user != nil && shape.sources.names[.username] == nil && login.engine != .valkey
+        if shape.server != nil && shape.writtenServer == nil || isUserGiven && shape.sources.names[.address] == nil {
+            notes.append(
+                "No secret has the \(shape.server != nil && shape.writtenServer == nil ? "host" : "user"), so nothing "
+                    + "notices if the application uses another.")
+        } else if let server = shape.server, shape.writtenServer != server.description {
+            notes.append("The check connects to \(server), so the application's own way to the server stays untested.")
+        }
+        if alternates, shape.form != .url, shape.writtenSources.names[.username] != nil {
+            notes.append(
+                "The user changes with each rotation, so the application must read it together with the password.")
+        }
+        if shape.form == .members {
+            notes.append(
+                "Only this login rotates. Copies and imports then leave the whole secret alone, and a rollback can restore a dead password."
+            )
+        }
+        if let administrator, !name.folder.isEmpty, administrator.hasPrefix(name.folder) {
+            notes.append(
+                "\(administrator) is in the application's folder, so the application can read it. Move it elsewhere.")
+        }
+        notes.append(
+            "The search for copies of the password covered what you may read in this folder, and under this name in "
+                + "other environments." + (isTruncated ? " It stopped at its limit, so there may be more." : ""))
+        return notes
+    }
+}

@@ -1,0 +1,90 @@
+internal import API
+internal import AWSClient
+internal import JSON
+internal import RotationClient
+internal import Secrets
+
+/// The output of ``PlanRotation``.
+struct RotationPlan: OutputStructure {
+    enum Status: String {
+        /// ``RotationPlan/function`` must be registered and checked, and the secret switched to it.
+        case ready
+        /// The secret's present function stays.
+        case unchanged
+        case refused
+        /// The value is no database login.
+        case noLogin
+    }
+
+    struct Login: Sendable {
+        let shape: LoginShape
+        let login: DatabaseLogin
+        /// The secret that the shape, or else `masterarn`, names.
+        var administrator: String?
+
+        var alternates: Bool { administrator != nil && login.engine != .valkey }
+        var takesAdministrator: Bool { shape.canChangeUser || login.engine == .valkey }
+    }
+
+    struct Function: Sendable {
+        let name: String
+        let kind: BuiltInFunction
+        let variables: [String: String]
+        let readSecrets: [String]
+    }
+
+    let arn: SecretARN
+    var status = Status.refused
+    var refusal: LoginRefusal?
+    var login: Login?
+    var copies: [String] = []
+    /// Sentences that name no flag and no field.
+    var notes: [String] = []
+    var hasRunner = false
+    var function: Function?
+    var replacedFunction: String?
+
+    func write(to json: inout JSONWriter) {
+        SecretOutput(arn).write(to: &json)
+        json.member("Status", status.rawValue)
+        if let refusal {
+            json.object("Refusal") { json in
+                json.member("Code", refusal.code.rawValue)
+                json.member("Message", refusal.message.printable)
+                if !refusal.members.isEmpty { json.array("Members", refusal.members) { $0.string($1) } }
+            }
+        }
+        if let login { json.object("Login") { write(login, to: &$0) } }
+        json.array("Copies", copies) { $0.string($1.printable) }
+        json.array("Notes", notes) { $0.string($1.printable) }
+        json.member("HasRunner", hasRunner)
+        if let function {
+            json.object("Function") { json in
+                json.member("Name", function.name)
+                json.member("Kind", function.kind.rawValue)
+                json.member("Variables", function.variables)
+                json.array("Reads", function.readSecrets) { $0.string($1) }
+            }
+        }
+        json.member("ReplacedFunction", ifPresent: replacedFunction)
+    }
+
+    private func write(_ planned: Login, to json: inout JSONWriter) {
+        let (shape, login, name) = (planned.shape, planned.login, arn.name.rawValue)
+        json.member("Shape", shape.form.rawValue)
+        json.member("Engine", ifPresent: login.engine?.rawValue)
+        json.member("Server", ifPresent: login.server?.description)
+        json.member("User", ifPresent: login.user?.printable)
+        json.member("Database", ifPresent: login.database?.printable)
+        json.member("Tls", login.tls?.rawValue ?? "default")
+        json.member("Administrator", ifPresent: planned.administrator)
+        json.member(
+            "OtherUser", ifPresent: planned.alternates ? login.user.map(DatabaseLogin.otherUser)?.printable : nil)
+        json.member("LoginsCanFail", !planned.alternates && login.engine != .valkey)
+        json.member("TakesAdministrator", planned.takesAdministrator)
+        let members = shape.writtenSources.changedNames(includingUser: planned.alternates)
+        let changes = shape.form == .url || shape.form == .password ? [name] : members.map { "\(name)#\($0)" }
+        json.array("Changes", changes) { $0.string($1.printable) }
+        json.array("Siblings", shape.siblings) { $0.string($1) }
+    }
+}

@@ -1,0 +1,154 @@
+internal import Crypto
+internal import JSON
+internal import RotationClient
+
+/// Finds the shape of a secret's login, from its value, its siblings and what the caller says.
+struct ShapeDetection {
+    let name: String
+    let value: SecretBytes
+    let input: PlanRotation.Input
+    /// The shape of an earlier set-up, whose answers hold unless the login has outdated them.
+    let earlier: LoginShape?
+
+    /// Whether the value may be a bare password, so that ``shape(siblings:)`` needs the folder.
+    var mayBeBarePassword: Bool {
+        (LoginSources.isNamedLikePassword(name) || input.describesLogin || earlier?.form == .password)
+            && NamedValues(membersOf: value) == nil && !ConnectionString.matches(value)
+    }
+
+    /// Returns nil if the value is no database login.
+    func shape(siblings: NamedValues) throws(LoginRefusal) -> LoginShape? {
+        if let members = NamedValues(membersOf: value) {
+            guard let engine = members["engine"]?.unwipedString,
+                members["username"] != nil || members["password"] != nil
+            else { return try environmentShape(members) }
+            return try jsonShape(members, engine: engine)
+        }
+        guard input.member == nil else {
+            throw LoginRefusal(.form, "The secret does not hold a JSON object, so it has no members.")
+        }
+        guard mayBeBarePassword else {
+            guard ConnectionString.matches(value) else { return nil }
+            return try confirming(try DatabaseURL(value).parts, LoginShape(form: .url))
+        }
+        var shape = LoginShape(form: .password)
+        shape.sources = LoginSources(password: name, among: siblings)
+        let parts = try shape.sources.parts(in: siblings)
+        for part in [LoginSources.Part.password, .engine, .sslmode] { shape.sources.names[part] = nil }
+        return try confirming(parts, shape)
+    }
+
+    private func jsonShape(_ members: NamedValues, engine: String) throws(LoginRefusal) -> LoginShape? {
+        guard LoginEngine(name: engine) != nil else { throw .otherEngine }
+        // A personal login has no password before its first rotation.
+        guard members["password"] != nil else { return nil }
+        guard input.host == nil, input.user == nil, input.engine == nil else {
+            throw LoginRefusal(.form, "A JSON login names its own engine, host and user. Edit those members instead.")
+        }
+        let shape = LoginShape(form: .json)
+        let login = try shape.read(value)
+        guard login.server != nil, login.user != nil, login.password != nil else {
+            throw LoginRefusal(
+                .form, "A JSON login needs 'username', 'password', and one name or IP address as 'host'.")
+        }
+        return try addingURLs(of: members, to: shape)
+    }
+
+    private func environmentShape(_ members: NamedValues) throws(LoginRefusal) -> LoginShape? {
+        guard var sources = try chooseLogin(in: members) else {
+            // Another function could replace such a value, but not tell its server.
+            if members.names.contains(where: { members[$0].flatMap(ConnectionString.refusal) != nil }) {
+                throw LoginRefusal(.form, "No member is a database URL, or a password beside its host and user.")
+            }
+            return nil
+        }
+        if let member = input.member, let index = sources.urls.firstIndex(of: member) {
+            // The chosen URL names the server.
+            sources.urls.insert(sources.urls.remove(at: index), at: 0)
+            sources.names = sources.names.filter { $0.key == .username || $0.key == .password }
+        }
+        var shape = LoginShape(form: .members)
+        shape.sources = sources
+        return try addingURLs(of: members, to: try confirming(try sources.parts(in: members), shape))
+    }
+
+    private func chooseLogin(in members: NamedValues) throws(LoginRefusal) -> LoginSources? {
+        let logins = LoginSources.logins(in: members)
+        func login(with member: String) -> LoginSources? {
+            logins.first { $0.changedNames(includingUser: false).contains(member) }
+        }
+        let choices = logins.compactMap { $0.changedNames(includingUser: false).first }
+        guard let member = input.member else {
+            if let login = earlier?.sources.changedNames(includingUser: false).lazy.compactMap(login).first {
+                return login
+            }
+            guard logins.count > 1 else { return logins.first }
+            throw LoginRefusal(
+                .member, "The secret holds several logins, and only one of them can rotate.", members: choices)
+        }
+        if let login = login(with: member) { return login }
+        guard let value = members[member], !member.contains(",") else {
+            throw LoginRefusal(.member, "The secret has no such member, or it is empty.", members: choices)
+        }
+        var sources = LoginSources()
+        if ConnectionString.matches(value) {
+            sources.urls = [member]
+        } else {
+            sources = LoginSources(password: member, among: members)
+        }
+        return sources
+    }
+
+    /// Adds the members that are URLs with the login's user and password.
+    private func addingURLs(of members: NamedValues, to shape: LoginShape) throws(LoginRefusal) -> LoginShape {
+        var shape = shape
+        shape.sources.urls += try shape.staleMembers(of: value).filter { name in
+            !name.contains(",") && members[name].flatMap { try? DatabaseURL($0) }?.parts.user != nil
+        }
+        return shape
+    }
+
+    /// Fills in what `parts` lacks. A bare password keeps all of them, since its function follows no sibling.
+    private func confirming(_ parts: LoginParts, _ detected: LoginShape) throws(LoginRefusal) -> LoginShape {
+        var shape = detected
+        let earlier = earlier?.form == shape.form ? earlier : nil
+        let isBare = shape.form == .password
+        let isSameServer = earlier?.writtenServer == parts.writtenServer
+        let given = try input.host.map(Self.parseHost)
+        if isBare || shape.sources.names[.password] != nil {
+            shape.engine = input.engine ?? parts.engine ?? earlier?.engine
+        } else if input.engine ?? parts.engine != parts.engine {
+            throw LoginRefusal(.form, "The URL's scheme names another engine than the one that you gave.")
+        }
+        let user = shape.writtenUser(of: parts)
+        guard input.user ?? user == user ?? input.user,
+            input.user == nil || user != nil || shape.sources.urls.isEmpty && shape.form != .url
+        else {
+            throw LoginRefusal(.form, "The login does not name the user that you gave.")
+        }
+        guard given?.database ?? parts.database == parts.database ?? given?.database else {
+            throw LoginRefusal(.form, "The login names another database than the one that you gave.")
+        }
+        if isBare || user == nil {
+            shape.user = user ?? input.user ?? earlier?.user ?? (isBare ? shape.engine?.defaultUser : nil)
+        }
+        let earlierDatabase = isSameServer && earlier?.sources.names[.dbname] == nil ? earlier?.database : nil
+        if isBare || parts.database == nil { shape.database = parts.database ?? given?.database ?? earlierDatabase }
+        shape.server = given?.server ?? (isSameServer ? earlier?.server : nil) ?? (isBare ? parts.server : nil)
+        if shape.server != nil || isBare { shape.writtenServer = parts.writtenServer }
+        if isBare {
+            shape.tls = (isSameServer ? earlier?.tls : nil) ?? parts.tls
+            guard input.tls ?? shape.tls != .off || parts.tls ?? .off == .off else { throw .demandsTLS }
+        }
+        return shape
+    }
+
+    private static func parseHost(_ text: String) throws(LoginRefusal) -> (server: LoginServer, database: String?) {
+        let address = text.prefix { $0 != "/" }
+        let database = String(text.dropFirst(address.count + 1))
+        guard let server = LoginServer(String(address)), !database.contains(where: "/?@".contains) else {
+            throw LoginRefusal(.host, "The host must be a name or an IP address, with an optional port and database.")
+        }
+        return (server, database.isEmpty ? nil : database)
+    }
+}

@@ -1,0 +1,38 @@
+internal import AWSClient
+
+/// The function's variables that hold a shape. A function without them rotates a JSON login.
+extension LoginShape {
+    package static let formVariable = "LOGIN_SHAPE"
+
+    package init(variables: [String: String]) throws(LoginRefusal) {
+        func value<Value>(_ name: String, _ parse: (String) -> Value?) throws(LoginRefusal) -> Value? {
+            guard let text = variables[name] else { return nil }
+            guard let value = parse(text) else {
+                throw LoginRefusal(.form, "The function's variable \(name) is invalid.")
+            }
+            return value
+        }
+        let form = try value(Self.formVariable, Form.init)
+        self.init(form: form ?? .json)
+        guard form != nil else { return }
+        sources = try value("LOGIN_SOURCES", LoginSources.init) ?? sources
+        engine = try value("LOGIN_ENGINE", LoginEngine.init(name:))
+        user = variables["LOGIN_USER"]
+        database = variables["LOGIN_DATABASE"]
+        server = try value("LOGIN_SERVER", LoginServer.init)
+        writtenServer = variables["LOGIN_WRITTEN_SERVER"]
+        tls = try value("LOGIN_TLS", TLSMode.init(rawValue:))
+        administrator = variables[BuiltInFunction.administratorVariable]
+    }
+
+    /// Empty for a plain JSON login, which runners of any release can rotate.
+    package var variables: [String: String] {
+        guard self != LoginShape(form: .json) else { return [:] }
+        return [
+            Self.formVariable: form.rawValue, "LOGIN_SOURCES": sources == LoginSources() ? nil : sources.description,
+            "LOGIN_ENGINE": engine?.rawValue, "LOGIN_USER": user, "LOGIN_DATABASE": database,
+            "LOGIN_SERVER": server?.description, "LOGIN_WRITTEN_SERVER": writtenServer, "LOGIN_TLS": tls?.rawValue,
+            BuiltInFunction.administratorVariable: administrator,
+        ].compactMapValues { $0 }
+    }
+}

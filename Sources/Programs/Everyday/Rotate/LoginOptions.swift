@@ -1,0 +1,61 @@
+internal import AWSClient
+internal import ArgumentParser
+internal import CommandLine
+internal import JSON
+package import RotationClient
+internal import SecretReader
+
+/// What `secret rotate` is told about a database login. The rotation keeps it, so it is given once.
+struct LoginOptions: ParsableArguments {
+    @Option(
+        help: .init(
+            "Alternate two users, so that no login fails. This secret has the URL or the JSON login of a database administrator.",
+            valueName: "secret"), completion: .secretName)
+    var admin: String?
+
+    @Option(
+        help: .init("How the rotation connects. (default: verify, unless the login turns TLS off)", valueName: "mode"))
+    var tls: TLSMode?
+
+    @Option(help: "HOST[:PORT][/DATABASE] of the primary server, if the login names none that a runner can reach.")
+    var host: String?
+
+    @Option(help: "The database user, if no secret or member names it.")
+    var user: String?
+
+    @Option(help: "The kind of server, if nothing else shows it.")
+    var engine: LoginEngine?
+
+    @Flag(help: "Rotate although other secrets or members have the password, and go stale.")
+    var allowCopies = false
+
+    var isGiven: Bool { admin != nil || tls != nil || host != nil || user != nil || engine != nil }
+
+    func validate() throws {
+        for (flag, text) in [("--admin", admin), ("--host", host), ("--user", user)] {
+            guard text?.isEmpty != true else { throw ValidationError("\(flag) is empty") }
+            // The message must not repeat a URL, which has a password.
+            guard text?.contains("://") != true else {
+                throw ValidationError(
+                    flag == "--admin"
+                        ? "--admin takes the name of a secret; store the URL with 'conclave secret set' first"
+                        : "\(flag) takes no URL")
+            }
+        }
+    }
+
+    /// Writes the members of PlanRotation.
+    func write(to json: inout JSONWriter) {
+        json.member("AdminSecretId", ifPresent: admin)
+        json.member("Tls", ifPresent: tls?.rawValue)
+        json.member("Host", ifPresent: host)
+        json.member("User", ifPresent: user)
+        json.member("Engine", ifPresent: engine?.rawValue)
+    }
+}
+
+extension TLSMode: ExpressibleByArgument {}
+
+extension LoginEngine: ExpressibleByArgument {
+    package init?(argument: String) { self.init(name: argument.lowercased()) }
+}

@@ -1,0 +1,109 @@
+internal import AWSClient
+internal import CommandLine
+internal import JSON
+internal import RotationClient
+
+/// The output of PlanRotation, in the words of the command line.
+struct PlanView {
+    private static let engineTitles = [
+        "postgres": "PostgreSQL", "mysql": "MySQL", "mariadb": "MariaDB", "valkey": "Valkey or Redis",
+    ]
+    private static let tlsTitles = [
+        "verify": "verified TLS", "verify-ca": "TLS without a check of the host name", "off": "no TLS",
+    ]
+
+    let json: JSONValue
+
+    var status: String { json["Status"]?.text ?? "" }
+    var copies: [String] { texts("Copies", in: json) }
+    var replacedFunction: String? { json["ReplacedFunction"]?.text }
+    var hasRunner: Bool { if case .bool(true)? = json["HasRunner"] { true } else { false } }
+
+    private var name: String { json["Name"]?.text ?? "" }
+
+    /// Nil unless the plan is ready.
+    var function: NewFunction? {
+        guard let planned = json["Function"], let functionName = planned["Name"]?.text, let kind = planned["Kind"]?.text
+        else { return nil }
+        var function = NewFunction(
+            name: functionName, handler: BuiltInFunction.prefix + kind, rotating: [name],
+            reading: texts("Reads", in: planned))
+        function.variables = planned["Variables"]?.textMembers ?? [:]
+        return function
+    }
+
+    /// Nil if the login is not known.
+    var text: String? {
+        guard let login = json["Login"] else { return nil }
+        func text(_ member: String) -> String? { login[member]?.text?.asOneLine }
+        func isSet(_ member: String) -> Bool { if case .bool(true)? = login[member] { true } else { false } }
+        let server = [
+            "\(Self.engineTitles[text("Engine") ?? ""] ?? "A server") at \(text("Server") ?? "")",
+            text("Database").map { "database \($0)" }, Self.tlsTitles[text("Tls") ?? ""],
+        ]
+        let user = [
+            text("User"), text("OtherUser").map { "in turns with \($0)" },
+            text("Administrator").map { "managed by \($0)" },
+        ]
+        let remedy =
+            isSet("TakesAdministrator")
+            ? "To avoid that, add --admin with the secret of a database administrator."
+            : "Only a login in one secret, such as a URL, can avoid that by alternating users."
+        let logins =
+            isSet("LoginsCanFail")
+            ? "fail after each rotation, until the application has read the new password.\n           \(remedy)"
+            : "do not fail, since the old password works until the next rotation."
+        let notes =
+            [
+                "A program that reads the secret only once is locked out by a rotation. Start it with 'conclave run --restart'."
+            ] + texts("Notes", in: json)
+        return """
+            Plan for \(name):
+              Server:  \(server.compactMap { $0 }.joined(separator: ", "))
+              User:    \(user.compactMap { $0 }.joined(separator: ", "))
+              Changes: \(text("OtherUser") == nil ? "the password" : "the user and the password") in \(texts("Changes", in: login).joined(separator: ", "))
+              Logins:  \(logins)\(copies.isEmpty ? "" : "\n  Stale:   " + copies.joined(separator: ", "))
+            \(notes.joined(separator: "\n"))
+            """
+    }
+
+    /// The cause of a refusal, and what to do.
+    var refusal: String {
+        let refusal = json["Refusal"]
+        let remedy: String? =
+            switch LoginRefusal.Code(rawValue: refusal?["Code"]?.text ?? "") {
+            case .form:
+                "'conclave secret edit \(name)' changes the value. For a form that cannot rotate in place, rotate a JSON login "
+                    + "and build the value from it, as docs/use/run.md#map-variables shows. For another server, give --function."
+            case .member:
+                "Choose one:"
+                    + texts("Members", in: refusal).map { "\n  conclave secret rotate \("\(name)#\($0)".shellQuoted)" }
+                    .joined()
+            case .engine:
+                "For a database, add --engine with postgres, mysql, mariadb or valkey. For any other server, give --function."
+            case .host: "Add --host HOST:PORT."
+            case .user: "Add --user NAME."
+            case .tls: "Use --tls verify or verify-ca, and start the runner with the server's CA as --trust-file."
+            case .administrator where !isSeparate: nil
+            case .administrator:
+                "If the application cannot read a URL, store both variables in one JSON secret with 'conclave import env FILE "
+                    + "--secret NAME --write-project-file', delete the separate secrets, and rotate that one. Or leave --admin out."
+            case .copies:
+                "  \(copies.joined(separator: "\n  "))\nGive each copy a database user of its own, or keep the variables in one JSON "
+                    + "secret, whose URLs rotate together. If no program uses a copy, delete it or add --allow-copies."
+            case .unfinished:
+                "Finish it with 'conclave secret rotate \(name)', or end it with 'conclave rotation abandon \(name)'."
+            case .upgrade, nil: nil
+            }
+        return [refusal?["Message"]?.text?.asOneLine, remedy].compactMap { $0 }.joined(separator: "\n")
+    }
+
+    /// Whether the user and the password are separate variables.
+    private var isSeparate: Bool {
+        if case .bool(false)? = json["Login"]?["TakesAdministrator"] { true } else { false }
+    }
+
+    private func texts(_ member: String, in object: JSONValue?) -> [String] {
+        object?.list(member).compactMap { $0.text?.asOneLine } ?? []
+    }
+}

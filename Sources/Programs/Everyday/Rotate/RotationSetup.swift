@@ -1,0 +1,220 @@
+internal import AWSClient
+internal import AgentConfig
+internal import CommandLine
+internal import Crypto
+internal import Encodings
+internal import HTTPClient
+internal import JSON
+internal import RotationClient
+internal import SecretReader
+
+/// Gives a secret its rotation function: plans, asks, registers the function, and checks the login with it.
+struct RotationSetup {
+    struct Function {
+        let arn: String
+        /// Nil unless this command has registered the function.
+        var registration: NewFunction?
+        /// The plan that the caller has confirmed. It promises a check of the login, so none may be skipped.
+        var plan: PlanView?
+    }
+
+    private static let personalLoginAdvice =
+        "For a personal login, add --every 1d, and --function with a function of the kind postgresql-personal-user or "
+        + "mysql-personal-user; see 'conclave function create --help'."
+
+    private let metadata: SecretMetadata
+    private let member: String?
+    private let options: LoginOptions
+    private let confirmation: Confirmation<PlainConsent>
+    private let format: OutputFormat
+    private var secret: SingleSecretClient
+
+    private var client: APIClient { secret.client }
+    private var hasOptions: Bool { options.isGiven || member != nil }
+    private var presentFunction: String? { metadata.json["RotationLambdaARN"]?.text }
+
+    init(
+        _ metadata: SecretMetadata, member: String?, _ options: LoginOptions,
+        _ confirmation: Confirmation<PlainConsent>,
+        format: OutputFormat, client: SingleSecretClient
+    ) {
+        self.metadata = metadata
+        self.member = member
+        self.options = options
+        self.confirmation = confirmation
+        self.format = format
+        secret = client
+    }
+
+    // MARK: Choosing
+
+    /// Returns nil to keep the secret's function, to let RotateSecret explain why the secret cannot be rotated, and for
+    /// a dry run.
+    mutating func chooseFunction(named name: String?) async throws -> Function? {
+        if let name {
+            guard !name.hasPrefix("arn:"), let arn = ARN(metadata.arn) else { return Function(arn: name) }
+            return Function(arn: "arn:\(arn.partition):lambda:\(arn.region):\(arn.account):function:\(name)")
+        }
+        guard !metadata.isDeleted, !metadata.isReplica else { return nil }
+        guard !hasOptions else { return try await follow(try await requirePlan()) }
+        guard let presentFunction else { return try await chooseFirstFunction() }
+        // A plan reads the value, so a plain rotation makes none unless its function has something to keep up with.
+        if !confirmation.hasConsentFlag, !confirmation.isDryRun,
+            try await client.function(presentFunction)?.variables[LoginShape.formVariable] == nil
+        {
+            return nil
+        }
+        guard try await !client.lacksPermission("secretsmanager:GetSecretValue", on: metadata.arn),
+            let plan = try? await requirePlan(), plan.status != "noLogin"
+        else { return nil }
+        return try await follow(plan)
+    }
+
+    private mutating func chooseFirstFunction() async throws -> Function? {
+        let login = try await secret.read(ValueReference(id: secret.id))
+        let engine = (try? login.member("engine").unwipedString).flatMap(LoginEngine.init(name:))
+        let mayBePersonal = (try? login.member("username")) != nil && (try? login.member("password")) == nil
+        if mayBePersonal, let engine, engine != .valkey {
+            throw CommandFailure(
+                "'\(metadata.name)' has no 'password'. For an application's login, add the current one with "
+                    + "'conclave secret edit \(metadata.name)'.\n\(Self.personalLoginAdvice)")
+        }
+        guard let engine else { return try await follow(try await requirePlan(), mayBePersonal: mayBePersonal) }
+        return try await registerForJSONLogin(engine, administrator: try? login.member("masterarn").unwipedString)
+    }
+
+    private func requirePlan(allowsCopies: Bool = false) async throws -> PlanView {
+        let answer = try await client.call("PlanRotation", of: "Conclave", isIdempotent: true) { json in
+            json.member("SecretId", metadata.arn)
+            json.member("Member", ifPresent: member)
+            options.write(to: &json)
+            json.member("AllowCopies", allowsCopies || options.allowCopies)
+        }
+        guard answer.code != "UnknownOperationException" else {
+            throw CommandFailure(
+                "this node is older than release 0.13.0, and rotates only a JSON login with an 'engine'. Upgrade the "
+                    + "cluster, or give --function")
+        }
+        return PlanView(json: try answer.successBody())
+    }
+
+    private func follow(_ plan: PlanView, mayBePersonal: Bool = false) async throws -> Function? {
+        let name = metadata.name
+        let personalAdvice = mayBePersonal ? "\n" + Self.personalLoginAdvice : ""
+        switch plan.status {
+        case "unchanged":
+            if confirmation.isDryRun, let text = plan.text { FileHandles.printToStandardError(text) }
+            return nil
+        case "noLogin":
+            throw CommandFailure(
+                "'\(name)' has no rotation function, and is no database login. Give --function. For a random value that no "
+                    + "other system must be told, make one with 'conclave function create NAME --kind generated --secret \(name)'"
+                    + personalAdvice)
+        default:
+            guard let function = plan.function, let text = plan.text else {
+                throw CommandFailure("\(name) is not rotated. \(plan.refusal)\(personalAdvice)")
+            }
+            FileHandles.printToStandardError(text)
+            if !plan.hasRunner {
+                FileHandles.printToStandardError(
+                    "Warning: no runner has been seen lately, and the check of the login needs one.")
+            }
+            guard try confirmation.confirm(typing: "rotate", format, condition: "To check the login and rotate it")
+            else { return nil }
+            return Function(arn: try await register(function).arn, registration: function, plan: plan)
+        }
+    }
+
+    /// A JSON login asks nothing, works with older nodes and runners, and needs no right to read the administrator's
+    /// secret. So its plan only informs, and adds the members that must follow the password.
+    private func registerForJSONLogin(_ engine: LoginEngine, administrator id: String?) async throws -> Function? {
+        var administrator: String?
+        if let id {
+            // The secret's writer chose this text, so it enters the role's policy only as the name of a real secret.
+            let answer = try await client.call("DescribeSecret") { $0.member("SecretId", id) }
+            guard answer.status == 200, let found = answer.json.map(SecretMetadata.init) else {
+                throw CommandFailure(
+                    "the 'masterarn' of '\(metadata.name)' must name the administrator's secret: "
+                        + (answer.code ?? answer.refusal))
+            }
+            administrator = id.hasPrefix("arn:") ? found.arn : found.name
+        }
+        let plan = try? await requirePlan(allowsCopies: true)
+        if let text = plan?.text { FileHandles.printToStandardError(text) }
+        if let copies = plan?.copies, !copies.isEmpty {
+            FileHandles.printToStandardError(
+                "Warning: these have the password too, and go stale: \(copies.joined(separator: ", ")).")
+        }
+        guard !confirmation.isDryRun else { return nil }
+        let function =
+            plan?.function.flatMap { $0.variables.isEmpty ? nil : $0 }
+            ?? NewFunction(
+                name: NewFunction.generatedName(for: metadata.name, arn: metadata.arn),
+                handler: engine.function(hasAdministrator: id != nil).handler, rotating: [metadata.name],
+                reading: administrator.map { [$0] } ?? [])
+        let view = try await register(function)
+        FileHandles.printToStandardError(
+            "Registered the function \(view.name) (\(view.kind))"
+                + (administrator.map { ", which may read \($0)." } ?? "."))
+        return Function(arn: view.arn, registration: function)
+    }
+
+    private func register(_ function: NewFunction) async throws -> FunctionView {
+        do { return try await function.createOrComplete(using: client) } catch let error as ClientFailure
+            where error.code?.hasPrefix("AccessDenied") == true
+        {
+            throw CommandFailure(
+                "cannot create the function for '\(metadata.name)': \(error)\n"
+                    + "The first rotation needs lambda:GetFunctionConfiguration, CreateFunction and AddPermission, and "
+                    + "iam:CreateRole, GetRole, UpdateAssumeRolePolicy, PutRolePolicy and PassRole. Ask an "
+                    + "administrator to run this command.")
+        }
+    }
+
+    // MARK: Checking and switching
+
+    /// - Throws: If the check has failed. A function that this command has registered is then removed.
+    func checkLogin(with function: Function, _ timeoutSeconds: Int) async throws -> FirstRotationCheck.Outcome {
+        guard presentFunction == nil || function.plan != nil else { return .notNeeded }
+        let outcome = try await FirstRotationCheck(secret: metadata, client: client).run(
+            function: function.arn, until: .now + .seconds(timeoutSeconds))
+        var hint = ""
+        let cause: String
+        switch outcome {
+        case .failed(let detail, let kind):
+            cause = "the check of its login failed: \(detail)"
+            if kind.isPersonal {
+                hint =
+                    " The secret gives only the user's name. The function gives the role and the administrator's secret, which "
+                    + "names the server; 'aws lambda update-function-configuration' changes its variables."
+            } else if function.plan == nil {
+                hint = " 'conclave secret edit \(metadata.name)' changes the login."
+            } else if detail.hasPrefix("DatabaseError: Network failed") {
+                hint = " If runners reach the server at another address, add --host HOST:PORT."
+            }
+        case .skipped(let reason) where function.plan != nil: cause = "its login is not checked\(reason)"
+        case .timedOut where function.plan != nil:
+            cause = "no runner has checked its login. Start 'conclave function runner' with a key of this account."
+        case .skipped(let reason):
+            FileHandles.printToStandardError("Warning: the login is not checked first\(reason)")
+            return outcome
+        case .passed, .notNeeded, .timedOut: return outcome
+        }
+        // The corrected login may need another kind of function under the same name.
+        let isRemoved = (try? await function.registration?.remove(using: client)) != nil
+        throw CommandFailure(
+            "\(metadata.name) is not rotated, since \(cause)\n"
+                + "No password has changed\(isRemoved && function.plan == nil ? ", and the function is removed" : ""). "
+                + "Fix the cause, and run this command again.\(hint)")
+    }
+
+    /// Removes the function of the earlier set-up, whose role could still read the secret.
+    func removeFunction(replacedBy function: Function?) async {
+        guard let name = function?.plan?.replacedFunction else { return }
+        do { try await NewFunction(name: name, handler: "", rotating: [], reading: []).remove(using: client) } catch {
+            FileHandles.printToStandardError(
+                "Warning: the earlier function is no longer used, and could not be removed: \(error)\n"
+                    + "Remove it with 'conclave function delete \(name)'.")
+        }
+    }
+}

@@ -1,0 +1,29 @@
+internal import CommandLine
+internal import JSON
+
+/// The value of `--every`.
+enum Schedule {
+    case days(Int64)
+    case expression(String)
+
+    static func parse(_ text: String) throws(InvalidValue) -> Schedule {
+        if text.hasPrefix("cron(") || text.hasPrefix("rate(") { return .expression(text) }
+        guard let duration = DurationText(text), !duration.mayMeanMonths, duration.seconds % 3_600 == 0,
+            case let hours = duration.seconds / 3_600, (4...24_000).contains(hours)
+        else {
+            throw InvalidValue(
+                DurationText(text)?.warning
+                    ?? "is not a schedule from 4h to 1000d in whole hours, or one like 'cron(0 16 ? * SAT *)'")
+        }
+        // 24h is not 1d: a rate in hours has a rotation window of one hour, and one in days has the whole day.
+        let isInDays = hours % 24 == 0 && !text.lowercased().contains("h")
+        return isInDays ? .days(hours / 24) : .expression("rate(\(hours) hours)")
+    }
+
+    func write(to json: inout JSONWriter) {
+        switch self {
+        case .days(let days): json.member("AutomaticallyAfterDays", days)
+        case .expression(let expression): json.member("ScheduleExpression", expression)
+        }
+    }
+}
