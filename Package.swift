@@ -175,7 +175,7 @@ let package = Package(
             module("S3", on: ["AWSClient"], small),
             module("AccessRequestClient", on: ["AWSClient"], small),
             module("SecretReader", on: ["AWSClient"], small),
-            module("RotationClient", on: ["AWSClient"], small),
+            module("RotationClient", on: ["AWSClient", "ValueScanning"], small),
         ]),
 
         // Replicated state, the request path and the operator's commands. The kernel names no capability.
@@ -218,7 +218,7 @@ let package = Package(
 
         folder("Sources/Programs", [
             module("Agent", on: ["LoopbackServer", "SecretReader"], small),
-            module("Runner", on: ["AWSClient", "CSystemTrust", "LoopbackServer", "Webhooks"], unoptimized),
+            module("Runner", on: ["AWSClient", "CSystemTrust", "LoopbackServer", "RotationClient", "Webhooks"], unoptimized),
             module("Import", on: ["SecretReader"], small),
             module("Login", on: ["AWSClient", "LoopbackServer"], small),
             module("Launcher", on: ["SecretReader", "ValueScanning"], small),
@@ -292,6 +292,7 @@ let package = Package(
             tests("WebhooksTests", on: ["Webhooks"]),
             tests("S3Tests", on: ["S3"]),
             tests("SecretReaderTests", on: ["SecretReader"]),
+            tests("RotationClientTests", on: ["RotationClient", "SeededRandom"]),
         ]),
 
         folder("Tests/Kernel", [

@@ -44,14 +44,15 @@ PLAIN_ENDINGS = tuple(
     -signal -url""".split()
 )
 PLAIN = set(
-    """accept-timeline admin-secret approver-person approvers as audit audit-on-failure audit-sink audit-syslog branch
-    ca-path concurrency config connection-variables connections-max context count dialect directory disable domain email
-    endpoint env environment event-loops exec file format from from-address from-namespace function github gitlab group
-    handler helper host issuer join keep kind kms-key label length limit listen log-level memory-size mfa-acr mfa-amr
-    mode mount name names next node nodes nulls only-node output own-endpoint owner person plan processes-max profile
-    proxy-protocol-from python reason region reload-command repair-from requests-per-second-max resource role
-    role-session-name s3-addressing-style s3-server-side-encryption scope seal seal-secret share-count share-threshold
-    short-schedules team template threshold tls-names to token-owner user watchers-max with""".split()
+    """accept-timeline admin admin-secret approver-person approvers as audit audit-on-failure audit-sink audit-syslog
+    branch ca-path concurrency config connection-variables connections-max context count dialect directory disable
+    domain email endpoint engine env environment event-loops exec file format from from-address from-namespace function
+    github gitlab group handler helper host issuer join keep kind kms-key label length limit listen log-level
+    memory-size mfa-acr mfa-amr mode mount name names next node nodes nulls only-node output own-endpoint owner person
+    plan processes-max profile proxy-protocol-from python reason region reload-command repair-from
+    requests-per-second-max resource role role-session-name s3-addressing-style s3-server-side-encryption scope seal
+    seal-secret share-count share-threshold short-schedules team template threshold tls tls-names to token-owner user
+    watchers-max with""".split()
 )
 # Where an additive option names one thing: a destination, the root of a source, or the subject of a question.
 SINGLE = re.compile(

@@ -1,6 +1,7 @@
 internal import API
 internal import Crypto
 internal import NIOCore
+internal import Policies
 internal import RotationClient
 internal import Secrets
 internal import State
@@ -53,9 +54,12 @@ enum PlanRotation: Operation {
     static func resource(of input: Input, _ call: Call) -> Resource { .any }
 
     static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<RotationPlan> {
-        try call.whenCurrent().map { call in
-            call.eventLoop.makeFutureWithTask { try await plan(input, call) }
-        }.flatMap { .later($0) }
+        try call.whenCurrent().flatMap { call throws(APIError) in
+            // The operation needs no permission of its own, but an explicit deny holds.
+            let (check, action) = (try call.services.authorizer.check(.any, call), Action("conclave:\(name)"))
+            if try check.isDenied(action) { try check.require(action) }
+            return .later(call.eventLoop.makeFutureWithTask { try await plan(input, call) })
+        }
     }
 
     private static func plan(_ input: Input, _ call: Call) async throws -> RotationPlan {

@@ -108,39 +108,45 @@ struct ShapeDetection {
         return shape
     }
 
-    /// Fills in what `parts` lacks. A bare password keeps all of them, since its function follows no sibling.
+    /// Fills in what `parts` lacks, from the caller or else from the earlier set-up. A bare password's shape stores all
+    /// parts, since its function follows no sibling.
     private func confirming(_ parts: LoginParts, _ detected: LoginShape) throws(LoginRefusal) -> LoginShape {
         var shape = detected
-        let earlier = earlier?.form == shape.form ? earlier : nil
         let isBare = shape.form == .password
-        let isSameServer = earlier?.writtenServer == parts.writtenServer
         let given = try input.host.map(Self.parseHost)
+        let user = shape.writtenUser(of: parts)
+        let earlier = earlier?.form == shape.form ? earlier : nil
+        // What was said about one address does not hold for another.
+        let earlierHere = earlier?.writtenServer == parts.writtenServer ? earlier : nil
         if isBare || shape.sources.names[.password] != nil {
             shape.engine = input.engine ?? parts.engine ?? earlier?.engine
-        } else if input.engine ?? parts.engine != parts.engine {
-            throw LoginRefusal(.form, "The URL's scheme names another engine than the one that you gave.")
+            try Self.requireAgreement(on: "user", given: input.user, written: user ?? input.user)
+            if isBare || user == nil { shape.user = user ?? input.user ?? earlier?.user }
+            if isBare, shape.user == nil { shape.user = shape.engine?.defaultUser }
+        } else {
+            try Self.requireAgreement(on: "engine", given: input.engine, written: parts.engine)
+            try Self.requireAgreement(on: "user", given: input.user, written: parts.user)
         }
-        let user = shape.writtenUser(of: parts)
-        guard input.user ?? user == user ?? input.user,
-            input.user == nil || user != nil || shape.sources.urls.isEmpty && shape.form != .url
-        else {
-            throw LoginRefusal(.form, "The login does not name the user that you gave.")
+        try Self.requireAgreement(on: "database", given: given?.database, written: parts.database ?? given?.database)
+        if isBare || parts.database == nil {
+            let wasGiven = earlierHere?.sources.names[.dbname] == nil
+            shape.database = parts.database ?? given?.database ?? (wasGiven ? earlierHere?.database : nil)
         }
-        guard given?.database ?? parts.database == parts.database ?? given?.database else {
-            throw LoginRefusal(.form, "The login names another database than the one that you gave.")
-        }
-        if isBare || user == nil {
-            shape.user = user ?? input.user ?? earlier?.user ?? (isBare ? shape.engine?.defaultUser : nil)
-        }
-        let earlierDatabase = isSameServer && earlier?.sources.names[.dbname] == nil ? earlier?.database : nil
-        if isBare || parts.database == nil { shape.database = parts.database ?? given?.database ?? earlierDatabase }
-        shape.server = given?.server ?? (isSameServer ? earlier?.server : nil) ?? (isBare ? parts.server : nil)
-        if shape.server != nil || isBare { shape.writtenServer = parts.writtenServer }
+        shape.server = given?.server ?? earlierHere?.server ?? (isBare ? parts.server : nil)
+        if isBare || shape.server != nil { shape.writtenServer = parts.writtenServer }
         if isBare {
-            shape.tls = (isSameServer ? earlier?.tls : nil) ?? parts.tls
-            guard input.tls ?? shape.tls != .off || parts.tls ?? .off == .off else { throw .demandsTLS }
+            shape.tls = input.tls ?? earlierHere?.tls ?? parts.tls
+            guard shape.tls != .off || parts.tls == nil || parts.tls == .off else { throw .demandsTLS }
         }
         return shape
+    }
+
+    private static func requireAgreement<Part: Equatable>(on name: String, given: Part?, written: Part?)
+        throws(LoginRefusal)
+    {
+        guard given == nil || given == written else {
+            throw LoginRefusal(.form, "The login does not name the \(name) that you gave.")
+        }
     }
 
     private static func parseHost(_ text: String) throws(LoginRefusal) -> (server: LoginServer, database: String?) {

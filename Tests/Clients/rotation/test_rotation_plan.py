@@ -1,0 +1,140 @@
+"""The plan of a rotation: which login it finds, what it refuses, and what it reads. No database is needed."""
+
+# Tests take the imported fixtures as arguments, which ruff reports as redefinitions.
+# ruff: noqa: F811
+
+from __future__ import annotations
+
+import json
+
+import pytest
+
+from support.audit import wait_for_records
+from support.functions import call, command
+from support.marks import LONG
+from support.node import new_name, new_value
+from support.secret_cli import (
+    cli,  # noqa: F401
+    deny,
+    granted_user,
+    make_folder,
+)
+
+pytestmark = pytest.mark.about("rotation", "everyday")
+
+PASSWORD = new_value()
+URL = f"postgres://app:{PASSWORD}@db.invalid/shop"
+LARAVEL = {
+    "DB_CONNECTION": "mysql",
+    "DB_HOST": "db.invalid",
+    "DB_PORT": "3307",
+    "DB_DATABASE": "shop",
+    "DB_USERNAME": "app",
+    "DB_PASSWORD": PASSWORD,
+    "MAIL_PASSWORD": PASSWORD,
+}
+SPRING = {
+    "spring.datasource.url": "jdbc:mariadb://db.invalid/shop",
+    "spring.datasource.username": "app",
+    "spring.datasource.password": PASSWORD,
+}
+
+
+def plan(node, name, **options):
+    answer = call(node, "PlanRotation", SecretId=name, **options)
+    assert PASSWORD not in json.dumps(answer)
+    return answer
+
+
+def test_variables_of_frameworks_are_one_login_as_secrets_and_as_members(node, sm):
+    for variables, password, expected in [
+        (LARAVEL, "DB_PASSWORD", "mysql app db.invalid:3307"),
+        (SPRING, "spring.datasource.password", "mariadb app db.invalid:3306"),
+        ({"PGHOST": "::1", "PGUSER": "app", "PGPASSWORD": PASSWORD}, "PGPASSWORD", "postgres app [::1]:5432"),
+        ({"dbHost": "h:5432", "dbUser": "app\n", "dbPass": PASSWORD + "\n"}, "dbPass", "postgres app h:5432"),
+        ({"REDIS_HOST": "h", "REDIS_PASSWORD": PASSWORD}, "REDIS_PASSWORD", "valkey default h:6379"),
+        ({"PORT": "3000", "DATABASE_URL": URL}, "DATABASE_URL", "postgres app db.invalid:5432"),
+    ]:
+        bare, whole = make_folder(sm, variables) + password, make_folder(sm, {"env": variables}) + "env"
+        for name, change in ((bare, bare), (whole, f"{whole}#{password}")):
+            answer = plan(node, name)
+            assert answer["Status"] == "ready", answer
+            assert "{Engine} {User} {Server}".format(**answer["Login"]) == expected
+            assert answer["Login"]["Changes"] == [change]
+            assert answer["Login"]["LoginsCanFail"] == ("valkey" not in expected)
+
+
+def test_copies_are_refused_as_far_as_the_caller_may_read_them(node, sm, cli):
+    application = new_name()
+    values = {
+        "prod/{}/URL": URL,
+        "prod/{}/DIRECT_URL": URL.replace("db.invalid", "pooler.invalid"),
+        "prod/{}/POSTGRES_PASSWORD": PASSWORD,
+        "prod/{}/REDIS_PASSWORD": PASSWORD,
+        "prod/{}/OTHER_URL": URL.replace("app:", "other:"),
+        "stage/{}/URL": URL.replace("/shop", "/stage"),
+        "dev/{}/URL": URL.replace("db.invalid", "localhost"),
+    }
+    name, direct, bare, *_, stage, _ = (key.format(application) for key in values)
+    for key, value in values.items():
+        sm.create_secret(Name=key.format(application), SecretString=value)
+    answer = plan(node, name)
+    assert (answer["Refusal"]["Code"], answer["Copies"]) == ("copies", [direct, bare, stage])
+    assert plan(node, name, AllowCopies=True)["Status"] == "ready"
+    wait_for_records(node, "PlanRotation", "--secret", stage)
+
+    reader = granted_user(node, read=f"prod/{application}/")
+    deny(node, reader, "GetSecretValue", bare)
+    refusal = cli.as_identity(reader).refusal("rotate", name, "--yes")
+    assert direct in refusal and "--allow-copies" in refusal and bare not in refusal and stage not in refusal
+    deny(node, reader, "GetSecretValue", name)
+    assert "GetSecretValue" in cli.as_identity(reader).refusal("rotate", name, "--tls", "off")
+
+
+@LONG
+def test_each_refusal_names_its_remedy_and_registers_nothing(node, sm, cli):
+    keeper = make_folder(
+        sm, {"ok": URL.replace("app:", "keeper:"), "far": URL.replace("app:", "k:").replace("db.", "x.")}
+    )
+    separate = {"DB_HOST": "db.invalid", "DB_PORT": "5432", "DB_USER": "app", "DB_PASS": PASSWORD}
+    before = command(node, "function", "list").stdout
+    for values, words, remedy in [
+        ({"X": URL}, ["X"], "add --yes"),
+        ({"X": f"host=h user=app password={PASSWORD}"}, ["X"], "run.md#map-variables"),
+        ({"X": URL.replace("@", "@x@")}, ["X"], "second '@'"),
+        ({"X": URL.replace("invalid", "invalid,b")}, ["X"], "--host"),
+        ({"X": URL + "?sslmode=require"}, ["X", "--tls", "off"], "demands TLS"),
+        ({"X": URL}, ["X", "--user", "other"], "does not name the user"),
+        ({"X": URL}, ["X", "--admin", keeper + "far"], "must name db.invalid:5432"),
+        ({"X": URL}, ["X", "--admin", keeper + "missing"], "does not exist"),
+        ({"X": {"A": URL, "B": f"redis://:{PASSWORD}@h"}}, ["X"], "X#B'"),
+        ({"X": {"A": URL.replace("@", "@x@"), "B": f"redis://:{PASSWORD}@h"}}, ["X"], "several logins"),
+        ({"X": {"engine": "mongo", "username": "app", "password": PASSWORD}}, ["X"], "--function"),
+        ({"DB_PASS": PASSWORD}, ["DB_PASS"], "--engine"),
+        ({"PGPASSWORD": PASSWORD}, ["PGPASSWORD"], "--host"),
+        ({"PGPASSWORD": PASSWORD}, ["PGPASSWORD", "--host", "h"], "--user"),
+        (separate, ["DB_PASS", "--admin", keeper + "ok"], "cannot alternate"),
+        ({"API_KEY": PASSWORD}, ["API_KEY"], "--kind generated"),
+    ]:
+        refusal = cli.refusal("rotate", make_folder(sm, values) + words[0], *words[1:])
+        assert remedy in refusal and ("generated" in refusal) == ("generated" in remedy), refusal
+    assert "store the URL" in cli.refusal("rotate", keeper + "ok", "--admin", URL, status=64)
+    assert b"Server:  PostgreSQL at db.invalid:5432" in cli.attempt("rotate", keeper + "ok", "--dry-run").stderr
+    assert command(node, "function", "list").stdout == before
+
+
+@LONG
+def test_a_bare_password_of_another_environment_is_a_copy_only_on_the_same_server(node, sm):
+    application = new_name()
+    for stage, host in (("prod", "db.invalid"), ("stage", "DB.invalid"), ("dev", "localhost")):
+        for key, value in (LARAVEL | {"DB_HOST": host}).items():
+            sm.create_secret(Name=f"{stage}/{application}/{key}", SecretString=value)
+    assert plan(node, f"prod/{application}/DB_PASSWORD")["Copies"] == [f"stage/{application}/DB_PASSWORD"]
+
+
+@LONG
+def test_a_folder_beyond_the_limit_is_reported_as_not_fully_searched(node, sm):
+    folder = make_folder(sm, {"URL": URL, **{f"{number:0>440}": "x" for number in range(410)}})
+    answer = plan(node, folder + "URL")
+    assert answer["Status"] == "ready" and "stopped at its limit" in answer["Notes"][-1]
+    wait_for_records(node, "PlanRotation", "--secret", folder + "URL")
