@@ -166,7 +166,9 @@ class Operator:
         item = item_named(finding.subject)
         if "conclave operator resume" in finding.advice or "conclave region promote --from" in finding.advice:
             return
-        if finding.code in ("rotation-login-refused", "rotation-failing"):
+        if finding.code in ("rotation-login-refused", "rotation-failing") or (
+            finding.code == "rotation-lockout" and "conclave rotation check" in finding.advice
+        ):
             self.check_login(site, has_finding=True)
         elif finding.code == "region-unreachable" and "belongs to another cluster" in finding.text:
             self._pair_again(site, finding)

@@ -46,7 +46,7 @@ package struct RotationCapability: SimpleCapability {
         let findings = ResourceFindings<Self>(codes: [
             RotationFindingCode.rotationFailing, RotationFindingCode.rotationOverdue,
             RotationFindingCode.rotationLoginRefused, RotationFindingCode.rotationLoginUnchecked,
-            RotationFindingCode.personalLoginUnscheduled,
+            RotationFindingCode.personalLoginUnscheduled, RotationFindingCode.rotationLockout,
         ]) { [rotationFindings] in
             try rotationFindings.findings(in: $0, at: WallClock.now)
         }

@@ -27,10 +27,15 @@ enum RotationFindingCode: String, FindingCode {
             FindingEntry(
                 .critical,
                 meaning: """
-                    A built-in function has changed a database user's only password, and the rotation has not \
-                    finished, so [applications cannot log in](docs/use/databases.md#a-lockout).
+                    [Applications cannot log in](docs/use/databases.md#a-lockout). A built-in function has seen the \
+                    database refuse the secret's current login, or has changed a user's only password in a rotation \
+                    that has not finished.
                     """,
-                fix: "Fix the cause that the finding names, then run `conclave secret rotate`.")
+                fix: """
+                    For a refused login, undo the write with `conclave secret rollback`, or set the password in the \
+                    database and run `conclave rotation check`. For an unfinished rotation, fix the cause that the \
+                    finding names, then run `conclave secret rotate`.
+                    """)
         case .rotationFailing:
             FindingEntry(
                 .warning,
@@ -113,9 +118,10 @@ enum RotationFindingCode: String, FindingCode {
                 .warning,
                 meaning: """
                     After a takeover, a function's role would not be allowed to rotate a secret or to use its key. \
-                    Other secrets that the function reads are not checked.
+                    Or the standby lacks a login's administrator or sibling secret, or the role may not read it. \
+                    Only those that the function's variables name are checked, not a `masterarn`.
                     """,
-                fix: "Allow the standby's ARNs, and add its region to `kms:ViaService`.")
+                fix: "Replicate the missing secrets. Allow the standby's ARNs, and add its region to `kms:ViaService`.")
         case .standbyFunctionRoleUnchecked:
             FindingEntry(
                 .warning,

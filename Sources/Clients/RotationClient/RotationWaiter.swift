@@ -1,7 +1,7 @@
 package import AWSClient
 internal import CommandLine
 internal import HTTPClient
-internal import JSON
+package import JSON
 
 /// Waits for the result of a rotation's current attempt. Create it before starting the attempt, so that it can tell
 /// new failures from earlier ones.
@@ -23,12 +23,27 @@ package struct RotationWaiter {
         initialStatus = answer.code == "AccessDeniedException" ? nil : try answer.successBody()
     }
 
-    package static func lockoutWarning(for secret: String) -> String {
-        "The database has a new password that is not current, so applications cannot log in until "
-            + "'conclave secret rotate \(secret)' succeeds."
+    /// Returns nil unless DescribeRotation's response reports a lockout.
+    package static func lockoutWarning(for secret: String, in status: JSONValue) -> String? {
+        guard status["LockedOut"] != nil else { return nil }
+        guard status["LockoutCause"]?.text == "refused" else {
+            return "The database has a new password that is not current, so applications cannot log in until "
+                + "'conclave secret rotate \(secret)' succeeds."
+        }
+        return "The database refuses the current login, so applications cannot log in. "
+            + refusalAdvice(for: secret, rollbackVersion: status["RollbackVersionId"]?.text)
     }
 
-    /// Returns once the rotation to `version` has succeeded, with the notes of its `setSecret`, if it left any.
+    /// Says how to repair a current login that the database refuses.
+    package static func refusalAdvice(for secret: String, rollbackVersion: String?) -> String {
+        let repair = "the secret's password in the database, and run 'conclave rotation check \(secret)'."
+        guard let version = rollbackVersion?.asOneLine.asShellWord else {
+            return "Correct the secret, or set \(repair)"
+        }
+        return "Undo the write with 'conclave secret rollback \(secret) --to=\(version)', or set \(repair)"
+    }
+
+    /// Returns once the rotation to `version` has succeeded, with the notes of its steps, if they left any.
     ///
     /// - Throws: ``CommandFailure`` with the cause, and with what the cluster does next.
     @discardableResult
@@ -73,11 +88,13 @@ package struct RotationWaiter {
         }
     }
 
+    /// Takes the notes from the last attempt, which has repeated every step.
     private func notes(of version: String, in status: JSONValue) -> String? {
-        let event = status.list("Events").last {
-            $0["VersionId"]?.text == version && $0["Kind"]?.text == "stepDone" && $0["Step"]?.text == "setSecret"
-        }
-        return event?["Detail"]?.text.flatMap { $0.isEmpty ? nil : $0.asOneLine }
+        let steps = status.list("Events").filter { $0["VersionId"]?.text == version && $0["Kind"]?.text == "stepDone" }
+        let start = steps.lastIndex { $0["Step"]?.text == "createSecret" } ?? 0
+        var seen: Set<String> = [""]
+        let notes = steps[start...].compactMap { $0["Detail"]?.text }.filter { seen.insert($0).inserted }
+        return notes.isEmpty ? nil : notes.joined(separator: " ").asOneLine
     }
 
     private var showCommand: String { "'conclave rotation show \(secret)'" }
@@ -115,7 +132,7 @@ package struct RotationWaiter {
         if failureCount(status) > failureCount(initialStatus), let event = lastEvent("stepFailed") {
             throw ClientFailure(
                 "\(event["Step"]?.text ?? "a step") failed: \((event["Detail"]?.text ?? "").asOneLine)\n"
-                    + (status["LockedOut"] == nil ? "" : Self.lockoutWarning(for: secret) + "\n")
+                    + (Self.lockoutWarning(for: secret, in: status).map { $0 + "\n" } ?? "")
                     + "The cluster keeps retrying. Fix the cause, and run this command again to retry at once.")
         }
         guard status["State"]?.text != "paused" else {

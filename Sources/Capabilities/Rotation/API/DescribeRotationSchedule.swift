@@ -57,7 +57,9 @@ enum DescribeRotationSchedule: SecretOperation {
     {
         var rotation = rotation
         return (0..<rotationCount).compactMap { _ in
-            guard let window = rotation.window, let dueTime = rotation.dueAt(secret: secretNumber) else { return nil }
+            guard let window = rotation.window, let dueTime = rotation.nextTryAt(secret: secretNumber) else {
+                return nil
+            }
             rotation.scheduleNextWindow(after: max(dueTime, now))
             return (max(dueTime, now), window)
         }

@@ -97,7 +97,7 @@ struct RotationStatus: OutputStructure {
     /// The standby region for which this node holds the rotation.
     private var awaitedStandby: String?
     private var isSwitchingOver = false
-    private var isLockedOut = false
+    private let login: LoginReport
     private var isPersonalLogin = false
 
     init(of record: SecretRecord, hasDetails: Bool, gate: (any RotationGate)?, at now: Timestamp, in store: StateStore)
@@ -106,14 +106,10 @@ struct RotationStatus: OutputStructure {
         report = try store.rotations.report(of: record)
         arn = store.secrets.arn(of: record)
         self.hasDetails = hasDetails
+        login = try LoginReport(of: report, at: now, in: store)
         if hasDetails {
             isPersonalLogin = try store.environment.read { txn in
                 try store.rotations.loginKind(of: report.rotation, in: txn) == .personal
-            }
-        }
-        if report.state != .replica {
-            isLockedOut = try store.environment.read { txn in
-                try store.rotations.isLockedOut(report.rotation, at: now, in: txn)
             }
         }
         guard let gate, report.state != .off, report.state != .paused else { return }
@@ -128,11 +124,11 @@ struct RotationStatus: OutputStructure {
         if report.isClusterPaused { json.member("ClusterPaused", true) }
         if let awaitedStandby { json.member("AwaitedStandby", awaitedStandby) }
         if isSwitchingOver { json.member("SwitchingOver", true) }
-        if isLockedOut { json.member("LockedOut", true) }
+        login.write(to: &json)
         if isPersonalLogin { json.member("PersonalLogin", true) }
         if rotation.isDormant { json.member("Dormant", true) }
         RotationSummary(rotation).write(to: &json)
-        if let due = rotation.dueAt(secret: report.record.number) { json.member("NextTryDate", due) }
+        if let due = rotation.nextTryAt(secret: report.record.number) { json.member("NextTryDate", due) }
         if let run = rotation.run {
             json.member("VersionId", run.token.rawValue)
             json.member("Step", "\(run.step)")
@@ -140,9 +136,9 @@ struct RotationStatus: OutputStructure {
             if let runner = report.invocation?.claim?.runnerName { json.member("Runner", runner) }
         }
         if rotation.check?.isLoginCheck == false { json.member("Checking", true) }
-        if let login = rotation.login { json.member("Login", login.verdict == .refused ? "refused" : "unchecked") }
         if let since = rotation.failingSince { json.member("FailingSince", since) }
         guard hasDetails else { return }
+        json.member("RollbackVersionId", ifPresent: rotation.rollbackVersion?.rawValue)
         json.array("Events", rotation.events) { json, event in
             json.object { json in
                 json.member("Date", event.at)

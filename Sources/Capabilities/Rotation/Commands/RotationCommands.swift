@@ -110,10 +110,11 @@ struct RotationCommands: AsyncParsableCommand {
         func run() async throws {
             let client = try target.options.client()
             let test = try await RotationTest(of: target.secret, function: function, client: client)
-            guard let view = try await test.wait().map(RotationView.init) else {
+            guard let status = try await test.wait() else {
                 throw ClientFailure(
                     "no runner has fetched the test: start 'conclave function runner' with a key of this account")
             }
+            let view = RotationView(status)
             guard let lastEvent = view.events.last(where: { $0.versionId == test.version && $0.isTestEvent }) else {
                 throw ClientFailure("the test is gone; check again")
             }
@@ -121,7 +122,9 @@ struct RotationCommands: AsyncParsableCommand {
             if view.versionId == test.version, view.state != .paused, target.options.format == .text {
                 FileHandles.print("The rotation is unfinished; 'conclave rotation retry' retries it now.\n")
             }
-            if view.lockedOut != nil { FileHandles.printToStandardError(RotationWaiter.lockoutWarning(for: view.name)) }
+            if let warning = RotationWaiter.lockoutWarning(for: view.name, in: status) {
+                FileHandles.printToStandardError(warning)
+            }
             if lastEvent.kind != .testSucceeded { throw ExitCode.failure }
         }
     }

@@ -1,6 +1,7 @@
 internal import AWSClient
 internal import CommandLine
 internal import JSON
+internal import RotationClient
 
 /// The status of a secret's rotation, as `conclave rotation` prints it.
 struct RotationView: Encodable {
@@ -58,16 +59,22 @@ struct RotationView: Encodable {
     let clusterPaused: Bool?
     /// Nil unless a check is pending or running alongside a failed rotation.
     let checking: Bool?
-    /// `refused` or `unchecked`; nil unless the current value's login is in doubt.
+    /// `refused` or `unchecked`; nil unless a restore or a promotion has put the login in doubt.
     let login: String?
+    /// `pending` or `failed`; nil unless the current value was written by hand, and its check has no verdict.
+    let loginCheck: String?
     /// Nil unless a takeover has disabled the rotation, and nobody has resumed it.
     let dormant: Bool?
     /// The standby region for which the answering node holds the rotation, if any.
     let awaitedStandby: String?
     /// Nil unless a switch-over holds the rotation.
     let switchingOver: Bool?
-    /// Nil unless the database's only password is one that is not current.
+    /// Nil unless the database does not accept the current value.
     let lockedOut: Bool?
+    /// The raw value of a ``LockoutCause``.
+    let lockoutCause: String?
+    /// The version from before the writes that have led to a lockout.
+    let rollbackVersionId: String?
 
     init(_ json: JSONValue) {
         name = json["Name"]?.text ?? ""
@@ -86,7 +93,10 @@ struct RotationView: Encodable {
         awaitedStandby = json["AwaitedStandby"]?.text
         switchingOver = json["SwitchingOver"] == nil ? nil : true
         lockedOut = json["LockedOut"] == nil ? nil : true
+        lockoutCause = json["LockoutCause"]?.text
+        rollbackVersionId = json["RollbackVersionId"]?.text
         login = json["Login"]?.text
+        loginCheck = json["LoginCheck"]?.text
         failures = json["Failures"]?.integer(in: 0...Int.max) ?? 0
         events = json.list("Events").map { event in
             func text(_ name: String) -> String { event[name]?.text ?? "" }
@@ -103,9 +113,13 @@ struct RotationView: Encodable {
             .summary
     }
 
+    /// Whether `idle` would read as an all-clear. After a recovery, it is followed by the login's verdict.
+    private var hidesIdle: Bool { state == .idle && lockedOut != nil && login == nil }
+
     private var stateDescription: String {
         let step = step ?? ""
         return switch state {
+        case .idle where lockedOut != nil: "locked out"
         case .waiting: "waiting: no runner has fetched \(step) yet"
         case .running: "running: \(step), on the runner '\(runner ?? "")'"
         case .failing: "failing: try \(failures) ended at \(step)"
@@ -124,18 +138,28 @@ struct RotationView: Encodable {
     }
 
     private var stateWithNotes: String {
-        state.rawValue + (dormant == nil ? "" : ", dormant") + (holdReason == nil ? "" : ", held")
-            + (login.map { ", login \($0)" } ?? "") + (lockedOut == nil ? "" : ", locked out")
+        let words: [String?] = [
+            hidesIdle ? nil : state.rawValue, dormant.map { _ in "dormant" }, holdReason.map { _ in "held" },
+            login.map { "login \($0)" }, lockedOut.map { _ in "locked out" }, loginCheck.map { "login check \($0)" },
+        ]
+        return words.compactMap { $0 }.joined(separator: ", ")
     }
 
     private var pauseNotice: String { clusterPaused == nil ? "" : "\n\(RotationCapability.pauseNotice)\n" }
 
+    private var lockoutDescription: String? {
+        guard lockedOut != nil else { return nil }
+        guard lockoutCause == LockoutCause.refused.rawValue else {
+            return "applications cannot log in until 'conclave secret rotate \(name)' succeeds"
+        }
+        return
+            "applications cannot log in. \(RotationWaiter.refusalAdvice(for: name, rollbackVersion: rollbackVersionId))"
+    }
+
     var text: String {
-        let lockout =
-            lockedOut == nil ? nil : "applications cannot log in until 'conclave secret rotate \(name)' succeeds"
         let fields = [
-            ("state", stateDescription), ("locked out", lockout), ("held", holdReason), ("login", login),
-            ("function", function),
+            ("state", stateDescription), ("locked out", lockoutDescription), ("held", holdReason), ("login", login),
+            ("login check", loginCheck), ("function", function),
             ("schedule", schedule),
             ("last rotated", lastRotated),
             ("next try", nextTry),
@@ -156,6 +180,7 @@ struct RotationView: Encodable {
         if failures > 0, state != .paused { return .bad }
         if dormant != nil || holdReason != nil { return .warning }
         if let login { return login == "refused" ? .bad : .warning }
+        if loginCheck != nil { return .warning }
         return switch state {
         case .idle, .running: .good
         case .waiting, .paused: .warning

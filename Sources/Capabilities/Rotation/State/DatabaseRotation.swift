@@ -60,15 +60,35 @@ extension RotationQueries {
         return try handler(of: source, in: txn).flatMap(DatabaseFunctionKind.init)
     }
 
+    /// Whether a built-in function rotates a login that applications share, or did before a takeover.
+    func rotatesSharedLogin(_ rotation: SecretRotation, in txn: borrowing some Transaction & ~Copyable) throws -> Bool {
+        try databaseFunctionKind(of: rotation, in: txn).map { $0 != .endsPersonalLogin } ?? false
+    }
+
+    /// Whether a write by hand queues a login check, and a refused login is a lockout.
+    func watchesLogin(
+        of rotation: SecretRotation, at level: FeatureLevel, in txn: borrowing some Transaction & ~Copyable
+    ) throws -> Bool {
+        guard level >= .v0_13, rotation.settings?.isEnabled == true else { return false }
+        return try rotatesSharedLogin(rotation, in: txn)
+    }
+
     private func handler(of source: RegionalFunctionKey, in txn: borrowing some Transaction & ~Copyable) throws
         -> String?
+    {
+        try function(of: source, in: txn)?.content.handler
+    }
+
+    /// Prefers the copy of another region's function to this region's function of that name.
+    func function(of source: RegionalFunctionKey, in txn: borrowing some Transaction & ~Copyable) throws
+        -> LambdaFunction?
     {
         var function: LambdaFunction?
         if source.region != store.scope.region { function = try store.functions.functionCopy(source, in: txn) }
         if function == nil, let stored = try store.get(StoredFunction.key(source.key), in: txn) {
             function = try LambdaFunction(stored, of: source.key.account, in: store.scope)
         }
-        return function?.content.handler
+        return function
     }
 }
 

@@ -3,8 +3,8 @@ internal import LMDB
 internal import Secrets
 internal import State
 
-/// Records that a secret's current value is not known to log in, as after a restore. It exists from
-/// ``RotationCommand/checkLogin`` until a test succeeds or rotation is disabled.
+/// Records that a secret's current value is not known to log in. It begins with ``RotationCommand/checkLogin``, a write
+/// by hand or a refused login, and ends when a test or a rotation succeeds, or rotation is disabled.
 package struct LoginStatus: Equatable, Sendable {
     package enum Verdict: UInt8, Sendable {
         /// No check has ended yet, or the last one failed for a reason other than the password.
@@ -16,11 +16,9 @@ package struct LoginStatus: Equatable, Sendable {
     }
 
     static let retryMilliseconds: Int64 = 300_000
-    /// Runners send errors only as text, so `conclave-database` writes one of these where the server's error code means
-    /// a refusal. Older runners pass on the server's English. `apply` uses this list, so a change needs a feature level.
-    private static let wrongPasswordPhrases = [
-        "authentication failed", "28P01", "Access denied", "the password is wrong", "does not have the password",
-    ]
+    /// After this many checks that the database has refused, the check of a further write waits for
+    /// ``retryMilliseconds``, since servers lock accounts after repeated failed logins.
+    static let failedLoginsMax: UInt8 = 3
 
     /// Names the secret in findings, since a held rotation may have neither an alarm nor an invocation.
     var secret: SecretReference
@@ -28,41 +26,112 @@ package struct LoginStatus: Equatable, Sendable {
     var verdict = Verdict.unknown
     /// Whether a check is waiting or running.
     var isCheckPending = true
-    /// When an inconclusive check is repeated. A refused password is not retried, since servers lock accounts after
-    /// repeated failed logins.
+    /// When an inconclusive check is repeated, or a postponed one is queued. A refused value is never checked again
+    /// unasked.
     var retryAt: Timestamp?
 
+    // The following properties differ from their defaults only since level `.v0_13`.
+
+    /// Whether a restore or a promotion has put the login in doubt. Only such a status has a ``verdict``, holds the
+    /// rotation, and is reported before the login is refused.
+    var isAfterRecovery = true
+    /// When the database first refused the current login itself, as opposed to the administrator's or the pending one.
+    var lockedOutSince: Timestamp?
+    /// The version that was current before the writes that have put the login in doubt.
+    var versionBeforeWrite: VersionID?
+    /// How many checks of writes the database has refused, up to ``failedLoginsMax``.
+    var failedLoginCount: UInt8 = 0
+
     /// Whether scheduled rotations and retries wait. A login that cannot be checked would hold them forever.
-    package var holdsRotation: Bool { verdict != .unsupported }
+    package var holdsRotation: Bool { isAfterRecovery && verdict != .unsupported }
+
+    /// Whether a check has yet to see the current value, so that the result of an earlier test says nothing about it.
+    var awaitsCheck: Bool { isCheckPending || postponedCheckAt != nil }
+
+    /// When the check of a write is queued, if ``failedLoginsMax`` has postponed it.
+    var postponedCheckAt: Timestamp? { isAfterRecovery ? nil : retryAt }
 
     mutating func requestCheck() {
         isCheckPending = true
         retryAt = nil
     }
 
-    fileprivate mutating func recordFailure(_ message: String, at now: Timestamp) {
+    fileprivate mutating func recordFailure(_ result: InvocationResult, at now: Timestamp) {
         isCheckPending = false
-        guard verdict != .unsupported else { return }
-        let isRefused =
-            message.contains("Login failed: ") && Self.wrongPasswordPhrases.contains { message.contains($0) }
-        if isRefused { verdict = .refused }
-        retryAt = isRefused ? nil : now.adding(milliseconds: Self.retryMilliseconds)
+        guard holdsRotation else { return }
+        if result.isRefusedLogin { verdict = .refused }
+        retryAt = result.isRefusedLogin ? nil : now.adding(milliseconds: Self.retryMilliseconds)
     }
 }
 
 extension SecretRotation {
     /// Updates ``login`` with the result of a test of the current value.
     mutating func recordLoginResult(_ result: InvocationResult, at now: Timestamp) {
-        if result.isError { login?.recordFailure(result.text, at: now) } else { login = nil }
+        if result.isError {
+            login?.recordFailure(result, at: now)
+        } else if result.isLoginWithPendingValue {
+            endLoginDoubtUnlessLockedOut()
+        } else {
+            login = nil
+        }
+    }
+
+    /// Lets the rotation go on, since its pending value logs in. A lockout lasts until that value is current.
+    mutating func endLoginDoubtUnlessLockedOut() {
+        login = login.flatMap { old in
+            old.lockedOutSince.map {
+                LoginStatus(
+                    secret: old.secret, since: old.since, isCheckPending: false, isAfterRecovery: false,
+                    lockedOutSince: $0, versionBeforeWrite: old.versionBeforeWrite,
+                    failedLoginCount: old.failedLoginCount)
+            }
+        }
     }
 
     /// Like ``recordLoginResult(_:at:)``, for `conclave rotation check`. Ignores a test by another function, and one
     /// that may predate the value for which a check is pending.
     mutating func recordManualTest(_ result: InvocationResult, by function: String, at now: Timestamp) {
-        guard login?.isCheckPending == false, let settings,
-            FunctionKey.name(in: function) == FunctionKey.name(in: settings.function)
-        else { return }
-        recordLoginResult(result, at: now)
+        if login?.awaitsCheck == false, isRotated(by: function) { recordLoginResult(result, at: now) }
+    }
+
+    func isRotated(by function: String) -> Bool {
+        settings.map { FunctionKey.name(in: $0.function) } == FunctionKey.name(in: function)
+    }
+}
+
+/// Reads what `conclave-database` says about a login, since runners report only text. `apply` uses these phrases, so a
+/// change needs a feature level.
+extension InvocationResult {
+    /// `conclave-database` writes one of these where the server's error code means a refusal. Older runners pass on the
+    /// server's English.
+    private static let wrongPasswordPhrases = [
+        "authentication failed", "28P01", "Access denied", "the password is wrong", "does not have the password",
+    ]
+    /// Valkey's administrator sees these in the user's ACL, without a login as the user.
+    private static let refusingACLPhrases = [
+        "does not have the password of AWSCURRENT", " has no user '", "' is off at ",
+    ]
+
+    /// Every phrase that `apply` or a command looks for in a report, which a ``ValueMask`` must leave alone.
+    static let loginPhrases =
+        wrongPasswordPhrases + refusingACLPhrases + [
+            "Login failed: ", "Login failed: AWSCURRENT ", "Login: AWSCURRENT works", "Login: AWSPENDING works",
+            "a rotation repairs", "Note: ",
+        ]
+
+    /// Whether the database has refused any login: the user's, or the administrator's.
+    var isRefusedLogin: Bool { isError && mentions(["Login failed: "]) && mentions(Self.wrongPasswordPhrases) }
+
+    var isRefusedCurrentLogin: Bool {
+        isRefusedLogin && mentions(["Login failed: AWSCURRENT "])
+            || isError && mentions(["Login failed: "]) && mentions(Self.refusingACLPhrases)
+    }
+
+    fileprivate var isLoginWithPendingValue: Bool { mentions(["Login: AWSPENDING works"]) }
+
+    private func mentions(_ phrases: [String]) -> Bool {
+        let message = text
+        return phrases.contains { message.contains($0) }
     }
 }
 

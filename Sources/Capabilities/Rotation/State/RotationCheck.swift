@@ -9,7 +9,7 @@ package struct RotationCheck: Equatable, Sendable {
 
     /// The function's ARN.
     package var function: String
-    /// The token that the check's events carry: the rotation's, unless this is a login check.
+    /// The token that the check's events carry: a stalled rotation's, or one of a login check's own.
     package var token: VersionID
     /// The version passed to `testSecret`: the one whose password the database should have.
     package var version: VersionID

@@ -12,6 +12,8 @@ private let rowFormatWithLogin: UInt8 = 3
 private let rowFormatDormant: UInt8 = 4
 /// Replaces the flag `isEnabled` in the ``ReplicatedRotation`` of a dormant rotation.
 private let dormantMarker: UInt8 = 2
+/// Precedes the verdict of a ``LoginStatus`` that ends with the properties of level `.v0_13`.
+private let extendedLoginMarker: UInt8 = 0x80
 
 extension RotationCommand: ByteCodable {
     package init(from reader: inout ByteReader) throws(DecodingFailure) {
@@ -147,17 +149,35 @@ extension SecretRotation: StateRow {
 
 extension LoginStatus: ByteCodable {
     package init(from reader: inout ByteReader) throws(DecodingFailure) {
-        self.init(
-            secret: try reader.read(), since: try reader.read(), verdict: try reader.enumCase(),
-            isCheckPending: try reader.flag(), retryAt: try reader.read())
+        self.init(secret: try reader.read(), since: try reader.read())
+        let first = try reader.number(UInt8.self)
+        let isExtended = first == extendedLoginMarker
+        guard let verdict = Verdict(rawValue: isExtended ? try reader.number(UInt8.self) : first) else {
+            throw .unknownValue
+        }
+        self.verdict = verdict
+        isCheckPending = try reader.flag()
+        retryAt = try reader.read()
+        guard isExtended else { return }
+        isAfterRecovery = try reader.flag()
+        lockedOutSince = try reader.read()
+        versionBeforeWrite = try reader.read()
+        failedLoginCount = try reader.number()
     }
 
     package func write(to bytes: inout [UInt8]) {
+        let isExtended = !isAfterRecovery || lockedOutSince != nil
         bytes.write(secret)
         bytes.write(since)
+        if isExtended { bytes.write(extendedLoginMarker) }
         bytes.write(verdict.rawValue)
         bytes.write(isCheckPending)
         bytes.write(retryAt)
+        guard isExtended else { return }
+        bytes.write(isAfterRecovery)
+        bytes.write(lockedOutSince)
+        bytes.write(versionBeforeWrite)
+        bytes.write(failedLoginCount)
     }
 }
 

@@ -15,7 +15,8 @@ struct RotationGroup: RowGroup {
         case scheduled
         /// The rotation has no schedule. Not ordered.
         case unscheduled
-        /// The database has refused the current value. This and the next two are ordered by ``LoginStatus/since``.
+        /// The database has refused a login after a recovery. This and the next two concern only recoveries, and are
+        /// ordered by ``LoginStatus/since``.
         case loginRefused
         /// The login is not known to work or to be refused.
         case loginUnchecked
@@ -28,6 +29,8 @@ struct RotationGroup: RowGroup {
         /// The database has a password that is not current, whether or not rotation is still enabled. Ordered by
         /// ``SecretRotation/unfinishedPasswordEvent``.
         case passwordNotCurrent
+        /// The database has refused the current login. Ordered by ``LoginStatus/lockedOutSince``.
+        case lockedOut
     }
 
     let kind: Kind
@@ -55,7 +58,8 @@ struct RotationGroup: RowGroup {
         if rotation.window == nil {
             groups[Self(kind: .unscheduled, account: account)] = Timestamp(millisecondsSince1970: 0)
         }
-        if let login = rotation.login {
+        groups[Self(kind: .lockedOut, account: account)] = rotation.login?.lockedOutSince
+        if let login = rotation.login, login.isAfterRecovery {
             groups[Self(kind: login.verdict == .refused ? .loginRefused : .loginUnchecked, account: account)] =
                 login.since
             if login.isCheckPending { groups[Self(kind: .loginCheckPending, account: account)] = login.since }

@@ -52,7 +52,7 @@ package struct RotationQueries: Sendable {
                 case .inProgress: counts.failingCount += index.entries(of: group, before: stuckCutoff).count
                 case .scheduled: counts.overdueCount += index.entries(of: group, before: now).count
                 case .unscheduled, .loginRefused, .loginUnchecked, .loginCheckPending, .dormant, .dormantAtPrimary,
-                    .passwordNotCurrent:
+                    .passwordNotCurrent, .lockedOut:
                     break
                 }
             }
@@ -60,7 +60,7 @@ package struct RotationQueries: Sendable {
         }
     }
 
-    /// Returns an account's secrets whose rotation is failing, stuck or overdue, in that order.
+    /// Returns an account's secrets whose login is refused, or whose rotation is failing, stuck or overdue, in that order.
     ///
     /// - Returns: The secrets, and whether any were left out. A secret is left out if it exceeds `limit`, or if its
     ///   rotation has neither an alarm nor an invocation from which to resolve the ARN.
@@ -70,6 +70,7 @@ package struct RotationQueries: Sendable {
         try store.withIndex(RotationGroup.self) { index, txn in
             let stuckCutoff = now.adding(milliseconds: -StateLimits.invocationWaitMilliseconds)
             let groups = [
+                (index.entries[RotationGroup(kind: .lockedOut, account: account)] ?? [])[...],
                 (index.entries[RotationGroup(kind: .failing, account: account)] ?? [])[...],
                 index.entries(of: RotationGroup(kind: .inProgress, account: account), before: stuckCutoff),
                 index.entries(of: RotationGroup(kind: .scheduled, account: account), before: now),

@@ -59,6 +59,8 @@ extension SecretRotation {
     mutating func abandon(_ reason: String, at now: Timestamp) {
         guard let isTest = run?.isTest else { return }
         endRun(isTest ? .testFailed : .abandoned, reason, at: now)
+        // The test may have stood for the check of a write.
+        if isTest, login?.isAfterRecovery == false { login?.requestCheck() }
         // Moves the window, since the next rotation would otherwise start immediately.
         if !isTest, let window, window.lowerBound <= now { scheduleNextWindow(after: now) }
     }
@@ -78,7 +80,7 @@ extension SecretRotation {
             return recordFailure(result.text, isUrgent: isLockedOut || functionKind == .endsPersonalLogin, at: now)
         }
         // The function has logged in with the value that is about to become current.
-        if run.step == .testSecret { login = nil }
+        if run.step == .testSecret, login?.isAfterRecovery == true { endLoginDoubtUnlessLockedOut() }
         guard let nextStep = RotationStep(rawValue: run.step.rawValue + 1) else {
             return run.owns(currentVersion, at: level)
                 ? recordSuccess(at: now)
@@ -96,7 +98,13 @@ extension SecretRotation {
         if record.deletion != nil { disable(at: now) }
         let previousVersionID = currentVersion
         currentVersion = record.version(labelled: .current)?.id
-        if currentVersion != previousVersionID { login?.requestCheck() }
+        if currentVersion != previousVersionID {
+            if login?.isAfterRecovery == true {
+                login?.requestCheck()
+            } else if isFinishing(with: currentVersion, at: level) {
+                login = nil
+            }
+        }
         if let run, !run.isTest {
             let pendingVersionID = record.version(labelled: .pending)?.id
             if run.owns(currentVersion, at: level) || run.owns(pendingVersionID, at: level) {

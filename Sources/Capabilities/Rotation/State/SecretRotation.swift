@@ -83,10 +83,17 @@ package struct SecretRotation: Equatable, Sendable {
     var dormancy: Dormancy?
 
     /// When the leader must next start a rotation, a retry or a login check for this secret.
+    package func dueAt(secret secretNumber: UInt64) -> Timestamp? {
+        let nextTry = nextTryAt(secret: secretNumber)
+        guard let checkTime = login?.postponedCheckAt else { return nextTry }
+        return min(checkTime, nextTry ?? checkTime)
+    }
+
+    /// When the next rotation or retry starts, or the login check that holds them.
     ///
     /// Secrets with the same schedule are spread over the first half of their window, which leaves the second half for
     /// retries.
-    package func dueAt(secret secretNumber: UInt64) -> Timestamp? {
+    func nextTryAt(secret secretNumber: UInt64) -> Timestamp? {
         if let login, login.holdsRotation { return login.retryAt }
         if let run { return if case .backingOff(let end) = run.phase { end } else { nil } }
         guard let window else { return nil }

@@ -11,12 +11,24 @@ extension Transition {
         guard rotation.settings?.isEnabled == true, rotation.currentVersion != nil,
             try store.secrets.primaryRegion(of: record, in: txn) == nil
         else { return }
-        if rotation.login == nil { rotation.login = LoginStatus(secret: record.reference, since: mutation.at) }
+        if rotation.login?.isAfterRecovery != true {
+            rotation.login = LoginStatus(
+                secret: record.reference, since: mutation.at, lockedOutSince: rotation.login?.lockedOutSince)
+        }
         rotation.login?.requestCheck()
     }
 
+    /// Frees ``SecretRotation/check`` for a check that a caller asks for. If a runner is checking a write, the caller's
+    /// check waits for that invocation as it would for a step, and the result is dropped.
+    mutating func makeWayForManualCheck(_ rotation: inout SecretRotation, in txn: inout WriteTransaction) throws {
+        try cancelLoginCheck(&rotation, in: &txn)
+        guard let check = rotation.check, check.isLoginCheck, rotation.login?.isAfterRecovery == false else { return }
+        rotation.invocation = check.invocation
+        rotation.check = nil
+    }
+
     /// Removes a login check that no runner has claimed. It is queued again if it is still pending.
-    mutating func cancelLoginCheck(_ rotation: inout SecretRotation, in txn: inout WriteTransaction) throws {
+    private mutating func cancelLoginCheck(_ rotation: inout SecretRotation, in txn: inout WriteTransaction) throws {
         guard let check = rotation.check, check.isLoginCheck, let key = check.invocation,
             try cancelIfUnclaimed(key, in: &txn)
         else { return }
@@ -37,6 +49,7 @@ extension Transition {
         guard rotation.check == nil, rotation.invocation == nil else { return }
         switch try store.rotations.loginCheckSupport(of: function, in: record.account, txn) {
         case .noLogin: rotation.login = nil
+        case .unsupported where !login.isAfterRecovery: rotation.endLoginDoubtUnlessLockedOut()
         case .unsupported:
             rotation.login?.isCheckPending = false
             if login.verdict == .unknown { rotation.login?.verdict = .unsupported }
@@ -46,10 +59,12 @@ extension Transition {
             let purpose = Invocation.Purpose.rotationStep(.testSecret, of: record.reference, version, isTest: true)
             try add(Invocation(key: key, purpose: purpose), in: &txn)
             // A token of its own keeps the check's events apart from those of the rotation that wrote the version.
-            let token = VersionID("login-check-\(index)")
+            // The check of a write takes that of a stalled rotation, so that clients keep showing the rotation's error.
+            let token = (login.isAfterRecovery ? nil : rotation.stalledRun?.token) ?? VersionID("login-check-\(index)")
             rotation.check = RotationCheck(
                 function: function, token: token, version: version, invocation: key, isLoginCheck: true)
-            rotation.appendEvent(.testStarted, of: token, .testSecret, at: mutation.at)
+            // Writes that no runner checks would otherwise push the rotations out of the history.
+            if login.isAfterRecovery { rotation.appendEvent(.testStarted, of: token, .testSecret, at: mutation.at) }
         }
     }
 }

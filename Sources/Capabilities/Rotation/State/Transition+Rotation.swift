@@ -28,8 +28,10 @@ extension Transition {
             try startTest(&update, by: function, on: copy, in: txn)
             responseVersion = copy.id
         case .beginCheck(let function, let checkedVersion):
-            try cancelLoginCheck(&update.rotation, in: &txn)
+            try makeWayForManualCheck(&update.rotation, in: &txn)
             try update.rotation.beginCheck(of: checkedVersion, by: function, at: mutation.at)
+            // After setSecret, the check tries the pending value instead.
+            if !update.rotation.hasSetPassword { update.rotation.replaceCheckOfWrite(withTestBy: function) }
         case .checkLogin: try requestLoginCheck(&update.rotation, of: record, in: txn)
         case .resumeDormant(let checksLogin, let prefersOwnFunction):
             try resumeDormant(
@@ -53,7 +55,7 @@ extension Transition {
             guard let dueTime = oldRotation.dueAt(secret: record.number), dueTime <= mutation.at,
                 let function = oldRotation.settings?.function
             else { return .done }
-            if oldRotation.login?.holdsRotation == true {
+            if let login = oldRotation.login, login.holdsRotation || login.postponedCheckAt == dueTime {
                 update.rotation.login?.requestCheck()
             } else if oldRotation.run == nil {
                 update.rotation.beginRotation(token, by: function, of: &update.record, at: mutation.at)
@@ -132,6 +134,7 @@ extension Transition {
         try update.record.add(copy, stages: [.pending], valueNumber: nextValueNumber, at: mutation.at, mutation.level)
         update.addedVersion = copy
         update.rotation.beginTest(copy.id, by: function, at: mutation.at)
+        update.rotation.replaceCheckOfWrite(withTestBy: function)
     }
 
     /// Handles the result of a step. The step's invocation has already been removed.
@@ -143,11 +146,11 @@ extension Transition {
         let oldRotation = try store.rotations.rotation(of: record, in: txn)
         var update = RotationUpdate(record: record, rotation: oldRotation)
         if let check = oldRotation.check, check.invocation == key {
-            update.rotation.endCheck(with: result, at: mutation.at)
-            if !check.isLoginCheck {
+            if check.isLoginCheck {
+                update.rotation.endLoginCheck(with: result, isOutdated: oldRotation.isOutdated(check), at: mutation.at)
+            } else {
+                update.rotation.endCheck(with: result, at: mutation.at)
                 update.rotation.recordManualTest(result, by: check.function, at: mutation.at)
-            } else if check.version == oldRotation.currentVersion, check.function == oldRotation.settings?.function {
-                update.rotation.recordLoginResult(result, at: mutation.at)
             }
         } else {
             guard oldRotation.invocation == key else { return }
@@ -155,6 +158,11 @@ extension Transition {
             update.rotation.handleResult(
                 result, functionKind: try databaseFunctionKind(for: oldRotation, in: txn), at: mutation.at,
                 mutation.level)
+        }
+        if result.isRefusedCurrentLogin, oldRotation.triesCurrentLogin(in: key),
+            try store.rotations.watchesLogin(of: oldRotation, at: mutation.level, in: txn)
+        {
+            update.rotation.recordRefusedLogin(of: record.reference, at: mutation.at)
         }
         try save(update, replacing: record, oldRotation, in: &txn)
     }
@@ -168,6 +176,12 @@ extension Transition {
         var newRotation = oldRotation
         newRotation.handleSecretChange(
             record, functionKind: try databaseFunctionKind(for: oldRotation, in: txn), at: mutation.at, mutation.level)
+        if newRotation.currentVersion != oldRotation.currentVersion,
+            !oldRotation.isFinishing(with: newRotation.currentVersion, at: mutation.level),
+            try store.rotations.watchesLogin(of: newRotation, at: mutation.level, in: txn)
+        {
+            newRotation.recordWrite(to: record.reference, replacing: oldRotation.currentVersion, at: mutation.at)
+        }
         try save(newRotation, of: record, replacing: oldRotation, in: &txn)
     }
 

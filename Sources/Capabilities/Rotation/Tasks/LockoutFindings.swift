@@ -1,16 +1,20 @@
+internal import CommandLine
 internal import LMDB
 internal import Operator
 internal import Secrets
 internal import State
 
-/// Reports logins whose database has a rotation's new password, while the secret has the old one.
+/// Reports logins whose database does not accept the secret's current value.
 struct LockoutFindings: Sendable {
+    private typealias Advice = @Sendable (SecretARN) -> String
+
     private struct Lockout {
         let secretNumber: UInt64
         /// Nil if the rotation's row does not lead to the secret's name.
         let arn: SecretARN?
         let since: Timestamp
-        let cause: String
+        let text: String
+        let advice: Advice
     }
 
     let store: StateStore
@@ -35,23 +39,54 @@ struct LockoutFindings: Sendable {
         try store.withIndex(RotationGroup.self) { index, txn in
             var lockouts: [AccountID: [Lockout]] = [:]
             for (group, entries) in index.entries
-            where group.kind == .passwordNotCurrent && scope.includes(group.account) {
+            where [.passwordNotCurrent, .lockedOut].contains(group.kind) && scope.includes(group.account) {
+                let cause: LockoutCause = group.kind == .lockedOut ? .refused : .unfinished
                 for entry in entries {
                     guard let number = StateKeys.number(decoding: entry.key.span.bytes),
                         let rotation = try store.rotations.rotation(of: number, in: txn),
-                        try store.rotations.isLockedOut(rotation, at: now, in: txn)
+                        try store.rotations.lockoutCause(of: rotation, at: now, in: txn) == cause
                     else { continue }
                     let arn = try store.rotations.rotationWithARN(row: entry.key, of: group.account, in: txn)?.arn
+                    let (text, advice) =
+                        cause == .refused ? describeRefusal(of: rotation) : try describeUnfinished(rotation, in: txn)
                     lockouts[group.account, default: []].append(
-                        Lockout(
-                            secretNumber: number, arn: arn, since: entry.time, cause: try cause(of: rotation, in: txn)))
+                        Lockout(secretNumber: number, arn: arn, since: entry.time, text: text, advice: advice))
                 }
             }
-            return lockouts
+            return lockouts.mapValues { $0.sorted { ($0.since, $0.secretNumber) < ($1.since, $1.secretNumber) } }
         }
     }
 
-    private func cause(of rotation: SecretRotation, in txn: borrowing ReadTransaction) throws -> String {
+    private func describeRefusal(of rotation: SecretRotation) -> (String, Advice) {
+        let text = "The database refuses the secret's current login, so applications cannot log in."
+        let wait =
+            if rotation.login?.postponedCheckAt != nil {
+                " The last write is checked within 5 minutes, or at once by 'conclave rotation check'."
+            } else if rotation.login?.isCheckPending == true {
+                " A new check is waiting for a runner, or running."
+            } else {
+                ""
+            }
+        guard let version = rotation.rollbackVersion?.rawValue.printable.asShellWord else {
+            let advice = "As the database's administrator, set that user's password to the one in its secret."
+            return (
+                text + " If the secret is wrong, correct it instead of the database." + wait,
+                { "\(advice) Then run: conclave rotation check \($0)" }
+            )
+        }
+        let choice =
+            " Undo the write that caused it, or set the secret's password in the database and run 'conclave rotation check'."
+        return (text + choice + wait, { "conclave secret rollback \($0) --to=\(version)" })
+    }
+
+    private func describeUnfinished(_ rotation: SecretRotation, in txn: borrowing ReadTransaction) throws
+        -> (String, Advice)
+    {
+        let text = "The database has a new password that is not current, so applications cannot log in."
+        return ("\(text) \(try whyUnfinished(rotation, in: txn))", { "conclave secret rotate \($0)" })
+    }
+
+    private func whyUnfinished(_ rotation: SecretRotation, in txn: borrowing ReadTransaction) throws -> String {
         let check = "If applications do log in, 'conclave rotation check' ends this finding."
         guard rotation.unfinishedPasswordEvent?.kind != .stepFailed else {
             return "That is not certain, since the runner stopped during setSecret. Make sure that one is running."
@@ -72,18 +107,33 @@ struct LockoutFindings: Sendable {
         guard let arn, try names.isLivePrimary(arn) else { return nil }
         return Finding(
             RotationFindingCode.rotationLockout, subject: "\(arn)", owner: .secret(arn.account, arn: "\(arn)"),
-            text:
-                "The database has a new password that is not current, so applications cannot log in. \(lockout.cause)",
-            advice: "conclave secret rotate \(arn)", since: lockout.since)
+            text: lockout.text, advice: lockout.advice(arn), since: lockout.since)
     }
+}
+
+/// Why applications cannot log in. The raw values are sent in API responses.
+enum LockoutCause: String {
+    /// A rotation has replaced the database's only password, and has not made the new one current in time.
+    case unfinished
+    /// The secret's function has seen the database refuse the current login.
+    case refused
 }
 
 extension RotationQueries {
     /// How long a rotation that has not failed may take from `setSecret` to its end.
     private static let lockoutGraceMilliseconds: Int64 = 15_000
 
-    /// Whether a rotation has replaced the database's only password, and has not made the new one current in time.
-    func isLockedOut(_ rotation: SecretRotation, at now: Timestamp, in txn: borrowing ReadTransaction) throws -> Bool {
+    /// An unfinished rotation comes first, since it explains a refusal, and finishing it repairs both.
+    func lockoutCause(of rotation: SecretRotation, at now: Timestamp, in txn: borrowing ReadTransaction) throws
+        -> LockoutCause?
+    {
+        if try hasUnfinishedPassword(rotation, at: now, in: txn) { return .unfinished }
+        return rotation.login?.lockedOutSince == nil ? nil : .refused
+    }
+
+    private func hasUnfinishedPassword(_ rotation: SecretRotation, at now: Timestamp, in txn: borrowing ReadTransaction)
+        throws -> Bool
+    {
         guard let since = rotation.unfinishedPasswordEvent?.at else { return false }
         let isProgressing = rotation.run.map { run in
             !run.isTest && run.isAttemptInProgress && run.startedAt <= since

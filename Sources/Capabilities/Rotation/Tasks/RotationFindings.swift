@@ -44,8 +44,10 @@ final class RotationFindings: Sendable {
         guard try store.permissions().rotate.isAllowed else {
             return try [pausedFinding()] + awaitedStandbyFindings(hold)
         }
+        // The check of a write may wait for a runner as long as it likes, since nothing waits for the check.
+        let waitingKinds: [RotationGroup.Kind] = [.inProgress, .failing, .loginCheckPending]
         let rotatingAccounts = try store.withIndex(RotationGroup.self) { index, _ in
-            Set(index.entries.keys.filter { $0.kind != .scheduled && $0.kind != .unscheduled }.map(\.account))
+            Set(index.entries.keys.filter { waitingKinds.contains($0.kind) }.map(\.account))
         }
         return try findings(in: .summary, at: now) + missingRunnerFindings(rotatingAccounts, at: instant, hold: hold)
             + overdueDeletionFindings(at: now) + dormancyFindings() + awaitedStandbyFindings(hold)
@@ -65,7 +67,8 @@ final class RotationFindings: Sendable {
                         index.entries(of: group, before: now), of: group, limit: scope.listedMax, in: txn)
                 case .loginRefused, .loginUnchecked:
                     findings += try loginFindings(entries, of: group, limit: scope.listedMax, in: txn)
-                case .inProgress, .unscheduled, .loginCheckPending, .dormant, .dormantAtPrimary, .passwordNotCurrent:
+                case .inProgress, .unscheduled, .loginCheckPending, .dormant, .dormantAtPrimary, .passwordNotCurrent,
+                    .lockedOut:
                     break
                 }
             }

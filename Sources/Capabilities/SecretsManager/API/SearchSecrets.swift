@@ -130,6 +130,9 @@ package enum SearchSecrets: Operation {
             let report = try call.store.runQuery {
                 record.rotation?.settings == nil ? nil : try $0.rotations.report(of: record)
             }
+            let login = try call.store.runQuery { store in
+                try report.map { try LoginReport(of: $0, at: call.now, in: store) }
+            }
             return ClosureOutput { [description] json in
                 description.write(to: &json)
                 if input.includesValueDates, let current = record.version(labelled: .current) {
@@ -138,6 +141,7 @@ package enum SearchSecrets: Operation {
                 json.member("RotationState", ifPresent: report?.state.rawValue)
                 if report?.isClusterPaused == true { json.member("ClusterPaused", true) }
                 if let since = report?.rotation.failingSince { json.member("RotationFailingSince", since) }
+                login?.write(to: &json, prefix: "Rotation")
             }
         }
         let folders = page.folders.map { folder in
