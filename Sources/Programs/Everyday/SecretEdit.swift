@@ -42,7 +42,8 @@ struct SecretEdit: AsyncParsableCommand {
             let newValue = try Self.editUntilValid(draft, replacing: base.value.bytes)
             guard newValue != base.value else { return report(nil, after: base) }
             do {
-                let rotationWarning = try await secret.rotationWarning()
+                let rotationWarning = try await secret.rotationWarning(
+                    writing: newValue.bytes, replacing: base.value.bytes)
                 report(try await secret.replace(base, with: newValue), after: base)
                 if let rotationWarning { FileHandles.printToStandardError(rotationWarning) }
                 return Self.warn(about: newValue.bytes, replacing: base.value.bytes)

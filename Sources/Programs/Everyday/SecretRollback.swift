@@ -46,12 +46,12 @@ struct SecretRollback: AsyncParsableCommand, VersionSelectingCommand {
         }
         _ = try await secret.checkResponse(try await secret.moveCurrentLabel(from: current, to: target))
         options.printResult(outcome, "Rolled \(outcome.name) back to version \(target.asOneLine).\n")
-        if case .bool(true)? = description["RotationEnabled"] {
-            FileHandles.printToStandardError(
-                "This secret rotates, and a rollback changes no password in its database. If applications cannot log in now, "
-                    + "undo it: conclave secret rollback \(outcome.name)"
-            )
-        }
+        let metadata = SecretMetadata(description)
+        guard metadata.isRotationEnabled else { return }
+        let notice = SingleSecretClient.checkNotice(for: await secret.rotatedLogin(of: metadata))
+        FileHandles.printToStandardError(
+            "This secret rotates, and a rollback changes no password in its database.\(notice) "
+                + "If applications cannot log in now, undo it: conclave secret rollback \(outcome.name)")
     }
 
     private static func version(labelled label: String, in description: JSONValue) -> String? {

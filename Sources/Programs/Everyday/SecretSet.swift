@@ -82,10 +82,7 @@ struct SecretSet: AsyncParsableCommand {
         guard bytes.count > 0 || isMember else {
             throw CommandFailure("the value is empty, and a secret needs at least one byte")
         }
-        let setsPassword =
-            reference.member.map { $0 == "password" }
-            ?? (SecretObject(bytes.withoutByteOrderMark)?.json["password"] != nil)
-        let rotationWarning = try await client.rotationWarning(setsPassword: setsPassword)
+        let rotationWarning = try await client.rotationWarning(writing: bytes, to: reference.member)
         let (outcome, change): (SecretOutcome, MemberChange?) =
             if let member = reference.member {
                 try await Self.store(bytes, as: member, in: &client)

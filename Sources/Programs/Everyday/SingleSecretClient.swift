@@ -81,22 +81,6 @@ struct SingleSecretClient {
         }
     }
 
-    /// Returns the warning for a write that is about to be made, if a rotation is under way, or if the write sets
-    /// the password of a secret that rotates. A caller who may not describe the secret gets none.
-    mutating func rotationWarning(setsPassword: Bool = false) async throws -> String? {
-        guard try await !client.lacksPermission("secretsmanager:DescribeSecret", on: id),
-            let json = try await send("DescribeSecret").json
-        else { return nil }
-        let secret = SecretMetadata(json)
-        guard secret.isRotationUnderWay else {
-            guard setsPassword, secret.isRotationEnabled else { return nil }
-            return "Warning: this secret rotates, and a write changes no password in its database. If the password "
-                + "that you stored is out of date, applications cannot log in. To undo the write: conclave secret rollback \(secret.name)"
-        }
-        return "Warning: a rotation was under way. A built-in database function continues with these settings and its "
-            + "own new password. Any other rotation may have ended, or may replace this value; check with 'conclave rotation show'."
-    }
-
     private mutating func addingHint(_ failure: ClientFailure) async -> CommandFailure {
         if failure.code == "InvalidRequestException", ErrorPhrase.secretDeleted.occurs(in: failure.description) {
             return CommandFailure("\(failure)\n'conclave secret restore \(id)' brings it back.")
