@@ -33,6 +33,7 @@ struct AWSSource: ImportSource {
             throw ClientFailure("\(client.settings.endpoint.url) lists a secret without a name")
         }
         var item = ImportItem(name: name, try await read(secret, id: secret["ARN"]?.text ?? name))
+        item.mayRotateAtSource = true
         if case .success = item.secret { item.skipped = try await protections.find(of: secret) }
         return item
     }

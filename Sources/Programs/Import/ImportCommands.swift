@@ -105,6 +105,10 @@ package struct ImportCommands: AsyncParsableCommand {
             let isDifferent = report.entries.contains { $0.result == .different }
             if report.entries.contains(where: { $0.result != .refused }) { report.runAdvice = runAdvice }
             report.runAdvice?.storedValuesDiffer = isDifferent
+            report.runAdvice?.canOverwrite = report.entries.contains {
+                $0.result == .different && !$0.isKeptForRotation
+            }
+            report.runAdvice?.keepsRotatingSecrets = report.entries.contains(where: \.isKeptForRotation)
             report.runAdvice?.hasRefusals = hasRefusals
             await show(report, of: client)
             if let project = report.runAdvice?.project, project.isChanged {

@@ -44,6 +44,8 @@ struct ImportItem {
     var skipped: [String] = []
     /// Whether this is the JSON secret of `--secret`.
     var isWholeFile = false
+    /// Whether the source is a Secrets Manager, which may still be the one that rotates the password.
+    var mayRotateAtSource = false
 
     init(name: String, _ secret: Result<ImportedSecret, InvalidValue>) {
         self.name = name

@@ -33,6 +33,8 @@ package struct ImportReport: Encodable {
         var arn: String?
         /// The version that was current before the write.
         var replacedVersionID: String?
+        /// Whether the secret is different, and `--overwrite` would not replace it either.
+        var isKeptForRotation = false
 
         package init(name: String, result: Result, reason: String? = nil) {
             self.name = name

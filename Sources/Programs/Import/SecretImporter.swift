@@ -27,7 +27,7 @@ package struct SecretImporter {
         do {
             let secret = try item.secret.get()
             try Self.checkLimits(secret, name: item.name)
-            return try await importSecret(secret, item.name, isWholeFile: item.isWholeFile)
+            return try await importSecret(secret, of: item)
         } catch let error as InvalidValue {
             return ImportReport.Entry(name: item.name, result: .refused, reason: error.reason)
         }
@@ -111,12 +111,12 @@ package struct SecretImporter {
         }
     }
 
-    private mutating func importSecret(_ secret: ImportedSecret, _ name: String, isWholeFile: Bool) async throws
-        -> ImportReport.Entry
+    private mutating func importSecret(_ secret: ImportedSecret, of item: ImportItem) async throws -> ImportReport.Entry
     {
+        let name = item.name
         let description = try await cluster.call("DescribeSecret") { $0.member("SecretId", name) }
         let isNew = description.code == "ResourceNotFoundException"
-        if description.code == "AccessDeniedException", isWholeFile {
+        if description.code == "AccessDeniedException", item.isWholeFile {
             throw InvalidValue(
                 "is refused by the cluster: \(description.refusal); with a grant on \(name)/*, give --prefix \(name)/ instead of --secret"
             )
@@ -127,13 +127,24 @@ package struct SecretImporter {
                 "is scheduled for deletion in the cluster; 'aws secretsmanager restore-secret' brings it back")
         }
         let secret = isNew ? secret.withImpliedPrevious : secret
-        let (missingLabels, differingLabels, removedMembers) = try await compare(secret, name, with: description.labels)
+        let (missingLabels, differingLabels, change) = try await compare(secret, name, with: description.labels)
+        var isRotating = false
+        if let change {
+            switch try await judgeReplacement(of: change.stored, with: change.new, item, description: description) {
+            case .allowed: break
+            case .doubtful: isRotating = true
+            case .refused(let reason):
+                var entry = ImportReport.Entry(name: name, result: .different, reason: reason)
+                entry.isKeptForRotation = true
+                return entry
+            }
+        }
         if !differingLabels.isEmpty, !overwrites {
             return ImportReport.Entry(
                 name: name, result: .different,
                 reason:
                     "has another value in the cluster (\(differingLabels.joined(separator: ", "))); --overwrite replaces it"
-            )
+                    + (isRotating ? ", but it rotates, so the source may be out of date" : ""))
         }
         let history = try await planHistory(of: secret, name, isNew: isNew)
         if !isNew, missingLabels.isEmpty, differingLabels.isEmpty, history == nil {
@@ -150,6 +161,8 @@ package struct SecretImporter {
             for (version, labels) in writes { try await write(version, labels, name) }
         }
         if isNew { Self.warnIfNamedLikeFolder(name) }
+        if isRotating { warnOfReplacedRotatingSecret(name) }
+        let removedMembers = change.map { Self.removedMembers(replacing: $0.stored, with: $0.new) } ?? []
         if !removedMembers.isEmpty {
             FileHandles.printToStandardError(
                 "Warning: --overwrite \(isDryRun ? "would remove" : "removed") these members of \(name): "
@@ -184,6 +197,7 @@ package struct SecretImporter {
         return Set(memberNames(of: old)).subtracting(memberNames(of: new)).sorted()
     }
 
+    private typealias ValueChange = (stored: FetchedSecretValue, new: FetchedSecretValue)
     private typealias Write = (version: ImportedSecret.Version, labels: [String])
 
     private static func planWrites(of secret: ImportedSecret, changedLabels: [String]) -> [Write] {
@@ -218,12 +232,12 @@ package struct SecretImporter {
         return arn
     }
 
-    /// Returns the labels that the cluster's secret lacks, those that point to a different value there, and the JSON
-    /// members that only the cluster's current value has.
+    /// Returns the labels that the cluster's secret lacks, those that point to a different value there, and both
+    /// current values if they differ.
     private mutating func compare(
         _ secret: ImportedSecret, _ name: String, with labels: Set<String>
-    ) async throws -> (missing: [String], different: [String], removedMembers: [String]) {
-        var removedMembers: [String] = []
+    ) async throws -> (missing: [String], different: [String], change: ValueChange?) {
+        var change: ValueChange?
         var missing: [String] = []
         var different: [String] = []
         for version in secret.versions {
@@ -241,12 +255,10 @@ package struct SecretImporter {
                 // A file's formatting is no difference, unless --overwrite asks for its exact text.
                 if !overwrites, version.id == nil, answer.value?.isEquivalent(to: version.value) == true { continue }
                 different.append(label)
-                if label == VersionPlan.currentLabel, let stored = answer.value {
-                    removedMembers = Self.removedMembers(replacing: stored, with: version.value)
-                }
+                if label == VersionPlan.currentLabel, let stored = answer.value { change = (stored, version.value) }
             }
         }
-        return (missing, different, removedMembers)
+        return (missing, different, change)
     }
 
     /// Picks the version to send with CreateSecret, so that a missing permission cannot leave a secret without a value.

@@ -18,6 +18,10 @@ struct RunAdvice: Encodable {
     let withheld: [Withheld]
     /// Whether the cluster has kept other values than the file's, which the command would pass on.
     var storedValuesDiffer = false
+    /// Whether `--overwrite` would replace one of those values.
+    var canOverwrite = false
+    /// Whether one of them is kept because it rotates.
+    var keepsRotatingSecrets = false
     /// Whether the import has refused a variable, so that a program should not be started yet.
     var hasRefusals = false
     private let hasRefusedEmptyValues: Bool
@@ -64,9 +68,11 @@ struct RunAdvice: Encodable {
             return "\nThe refused variables are not imported. Correct them, and repeat the import."
                 + (hasRefusedEmptyValues ? "\nTo keep empty values, give --write-project-file or --secret NAME." : "")
         }
+        let replaced = keepsRotatingSecrets ? "those that do not rotate" : "them"
+        let remedy = canOverwrite ? "; --overwrite replaces \(replaced)" : ""
         let heading =
             storedValuesDiffer
-            ? "The stored values differ from the file's; --overwrite replaces them. Start a program with the stored values:"
+            ? "The stored values differ from the file's\(remedy). Start a program with the stored values:"
             : "Start a program with these variables:"
         var lines = ["", heading, "  " + command]
         if !withheld.isEmpty {
