@@ -247,3 +247,20 @@ def test_folder_and_map_get_one_version_under_writes(node, sm, name, write):
             sm.put_secret_value(SecretId=arn, SecretString=json.dumps({"a": number}))
     for got, _ in (start.result() for start in starts):
         assert str(json.loads(got["WHOLE"])["a"]) == got["NAME"] == got["ARN"]
+
+
+def test_password_of_alternating_users_without_the_user_warns(node, sm, name, write, tmp_path):
+    def warns(*options):
+        return "each rotation alternates the user" in program_variables(node, "--quiet", *options)[1]
+
+    login = store(sm, LOGIN | {"masterarn": "keeper"}, f"{name}/db")
+    cache = store(sm, LOGIN | {"masterarn": "keeper", "engine": "valkey"}, f"{name}/cache")
+    environment = store(sm, {"DB_USER": "app_clone", "DB_PASSWORD": "a", "SMTP_PASSWORD": "b"}, f"{name}/env")
+    (tmp_path / "app.env").write_text(f"P={environment}#DB_PASSWORD\n")
+    assert warns("--env", f"P={login}#password") and warns("--env-file", "app.env")
+    assert not warns("--env-file", "app.env", "--env", f"U={environment}#DB_USER")
+    assert not warns("--env", f"P={cache}#password", "--env", f"Q={environment}#SMTP_PASSWORD")
+    write({"env": {"P": secret(f"{login}#password")}})
+    assert warns()
+    write({"env": {"DATABASE_URL": url(login)}})
+    assert not warns()

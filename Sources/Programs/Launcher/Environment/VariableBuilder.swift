@@ -36,6 +36,7 @@ struct VariableBuilder {
                     name: variable.name, value: SecretBytes(utf8: ""), origin: variable.location, kind: .projectVariable
                 ))
         }
+        variables.warnings += AlternatingUserCheck(references: selection.references, versions: versions).warnings
     }
 
     private func entry(for assignment: VariableAssignment) throws(ClientFailure) -> Entry {
