@@ -39,7 +39,9 @@ struct ManagedFile: Sendable {
 
     var templatePath: String? { if case .template(let template) = origin { template.path } else { nil } }
 
-    var templateWarnings: [String] { if case .template(let template) = origin { template.warnings } else { [] } }
+    var templateWarnings: [String] {
+        if case .template(let template) = origin { template.warnings + template.urlWarnings } else { [] }
+    }
 
     /// The names and ARNs of its secrets and parameters.
     var secretIDs: Set<String> { Set(references.map(\.source.id)) }

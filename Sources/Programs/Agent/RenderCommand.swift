@@ -34,7 +34,10 @@ package struct RenderCommand: AsyncParsableCommand {
     @Option(help: "USER or USER:GROUP of that file; needs root. (default: your own)")
     var owner: String?
 
-    @Flag(help: "Treat every warning about the template as an error: write nothing, and exit with status 1.")
+    @Flag(
+        help:
+            "Treat warnings about the template as errors: write nothing, and exit with status 1. A missing |url stays a warning."
+    )
     var strict = false
 
     @OptionGroup var options: ClientOptions
@@ -47,7 +50,9 @@ package struct RenderCommand: AsyncParsableCommand {
 
     package func run() async throws {
         let template = try Template(path: template == "-" ? "/dev/stdin" : template)
-        for warning in template.warnings { FileHandles.printToStandardError("Warning: " + warning) }
+        for warning in template.warnings + template.urlWarnings {
+            FileHandles.printToStandardError("Warning: " + warning)
+        }
         if strict, !template.warnings.isEmpty {
             throw CommandFailure("nothing was written, since the template has warnings; correct it, or remove --strict")
         }

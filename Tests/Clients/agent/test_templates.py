@@ -196,6 +196,18 @@ def test_strict_writes_nothing_after_a_warning(conclave, make_secret, tmp_path, 
     assert (tmp_path / "out").read_text() == "good"
 
 
+def test_password_in_a_url_without_its_filter_warns_and_passes_strict(conclave, make_secret):
+    lines = [
+        "a: https://{{secret:NAME}}",
+        "b: me@example.org",
+        "c: postgres://app:{{secret:NAME|url}}@db/shop",
+        "d: postgres://app:{{secret:NAME}}@db/shop",
+    ]
+    done = conclave("render", "-", "--strict", input=fill_template("\n".join(lines), make_secret("plain")))
+    [warning] = done.stderr.decode().splitlines()
+    assert "line 4" in warning and "|url" in warning and done.stdout.endswith(b"app:plain@db/shop")
+
+
 def test_control_characters_are_escaped_on_a_terminal(conclave, make_secret):
     controller, terminal = pty.openpty()
     try:

@@ -50,10 +50,8 @@ package struct ProjectVariable: Sendable {
         if text.contains("${") {
             warnings.append("\(location): \(name) keeps ${...} as text; to insert a value, write {{secret:NAME}}")
         }
-        if hasUnescapedUserInfo {
-            warnings.append(
-                "\(location): a password with @, / or % would break the URL in \(name); "
-                    + "end each placeholder before the @ with |url")
+        if !template.linesWithUnescapedUserInfo.isEmpty {
+            warnings.append("\(location): \(Template.userInfoWarning(about: "the URL in \(name)"))")
         }
         return warnings
     }
@@ -63,19 +61,5 @@ package struct ProjectVariable: Sendable {
         if (["secret:", ValueReference.parameterPrefix] + folders).contains(where: text.hasPrefix) { return true }
         let id = String(text.prefix { $0 != "#" })
         return id != text && id.first?.isLetter == true && id.contains("/") && id.hasOnlySecretNameCharacters
-    }
-
-    /// Whether a placeholder without the `url` filter stands between a URL's `://` and its `@`.
-    private var hasUnescapedUserInfo: Bool {
-        let outline = template.parts.flatMap { part -> ArraySlice<UInt8> in
-            switch part {
-            case .text(let text): text
-            case .placeholder(let placeholder): placeholder.filters.contains(.url) ? [] : [Placement.marker]
-            }
-        }
-        return outline.ranges(of: Array("://".utf8)).contains { separator in
-            let authority = outline[separator.upperBound...].prefix { !$0.isOne(of: "/?# ") }
-            return authority.drop { $0 != Placement.marker }.contains(UInt8(ascii: "@"))
-        }
     }
 }
